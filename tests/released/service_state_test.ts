@@ -1,6 +1,7 @@
-/** A broken service and a failed run, in a cluster with HashiCorp's agent and the released version. */
+/** A broken service and a failed run, in a cluster with HashiCorp's agent and version 1.4.0, whose gossip has no failed runs. */
 import { commandAt, eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
 import { THEIRS } from "../../lab/binaries.ts";
+import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import { withWebFarm } from "../support/web_farm.ts";
 import { testReleased } from "./released.ts";
@@ -56,4 +57,5 @@ testReleased(
         stderr: "No response from 'web3': its handler has failed: exit status 1\n",
       });
     }),
+  RELEASES["1.4.0"],
 );

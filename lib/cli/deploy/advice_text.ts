@@ -143,7 +143,8 @@ async function backAdvice(
   const { refusal, plan: back } = await preview();
   if (refusal !== undefined) return plan.previous && [`'${command}' would refuse: ${refusal}`];
   if (back === undefined) return [`To go back, run: ${command}`];
-  // No host has begun the version.
-  if (hasNothingToDo(back)) return undefined;
+  // No host has begun the version, unless it is one that does not answer.
+  const isUnaffected = back.current.length === back.targets.length && absentTexts(back).length === 0;
+  if (isUnaffected || hasNothingToDo(back)) return undefined;
   return [`A rollback goes to ${destinationsText(back.wayBack!)}`, `To go back, run: ${command}`];
 }

@@ -1,5 +1,4 @@
 /** Tells versions apart. Two deployments with the same payload are different versions if their files differ. */
-import type { RunSummary } from "./inventory.ts";
 
 export interface VersionIdentity {
   /** The text that stands for the payload. See `versionOf`. */
@@ -68,22 +67,4 @@ export function meantBy(word: string, identities: readonly VersionIdentity[]): V
   return identities.filter(({ version, files }) =>
     files !== "" && [version, files, `${version}@${files}`].includes(word)
   );
-}
-
-/**
- * A host that takes no files records none. Its run gets the set of the run with the same payload that is nearest in
- * time, so that `serf deployed` shows one roll-out as one version on all its targets. No decision depends on this.
- * @returns a function that completes one of these runs.
- */
-export function completing(runs: readonly RunSummary[]): <T extends RunSummary>(run: T) => T {
-  const byVersion = Map.groupBy(runs.filter(({ files }) => files), ({ version }) => version);
-  return (run) => {
-    const others = run.files ? undefined : byVersion.get(run.version);
-    if (others === undefined) return run;
-    const distance = ({ ageMs }: RunSummary) => Math.abs(ageMs - run.ageMs);
-    return {
-      ...run,
-      files: others.reduce((best, other) => distance(other) < distance(best) ? other : best).files,
-    };
-  };
 }

@@ -10,31 +10,15 @@ import type { GrantedLeases } from "../leases/granted_leases.ts";
 import type { Lease } from "../leases/lease.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";
-import type { Deployed, Deployment, RunGroup, RunLog, RunSummary } from "../model/inventory.ts";
+import type { Deployed, RunLog } from "../model/inventory.ts";
 import { userOf } from "../model/labels.ts";
-import type { RolloutStopped, RolloutView, Version } from "../model/progress.ts";
-import {
-  completing,
-  identityOf,
-  isCompatible,
-  labelField,
-  type VersionIdentity,
-} from "../model/version_identity.ts";
-import {
-  type HostRun,
-  type HostRuns,
-  REPLY_BYTES_MAX,
-  RUNS,
-  type RunsReply,
-  STOP,
-  WATCH,
-} from "../peers/calls.ts";
+import type { RolloutStopped, RolloutView } from "../model/progress.ts";
+import { REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
 import { type Cluster, isCallable } from "../peers/cluster.ts";
 import { fitting, type PeerCall } from "../peers/peer_calls.ts";
-import { withIntents } from "../records/older_runs.ts";
 import type { RetainedTable } from "../retained/retained_table.ts";
 import { checkName } from "../retained/retained_values.ts";
-import { lastReleaseOf, type MemberRelease } from "./last_release.ts";
+import { deploymentOf, withoutReason, withTakenBack } from "./run_groups.ts";
 
 /**
  * The time limits for the answer of one member, and for the whole survey. A diagnosis includes a survey, and must end
@@ -51,7 +35,6 @@ type SurveyResult<Reply> = Pick<Deployed, "down" | "silent" | "older"> & {
   readonly replies: [string, Reply][];
 };
 type SurveyReply = Pick<RunsReply, "capability" | "isKnown">;
-type OfMember<T> = T & { readonly member: string };
 
 export class Survey {
   readonly #cluster: Cluster;
@@ -238,86 +221,8 @@ export class Survey {
   }
 }
 
-function deploymentOf(
-  name: string,
-  hosts: readonly OfMember<HostRuns>[],
-  releases: readonly MemberRelease[],
-  retained: Version | undefined,
-): Deployment {
-  const told = hosts.flatMap(({ member, runs }) =>
-    runs.map(({ isTakenBack: _, ...run }) => ({ member, ...run }))
-  );
-  const runs = told.map(completing(told));
-  const groups = Map.groupBy(
-    runs,
-    ({ version, files, state, hasNotBegun }) => JSON.stringify([version, files, state, hasNotBegun]),
-  );
-  const kept = hosts.find((host) => retained && host.retained?.version === retained.version)?.retained ??
-    retained;
-  const release = lastReleaseOf(releases, kept && identityOf(kept));
-  const identities = [...Array.from(groups.values(), ([first]) => first), kept, release]
-    .flatMap((each) => each ? identityOf(each) : []);
-  const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
-  return {
-    name,
-    runs: Array.from(groups.values(), (same) => groupOf(same, kept, identities)).sort((a, b) =>
-      a.ageMs - b.ageMs
-    ),
-    ...retained && { retained },
-    ...release && { lastRelease: { ...release, ...labelField(identityOf(release), identities) } },
-    catchingUp: catchingUp.map(({ member }) => member),
-    withoutRun: catchingUp.filter(({ runs }) => runs.length === 0).map(({ member }) => member),
-  };
-}
-
-/** A version is taken back if its last run is marked on some host, and no host still has it without a mark. */
-function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
-  const histories = hosts.map(({ runs }) => runs.filter((run) => !run.hasNotBegun)).map((runs) =>
-    runs[0]?.isTakenBack === undefined ? withIntents(runs.toReversed()).reverse() : runs
-  );
-  const runs = deployment.runs.map((group) => {
-    const isOne = (run: RunSummary) =>
-      run.version !== undefined && isCompatible(identityOf(run), identityOf(group));
-    const isMarked = histories.some((runs) => runs.find(isOne)?.isTakenBack);
-    const isInUse = histories.some(([last]) => last !== undefined && isOne(last) && !last.isTakenBack);
-    const isTakenBack = group.version !== undefined && isMarked && !isInUse;
-    return isTakenBack ? { ...group, isTakenBack } : group;
-  });
-  return { ...deployment, runs };
-}
-
 function hasRecords(answer: SurveyReply): boolean {
   return capabilityOf(answer) >= Capability.records;
-}
-
-/**
- * Describes runs with one version and state by the newest release among them. A run that has returned a host to the
- * version stands for its release. Catch-ups come last, because they know neither the user nor the time of the roll-out.
- */
-function groupOf(
-  runs: readonly OfMember<HostRun>[],
-  retained: Pick<RunSummary, "version" | "files"> | undefined,
-  identities: readonly VersionIdentity[],
-): RunGroup {
-  const rank = ({ way, state, intent, restored }: HostRun) =>
-    way === "catch-up"
-      ? 2
-      : Number(state === "ok" && !restored && (intent === "repair" || intent === "rollback"));
-  const { member: _, ...first } = runs.map((run) => ({ ...run, ...run.restored }))
-    .sort((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
-  const newest = withoutReason(first);
-  const isRetained = retained !== undefined && newest.version === retained.version &&
-    (retained.files === undefined || newest.files === retained.files);
-  return {
-    ...newest,
-    ...labelField(identityOf(newest), identities),
-    members: [...new Set(runs.map(({ member }) => member))],
-    isRetained,
-  };
-}
-
-function withoutReason({ intent: _intent, restored: _restored, ...run }: HostRun): RunSummary {
-  return run;
 }
 
 /** The view of a roll-out whose leader is away, as far as its lease tells it. */

@@ -11,7 +11,9 @@ import type { Connect, TcpConnection } from "./sockets.ts";
 import { closeQuietly, MessageBuffer, writeAll } from "./stream_io.ts";
 
 /** An exchange whose reply has not arrived yet. */
-interface Pending extends PromiseWithResolvers<Uint8Array> {
+interface Pending {
+  resolve(reply: Uint8Array): void;
+  reject(error: Error): void;
   readonly flow: FlowControl;
   readonly credits: CreditCounter;
   receivedBytes: number;
@@ -92,9 +94,11 @@ class ReplyStream {
   exchange(request: Uint8Array, flow: FlowControl): Promise<Uint8Array> {
     if (!this.isOpen) return Promise.reject(this.#error("closed", "EOF"));
     const credits = new CreditCounter(flow.windowBytes);
-    this.#pending = { ...Promise.withResolvers<Uint8Array>(), flow, credits, receivedBytes: 0 };
-    this.#write(request);
-    return this.#pending.promise;
+    // The library runs on Node.js 20, which has no Promise.withResolvers().
+    return new Promise((resolve, reject) => {
+      this.#pending = { resolve, reject, flow, credits, receivedBytes: 0 };
+      this.#write(request);
+    });
   }
 
   /** Idempotent. @param error rejects the exchange in progress. */

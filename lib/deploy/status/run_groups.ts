@@ -1,0 +1,105 @@
+/** Groups the runs of all hosts by version and state, as `serf deployed` shows them. */
+import type { Deployment, RunGroup, RunSummary } from "../model/inventory.ts";
+import type { Version } from "../model/progress.ts";
+import { identityOf, isCompatible, labelField, type VersionIdentity } from "../model/version_identity.ts";
+import type { HostRun, HostRuns } from "../peers/calls.ts";
+import { withIntents } from "../records/older_runs.ts";
+import { lastReleaseOf, type MemberRelease } from "./last_release.ts";
+
+type OfMember<T> = T & { readonly member: string };
+
+export function deploymentOf(
+  name: string,
+  hosts: readonly OfMember<HostRuns>[],
+  releases: readonly MemberRelease[],
+  retained: Version | undefined,
+): Deployment {
+  const told = hosts.flatMap(({ member, runs }) =>
+    runs.map(({ isTakenBack: _, ...run }) => ({ member, ...run }))
+  );
+  const runs = told.map(completing(told));
+  const groups = Map.groupBy(
+    runs,
+    ({ version, files, state, hasNotBegun }) => JSON.stringify([version, files, state, hasNotBegun]),
+  );
+  const kept = hosts.find((host) => retained && host.retained?.version === retained.version)?.retained ??
+    retained;
+  const release = lastReleaseOf(releases, kept && identityOf(kept));
+  const identities = [...Array.from(groups.values(), ([first]) => first), kept, release]
+    .flatMap((each) => each ? identityOf(each) : []);
+  const catchingUp = hosts.filter(({ hasRetained }) => hasRetained);
+  return {
+    name,
+    runs: Array.from(groups.values(), (same) => groupOf(same, kept, identities)).sort((a, b) =>
+      a.ageMs - b.ageMs
+    ),
+    ...retained && { retained },
+    ...release && { lastRelease: { ...release, ...labelField(identityOf(release), identities) } },
+    catchingUp: catchingUp.map(({ member }) => member),
+    withoutRun: catchingUp.filter(({ runs }) => runs.length === 0).map(({ member }) => member),
+  };
+}
+
+/** A version is taken back if its last run is marked on some host, and no host still has it without a mark. */
+export function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
+  const histories = hosts.map(({ runs }) => runs.filter((run) => !run.hasNotBegun)).map((runs) =>
+    runs[0]?.isTakenBack === undefined ? withIntents(runs.toReversed()).reverse() : runs
+  );
+  const runs = deployment.runs.map((group) => {
+    const isOne = (run: RunSummary) =>
+      run.version !== undefined && isCompatible(identityOf(run), identityOf(group));
+    const isMarked = histories.some((runs) => runs.find(isOne)?.isTakenBack);
+    const isInUse = histories.some(([last]) => last !== undefined && isOne(last) && !last.isTakenBack);
+    const isTakenBack = group.version !== undefined && isMarked && !isInUse;
+    return isTakenBack ? { ...group, isTakenBack } : group;
+  });
+  return { ...deployment, runs };
+}
+
+/**
+ * Describes runs with one version and state by the newest release among them. A run that has returned a host to the
+ * version stands for its release. Catch-ups come last, because they know neither the user nor the time of the roll-out.
+ */
+function groupOf(
+  runs: readonly OfMember<HostRun>[],
+  retained: Pick<RunSummary, "version" | "files"> | undefined,
+  identities: readonly VersionIdentity[],
+): RunGroup {
+  const rank = ({ way, state, intent, restored }: HostRun) =>
+    way === "catch-up"
+      ? 2
+      : Number(state === "ok" && !restored && (intent === "repair" || intent === "rollback"));
+  const { member: _, ...first } = runs.map((run) => ({ ...run, ...run.restored }))
+    .sort((a, b) => rank(a) - rank(b) || a.ageMs - b.ageMs)[0]!;
+  const newest = withoutReason(first);
+  const isRetained = retained !== undefined && newest.version === retained.version &&
+    (retained.files === undefined || newest.files === retained.files);
+  return {
+    ...newest,
+    ...labelField(identityOf(newest), identities),
+    members: [...new Set(runs.map(({ member }) => member))],
+    isRetained,
+  };
+}
+
+/**
+ * A host that takes no files records none. Its run gets the set of the run with the same payload that is nearest in
+ * time, so that `serf deployed` shows one roll-out as one version on all its targets. No decision depends on this.
+ * @returns a function that completes one of these runs.
+ */
+function completing(runs: readonly RunSummary[]): <T extends RunSummary>(run: T) => T {
+  const byVersion = Map.groupBy(runs.filter(({ files }) => files), ({ version }) => version);
+  return (run) => {
+    const others = run.files ? undefined : byVersion.get(run.version);
+    if (others === undefined) return run;
+    const distance = ({ ageMs }: RunSummary) => Math.abs(ageMs - run.ageMs);
+    return {
+      ...run,
+      files: others.reduce((best, other) => distance(other) < distance(best) ? other : best).files,
+    };
+  };
+}
+
+export function withoutReason({ intent: _intent, restored: _restored, ...run }: HostRun): RunSummary {
+  return run;
+}
