@@ -97,7 +97,7 @@ const EVERYWHERE: readonly Difference[] = [
 const COMMANDS: readonly Difference[] = [
   [
     "Only ours has these commands.",
-    /^ {4}(?:deployed|doctor|drain|handlers|history|init|reload|retained|rollback|rollout|services|sim|status|ui|validate) +[A-Z].*\n/gm,
+    /^ {4}(?:app|deployed|doctor|drain|handlers|history|init|reload|retained|rollback|rollout|services|sim|status|ui|validate) +[A-Z].*\n/gm,
     "",
   ],
   ["Only ours names the unknown command, and suggests words.", /^unknown command .*\n/gm, ""],
