@@ -35,7 +35,9 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
         log(/host-4 left/),
         log(/Event deploy\s*<img src/),
         log(/Query uptime/),
-        page.locator(".rollout.has-failed li", { hasText: /host-1failed.*exit status 3: v2/ })
+        // The page shows the reason once: the doctor's finding has it, so the roll-out does not repeat it.
+        page.locator(".rollout.has-failed li", { hasText: /host-1failed/ }).waitFor(),
+        page.locator(".finding", { hasText: "rollout-failed" }).filter({ hasText: /exit status 3: v2/ })
           .waitFor(),
         // A diagnosis that runs while the agent ends has other findings about it. Then the page asks again.
         page.locator(".finding.is-error").filter({ hasText: "host-3" }).filter({ hasText: "process-ended" })
