@@ -125,9 +125,12 @@ export class Ledger {
     );
     const last = retainers.at(-1);
     if (last === undefined) return maybeIf(attempt === undefined);
-    const isIntact = this.sendings.some(({ command, isInOrder, isTakenBack }) =>
-      command === last && isInOrder && isTakenBack === NO
-    );
+    const index = this.sendings.findIndex(({ command }) => command === last);
+    // A value that a repair has retained shares the fate of the last release of its version.
+    const same = this.sendings.slice(0, index + 1).filter(({ version }) => version === last.payload);
+    const since = same.slice(Math.max(0, same.findLastIndex(({ isRelease }) => isRelease === YES)));
+    const isIntact = index >= 0 && this.sendings[index]!.isInOrder &&
+      since.every(({ isTakenBack }) => isTakenBack === NO);
     return yesOrMaybe(
       isIntact && last.payload === command.valueBefore && last.startMs > (attempt?.atMs ?? 0),
     );

@@ -185,7 +185,10 @@ export class Command {
     const sequel = new Command(this.#stage, this.host, line, `${this.label}b`);
     sequel.#program = this.#program;
     sequel.startMs = Math.max(this.startMs + 1, sequel.startMs - 2 * POLL_MS);
-    sequel.valueBefore = this.valueBefore;
+    // A roll-out that this one has waited for can have retained another value.
+    if (/^Waiting for the roll-out of/m.test(this.output)) {
+      sequel.#readValue((value) => sequel.valueBefore = value);
+    } else sequel.valueBefore = this.valueBefore;
     sequel.askedToStopMs = this.askedToStopMs;
     this.#finish(1);
     return sequel;
