@@ -314,12 +314,9 @@ export class Deployer {
     const { clock, records } = this.#host;
     const { restart, state, payload = "", place, by, from, changedAtMs } = recorded;
     if (restart === undefined || place === undefined || state === "running") {
-      return records.put(record, {
-        ...recorded,
-        state: "failed",
-        failure: AGENT_ENDED.text,
-        cause: AGENT_ENDED.cause,
-      });
+      // A catch-up that lacked only its checks still succeeds if they pass late.
+      const cause = recorded.way === "catch-up" && state === "checking" ? "checks" : AGENT_ENDED.cause;
+      return records.put(record, { ...recorded, state: "failed", failure: AGENT_ENDED.text, cause });
     }
     const trigger = recorded.way === "rollout" ? "rollout" : "catch-up";
     const run = this.#open(

@@ -157,11 +157,12 @@ export class HostState {
     return markRuns(this.#inOrder(name, records.of(name).runs), records.releases.of(name).marks);
   }
 
-  /** True if a handler has `only_if`, and its cursor has passed the last run. */
+  /** True if a handler has `only_if`, and its cursor has passed the last revision of the host's version. */
   wasSkipped(name: string): boolean {
     const record = this.#host.records.of(name);
     const cursor = newestRevision(record);
-    const last = begunRuns(record).at(-1)?.place;
+    const run = begunRuns(record).at(-1);
+    const last = run?.currentAt ?? run?.place;
     return this.handlersOf(name).some(({ onlyIf }) => onlyIf !== undefined) && cursor !== undefined &&
       (last === undefined || isNewer(cursor, last));
   }

@@ -70,8 +70,10 @@ export class ReleaseAnswers {
   #mark(name: string, mark: TakeBack): void {
     const { records, history } = this.#host;
     if (!isValidName(name) || !isValidMark(mark)) return;
-    const runs = history.runsOf(name);
     this.#cluster.order.observeStamp(name, mark.until!.stamp);
+    // A member that is no target is told only the revision.
+    if (mark.versions.length === 0 && mark.to === undefined) return;
+    const runs = history.runsOf(name);
     records.releases.mark(name, mark, (earlier) => runs.some((run) => isMarkedBy(earlier, run)));
     // Other sets of files may be needed now.
     this.#deployer.review();

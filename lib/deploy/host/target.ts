@@ -293,9 +293,11 @@ export class RolloutTarget {
       return false;
     }
     const takesFiles = this.#handlersOf(event.name).some((handler) => handler.files);
-    const set = begunRuns(records.of(event.name)).at(-1)!.files ?? (takesFiles ? EMPTY_SET : undefined);
+    const last = begunRuns(records.of(event.name)).at(-1)!;
+    const set = last.files ?? (takesFiles ? EMPTY_SET : undefined);
     if (set !== undefined) files.linkSet(event.name, event.place, set);
-    records.put(withCursors(records.of(event.name), this.#handlersOf(event.name), event));
+    const record = withCursors(records.of(event.name), this.#handlersOf(event.name), event);
+    records.put(record, { ...last, currentAt: event.place });
     void records.save();
     return true;
   }

@@ -158,12 +158,17 @@ export class ReleaseRecorder {
 
   /** Lets the targets of a rollback mark what it takes back. @param until the revision of its first turn. */
   async markRuns({ targets }: RolloutPlan, until: Revision): Promise<void> {
-    const { calls } = this.#leader.cluster;
+    const { calls, roster } = this.#leader.cluster;
     const mark = markOf(this.#settings, until);
     const request = {
       name: this.#settings.name,
       mark: mark.to === undefined ? mark : { ...mark, versions: [] },
     };
+    // The mark would cover the next event of a member whose clock is behind, unless that member knows its revision.
+    const marking = new Set(targets);
+    const notice = { name: request.name, mark: { versions: [], until } };
+    const others = peersOf(roster).filter((member) => !marking.has(member));
+    void calls.askEach(others, (member) => calls.ask(member, MARK_RUNS, notice));
     const ask = (member: string) => calls.ask(member, MARK_RUNS, request);
     await calls.askEach(targets, async (member) => await ask(member) ?? await ask(member));
   }

@@ -8,7 +8,13 @@ import { BatchLease } from "../leases/batch_lease.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
 import type { Outcome } from "../model/outcome.ts";
-import type { RolloutPlan, RolloutProgress, RolloutView } from "../model/progress.ts";
+import type {
+  HostResult,
+  RolloutPlan,
+  RolloutProgress,
+  RolloutView,
+  SkippedHost,
+} from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import { identityOf } from "../model/version_identity.ts";
@@ -173,7 +179,7 @@ export class Rollout {
       intent: () => recorder.intentOf(state.plan),
       prepare: (member, restarts) => this.#prepare(member, restarts),
       onChanged: (result) => {
-        if (result !== undefined) state.add(result);
+        if (result !== undefined) this.#onResult(result);
         this.#controller.wake();
       },
     };
@@ -393,6 +399,15 @@ export class Rollout {
     return "";
   }
 
+  /** Another host can still fail while the leader waits for its own restart. The next process must know that. */
+  #onResult(result: HostResult | SkippedHost): void {
+    const saved = this.#saved;
+    this.#state.add(result);
+    if (saved === undefined || !("status" in result) || result.status !== "failed") return;
+    if (result.member === selfOf(this.#leader.cluster)) return;
+    void this.#save({ ...saved, results: [...saved.results, withoutOutput(result)] });
+  }
+
   /** What the next process needs to continue. The outputs are left out. */
   #snapshot(): SavedRollout {
     const { settings, plan, results, skipped } = this.#state;
@@ -401,7 +416,7 @@ export class Rollout {
       plan,
       skipped,
       event: this.#controller.event!,
-      results: results.map(({ explanation: _, ...result }) => ({ ...result, output: [] })),
+      results: results.map(withoutOutput),
       ...this.#recorder.release && { release: this.#recorder.release },
       leaseId: this.leaseOwnerId,
       batchClaims: this.#leases.batchLease.state.claims,
@@ -429,6 +444,10 @@ function leasesOf(
     lease: new RolloutLease(cluster, leases, fleet, owner),
     batchLease: new BatchLease(cluster, owner),
   };
+}
+
+function withoutOutput({ explanation: _, ...result }: HostResult): HostResult {
+  return { ...result, output: [] };
 }
 
 function briefOf({ id, version, label, end }: RolloutView): NonNullable<RolloutView["autoRollback"]> {

@@ -237,6 +237,11 @@ export class TargetTracker {
 
   /** Reports how the run has ended. After a success, a host with checks is observed first. */
   async #finish(ran: RunOutcome): Promise<void> {
+    // An operator can have ended a drain since the host's last answer. That service counts again.
+    const hasCopies = Boolean(this.#cluster.roster.member(this.member)?.copies?.length);
+    if (ran.status === "ok" && hasCopies && this.evidence.checks.length === 0) {
+      await this.#rollout.fleet.ask(this.member);
+    }
     if (!isOpen(this.#phase)) return;
     const isObserved = ran.status === "ok" && this.evidence.checks.length > 0;
     if (isObserved) this.#show("returning", "");

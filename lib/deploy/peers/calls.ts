@@ -354,7 +354,10 @@ export const RECORD_RELEASE = {
   reply: objectOf({}),
 };
 
-/** Tells a target what a rollback takes back, before the rollback starts a host. Idempotent. */
+/**
+ * Tells a target what a rollback takes back, before the rollback starts a host. Other members get a mark without
+ * versions, which tells only its revision. Idempotent.
+ */
 export const MARK_RUNS = {
   kind: "release-take-back",
   request: objectOf({ name: TEXT, mark: TAKE_BACK }),

@@ -73,7 +73,9 @@ export const RUN_EXTRAS = objectOf({
   hasNotBegun: FLAG,
   /** The services that a failed run had to prove, and has left without a check. */
   lostServices: listOf(TEXT),
-}, ["cause", "files", "intent", "eventPlace", "hasNotBegun", "lostServices"]);
+  /** The revision at which its version was last retained without a new run. The cursors have advanced to it. */
+  currentAt: REVISION,
+}, ["cause", "files", "intent", "eventPlace", "hasNotBegun", "lostServices", "currentAt"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({

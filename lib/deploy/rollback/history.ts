@@ -24,7 +24,7 @@ export interface MemberHistory {
   readonly releases: readonly KnownRelease[];
   /** The roll-outs that have started a host, also those of leaders that record no releases. */
   readonly heard: readonly HeardRollout[];
-  /** The releases that it leads, and that nobody has stopped. */
+  /** The releases that it leads, and that nobody has stopped. A target also tells that of an older leader. */
   readonly running: readonly Revision[];
   /** True if it has a handler with `retained`, and true if it has one with `files`. */
   readonly hasRetained: boolean;

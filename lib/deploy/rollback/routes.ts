@@ -39,6 +39,8 @@ interface MarkedHost {
   readonly mustReturn: boolean;
   /** The version of that success, or the one that the user has named. */
   readonly good: VersionIdentity | undefined;
+  /** The version that it keeps, unless it must return. */
+  readonly kept: VersionIdentity | undefined;
 }
 
 /** @throws {Error} if no host has a way back, or if the retained value must be replaced and the hosts would differ. */
@@ -99,12 +101,14 @@ function markHost(
   const own = run?.version === undefined
     ? undefined
     : identityOf(run.files ? run : releaseOf(run, releases) ?? run);
+  const mustReturn = runs.findLastIndex(({ isTakenBack }) => isTakenBack) > success;
   return {
     member,
     history,
     isConcerned: marked.size > 0,
-    mustReturn: runs.findLastIndex(({ isTakenBack }) => isTakenBack) > success,
+    mustReturn,
     good: mark.to ?? own,
+    kept: mustReturn ? undefined : own,
   };
 }
 
@@ -150,7 +154,7 @@ function judgeValue(
   if (value === undefined) return "other";
   const hasValue = (version: VersionIdentity | undefined) => version && isCompatible(version, value);
   // An earlier rollback can have marked it, and have ended before it replaced the value.
-  const wasMarked = !hosts.some(({ good }) => hasValue(good)) &&
+  const wasMarked = !hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) &&
     hosts.some(({ history }) =>
       history.runs.some((run) =>
         run.isTakenBack && hasValue(identityOf(run)) && !(run.place && isNewer(value.place, run.place))

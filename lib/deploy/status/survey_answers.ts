@@ -9,6 +9,7 @@ import { SENDER_LENGTH_MAX } from "../model/entry.ts";
 import { failureOf } from "../model/failure.ts";
 import { requesterText, userOf } from "../model/labels.ts";
 import { byRevision } from "../model/release.ts";
+import type { Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import {
   HISTORY,
@@ -142,12 +143,22 @@ export class SurveyAnswers {
       runs: newest(history.runsOf(name, this.#state.allRuns(name)), 0.55),
       releases: newest(history.releasesOf(name).sort(byRevision), 0.3),
       heard: newest(this.#heard.of(name), 0.08),
-      running: this.#leader.runningReleases(name),
+      running: [...this.#leader.runningReleases(name), ...this.#runningForOlderLeader(name)],
       hasRetained: this.#state.retainedHandlersOf(name).length > 0,
       isCurrent: this.#state.currentVersion(name) !== undefined,
       wasSkipped: this.#state.wasSkipped(name),
       isSaved: records.isSaved,
     };
+  }
+
+  /** A leader before version 1.6.0 does not tell which release it leads. Its lease and its run on this host do. */
+  #runningForOlderLeader(name: string): Revision[] {
+    const last = this.#state.allRuns(name).at(-1);
+    if (last?.place === undefined || last.recorded.intent !== undefined) return [];
+    const isOpen = this.#leases.running.some((lease) =>
+      lease.name === name && lease.hasBegun && lease.from === last.from && lease.version === last.version
+    );
+    return isOpen && last.recorded.way === "rollout" ? [last.place] : [];
   }
 
   #stop(request: Of<typeof STOP.request>): Of<typeof STOP.reply> {

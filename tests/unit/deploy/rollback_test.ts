@@ -145,6 +145,7 @@ const DECISIONS = [
   ["a value from before the release of its version", { hosts: { a: "v1@10 v2@20 v1@30" }, value: "v1@11" }, "v1 since 30: a v2"],
   ["a value that an earlier rollback has marked", { hosts: { a: "v1@10 v2@21:marked" }, known: "v3@30", value: "v2@21" }, "v3 since 30: a v1, value taken-back"],
   ["a value that another host goes to", { hosts: { a: "v1@10 v2@20:marked v3@30", b: THREE }, value: "v2@20" }, "v3 since 30: a v1, b v2"],
+  ["a value that an unmarked host keeps, with a named version", { hosts: { a: "v3@10 v4@20 v3@30:marked", b: "v3@10" }, value: "v3@10", word: "v4" }, "v3 since 20: a v4"],
   ["hosts without revisions", { hosts: { a: "v1 v2 v3", b: "v1 v2" } }, "v3 since undefined: a v2"],
   ["a dead host of an older leader", { hosts: { a: "v1@10 v2@20" }, heard: "v3@30 v2@40" }, "v3 since 30: "],
   ["a new host in the rollback of an older leader", { hosts: { a: "v0@5 v1@10 v2@20:marked v1@30:rollback", b: "v2@20:catch-up v1@30" } }, "v2 since 20: "],

@@ -1,0 +1,77 @@
+/** A host changes, or ends, after a leader or a record has taken note of it. */
+import { CONDITION, DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { deepEqual, match } from "../../support/assert.ts";
+import { untilPrinted, webHosts, whoRan } from "./fleets.ts";
+import { releaseScenario, withLateHosts } from "./releases.ts";
+
+releaseScenario(
+  "A rollback of one host does not take back a later event from a member whose clock is behind",
+  webHosts(2),
+  async (fleet, w1) => {
+    await fleet.retain("v1", "v2");
+    await fleet.rollBackTo("v1");
+    await fleet.rollOut("canary", "-node=w1");
+    w1.setClock(-3_600_000);
+    await fleet.rollBackTo("v1", "-node=w2");
+    await fleet.finish(fleet.world.type(w1, "event deploy v3"));
+    await fleet.world.pass(6_000);
+    await fleet.rollOut("v4");
+    await fleet.rollBack();
+    await fleet.endsOn({ w1: "v3", w2: "v3" }, "v1");
+  },
+);
+
+releaseScenario(
+  "A host that was current when its version was retained does not count as skipped by only_if",
+  webHosts(2, { handlers: [{ ...DEPLOY, only_if: CONDITION }] }),
+  async (fleet) => {
+    await fleet.retain("v1");
+    await fleet.rollOut("canary", "-node=w1");
+    await fleet.rollOut("v1", "-skip-current", "-node=w1");
+    await fleet.rollOut("v1", "-skip-current", "-retain");
+    await fleet.rollBack();
+    deepEqual(whoRan(fleet.world, "canary"), ["w1", "w1"]);
+  },
+);
+
+releaseScenario(
+  "A host whose drain an operator ends during its run is observed",
+  webHosts(1),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    await fleet.finish(fleet.world.type(w1, "drain web"));
+    fleet.world.release("v2", { runMs: 10, startMs: 100 });
+    const command = fleet.begin("v2", "-observe=10s");
+    await fleet.world.pass(1_000);
+    await fleet.world.run(w1, "drain -off web");
+    match((await fleet.finish(command)).output, /w1: observing/);
+  },
+);
+
+releaseScenario(
+  "A new host whose agent ends while its catch-up waits for the checks enters DNS when they pass",
+  withLateHosts(1, 1),
+  async (fleet, _w1, w2) => {
+    await fleet.retain("v1");
+    fleet.world.release("v1", { startMs: 30_000 });
+    await fleet.start(w2);
+    w2.leave();
+    await fleet.world.reach(() => !w2.isUp);
+    await fleet.start(w2);
+    await fleet.world.pass(20_000);
+    deepEqual([w2.payloads, fleet.lb.resolve("web").length], [["v1"], 2]);
+  },
+);
+
+releaseScenario(
+  "A failure that comes while the leader waits for its own restart still counts afterwards",
+  webHosts(2, { handlers: [{ ...DEPLOY, restarts: "agent" }] }),
+  async (fleet, w1, w2) => {
+    fleet.world.release("v1", { runMs: 20_000 });
+    const command = fleet.world.type(w1, "rollout -retain -retain-minority -observe=0s deploy v1");
+    await fleet.world.reach(() => w1.payloads.includes("v1"));
+    w2.cutPower();
+    await untilPrinted(fleet.world, command, /w2 +FAILED/);
+    match((await fleet.finish(command)).summary, /^Failed: 1 ok, 1 failed.*Not retained/);
+  },
+);
