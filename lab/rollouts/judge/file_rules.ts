@@ -146,7 +146,14 @@ export class FileRules {
       const host = world.host(member);
       const isAlone = !host.runs.some((run) => run.endMs > startMs - 10_000 && run.startMs < atMs + 10_000);
       if (!isAlone || !isCalm(world, [host], startMs, atMs + 10_000)) continue;
-      const leftMs = host.listed.get("web")!.lastEnd(startMs, atMs + GOSSIP_MS);
+      // A roll-out whose run this one has replaced can have drained the host. The host must then return.
+      const replaced = world.rollouts.flatMap(({ results }) => results).findLast((other) =>
+        other.member === member && other.text.includes("has replaced it") && startMs <= other.atMs &&
+        other.atMs < atMs
+      );
+      const listed = host.listed.get("web")!;
+      const hasReturned = replaced !== undefined && listed.at(replaced.atMs + GOSSIP_MS);
+      const leftMs = listed.lastEnd(hasReturned ? replaced.atMs : startMs, atMs + GOSSIP_MS);
       this.verdicts.expect(
         "drain",
         leftMs === undefined,

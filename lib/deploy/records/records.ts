@@ -172,8 +172,11 @@ export class Records {
   }
 
   /** @returns why the records may not survive a power failure; "" if they do. */
-  save(): Promise<string> {
-    return this.#file?.save() ?? Promise.resolve("the agent has no snapshot");
+  async save(): Promise<string> {
+    if (this.#file === undefined) return "the agent has no snapshot";
+    // Without its newer fields, a run would pass for one that has had no files.
+    const [fault] = await Promise.all([this.#file.save(), this.#options.extras.save()]);
+    return fault;
   }
 
   close(): void {

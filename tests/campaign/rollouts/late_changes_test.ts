@@ -2,7 +2,7 @@
 import { CONDITION, DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, match } from "../../support/assert.ts";
 import { untilPrinted, webHosts, whoRan } from "./fleets.ts";
-import { releaseScenario, withLateHosts } from "./releases.ts";
+import { releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";
 
 releaseScenario(
   "A rollback of one host does not take back a later event from a member whose clock is behind",
@@ -73,5 +73,17 @@ releaseScenario(
     w2.cutPower();
     await untilPrinted(fleet.world, command, /w2 +FAILED/);
     match((await fleet.finish(command)).summary, /^Failed: 1 ok, 1 failed.*Not retained/);
+  },
+);
+
+releaseScenario(
+  "Hosts still know the files of their version after a power cut",
+  webHosts(3, WITH_FILES),
+  async (fleet, ...hosts) => {
+    await fleet.rollOut("v1", fleet.file("v1"), "-batch=100%");
+    for (const host of hosts) host.cutPower();
+    await fleet.start(...hosts);
+    const command = await fleet.rollOut("v1", fleet.file("v1"), "-skip-current");
+    match(command.summary, /^Done: 0 ok, 3 skipped/);
   },
 );
