@@ -108,7 +108,7 @@ export class RolloutFollower {
           "No further host starts. The running ones finish, also if you press Ctrl-C again",
         );
       }
-      await sleep(clock, Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (clock.nowMs() - beganMs) / 200)));
+      await sleep(clock, pauseMsAfter(progress, clock.nowMs() - beganMs));
     }
   }
 
@@ -130,6 +130,12 @@ export class RolloutFollower {
       return await ask().catch(fail);
     });
   }
+}
+
+/** While files travel, no host runs yet, so the end is not near. Frequent requests would only slow down the leader. */
+function pauseMsAfter({ sending }: RolloutProgress, elapsedMs: number): number {
+  const sendingMs = sending?.isOver === false ? sending.durationMs : 0;
+  return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, elapsedMs / 200, sendingMs / 5));
 }
 
 /** Each attempt reads the token again, because a new agent has new ones. */

@@ -10,10 +10,8 @@ import { sleep } from "../../support/timing.ts";
 import type { TransferView } from "../model/transfer_view.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { OFFER, OFFER_MS, STALL_MS } from "./calls.ts";
+import { pollPauseMs } from "./poll_pause.ts";
 
-/** The time between two polls is a tenth of the time so far, within these limits. */
-const POLL_MS_MIN = 20;
-const POLL_MS_MAX = 250;
 /** In a large fleet, the leader asks no more hosts than this in a second. */
 const HOSTS_PER_SECOND = 200;
 /** Nobody waits for a host that has not answered for this time. If its run starts later, that run fetches the files. */
@@ -56,19 +54,16 @@ export class FileDistribution {
     const set = this.#set;
     const hosts = this.#receivers.map((member) => [member, this.#hosts.get(member)!] as const);
     if (set === undefined || hosts.length === 0) return undefined;
-    const bytes = totalBytes(set);
-    const shareOf = ({ isWhole, presentBytes }: Receiver) =>
-      isWhole ? 1 : Math.min(0.99, Math.max(0, presentBytes / Math.max(1, bytes)));
     const lacking = hosts.filter(([, { isWhole }]) => !isWhole);
     return {
       ...summaryOfSet(set),
       hosts: hosts.length,
-      share: hosts.reduce((sum, [, host]) => sum + shareOf(host), 0) / hosts.length,
+      share: hosts.reduce((sum, [, host]) => sum + this.#shareOf(host), 0) / hosts.length,
       durationMs: Math.round((this.#endedMs ?? this.#cluster.clock.nowMs()) - this.#beganMs),
       isOver: this.#endedMs !== undefined,
       lacking: lacking.slice(0, NAMED_MAX).map(([member, host]) => ({
         member,
-        share: shareOf(host),
+        share: this.#shareOf(host),
         failure: this.#failureOf(host),
       })),
     };
@@ -90,7 +85,7 @@ export class FileDistribution {
     for (let waiting = this.#receivers; !isEnding(); await this.#ask(waiting)) {
       waiting = waiting.filter((member) => this.#isFetching(this.#hosts.get(member)!));
       if (waiting.length === 0) break;
-      const pauseMs = Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, (clock.nowMs() - this.#beganMs) / 10));
+      const pauseMs = pollPauseMs(clock.nowMs() - this.#beganMs, this.#lowestShare(waiting));
       await sleep(clock, Math.max(pauseMs, 1_000 * waiting.length / HOSTS_PER_SECOND));
     }
     this.#endedMs = clock.nowMs();
@@ -103,6 +98,14 @@ export class FileDistribution {
     clock.disarm(this.#renewal);
     this.#claim?.release();
     void calls.askEach([...this.#hosts.keys()], (member) => calls.ask(member, OFFER, this.#offer));
+  }
+
+  #shareOf({ isWhole, presentBytes }: Receiver): number {
+    return isWhole ? 1 : Math.min(0.99, Math.max(0, presentBytes / Math.max(1, totalBytes(this.#set!))));
+  }
+
+  #lowestShare(members: readonly string[]): number {
+    return members.reduce((lowest, member) => Math.min(lowest, this.#shareOf(this.#hosts.get(member)!)), 1);
   }
 
   #isFetching(host: Receiver): boolean {

@@ -1,0 +1,25 @@
+import { pollPauseMs } from "../../../lib/deploy/files/poll_pause.ts";
+import { ok } from "../../support/assert.ts";
+
+/** Polls a transfer that ends after `totalMs`. `shareAt` gets the part of that time that has passed. */
+function follow(totalMs: number, shareAt: (part: number) => number) {
+  let [polls, nowMs] = [0, 0];
+  for (; nowMs < totalMs; polls++) nowMs += pollPauseMs(nowMs, shareAt(nowMs / totalMs));
+  return { polls, lateMs: nowMs - totalMs };
+}
+
+Deno.test("the leader polls a long transfer about once in a second", () => {
+  ok(follow(8_000, (part) => part).polls <= 25);
+  ok(follow(100_000, (part) => part).polls <= 120);
+});
+
+Deno.test("the leader soon sees the end of a transfer, also of one that gains speed or has only one piece", () => {
+  for (const shareAt of [(part: number) => part, (part: number) => part ** 2, () => 0]) {
+    for (let totalMs = 10; totalMs < 100_000; totalMs *= 1.3) {
+      ok(
+        follow(totalMs, shareAt).lateMs <= Math.min(250, Math.max(20, totalMs / 10)),
+        `${totalMs} ms`,
+      );
+    }
+  }
+});
