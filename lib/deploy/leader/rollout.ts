@@ -4,9 +4,7 @@
  */
 import { errorText } from "../../base/error_text.ts";
 import type { CommandUpload } from "../files/command_upload.ts";
-import { BatchLease } from "../leases/batch_lease.ts";
 import type { LeaseId } from "../leases/lease.ts";
-import { RolloutLease } from "../leases/rollout_lease.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type {
   HostResult,
@@ -22,6 +20,7 @@ import { type Cluster, newId } from "../peers/cluster.ts";
 import { takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts";
 import { checkFiles, checkFilesExist, chooseFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
+import { type HeldLeases, leasesOf } from "./held_leases.ts";
 import { KeptFiles } from "./kept_files.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { planRollout } from "./planner.ts";
@@ -30,7 +29,7 @@ import { askForRollback, rollbackSettings } from "./rollback_plan.ts";
 import { RolloutController } from "./rollout_controller.ts";
 import { RolloutFiles } from "./rollout_files.ts";
 import { RolloutState } from "./rollout_state.ts";
-import { readRollout, type SavedRollout, saveRollout } from "./saved_rollout.ts";
+import { readRollout, type SavedRollout, saveRollout, withoutOutput } from "./saved_rollout.ts";
 import { TargetTracker, type TrackedRollout } from "./target_tracker.ts";
 
 export interface RolloutListener {
@@ -47,11 +46,6 @@ export type StopOthers = (targets: readonly string[] | undefined) => Promise<voi
 
 /** A rollback has none of these options. */
 const FORWARD_OFF = { retain: false, skipCurrent: false, autoRollback: false, keepFiles: false };
-
-interface HeldLeases {
-  readonly lease: RolloutLease;
-  readonly batchLease: BatchLease;
-}
 
 export class Rollout {
   readonly #leader: LeaderContext;
@@ -430,24 +424,6 @@ export class Rollout {
     this.#saved = { ...saved, isStopped: this.#isStopped, fault: this.#fault };
     return saveRollout(this.#leader, this.#saved);
   }
-}
-
-function leasesOf(
-  { cluster, leases }: LeaderContext,
-  settings: Settings,
-  fleet: Fleet,
-  ownerId: number,
-): HeldLeases {
-  const { name, version, files, by } = settings;
-  const owner = { ownerId, name, version, files, by, from: selfOf(cluster) };
-  return {
-    lease: new RolloutLease(cluster, leases, fleet, owner),
-    batchLease: new BatchLease(cluster, owner),
-  };
-}
-
-function withoutOutput({ explanation: _, ...result }: HostResult): HostResult {
-  return { ...result, output: [] };
 }
 
 function briefOf({ id, version, label, end }: RolloutView): NonNullable<RolloutView["autoRollback"]> {

@@ -6,7 +6,7 @@
 import { attempt } from "../../base/attempt.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, readStored, type Schema, TEXT } from "../../base/schema.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";
-import { HOST_RESULT, ROLLOUT_PLAN, SKIPPED_HOST } from "../model/progress.ts";
+import { HOST_RESULT, type HostResult, ROLLOUT_PLAN, SKIPPED_HOST } from "../model/progress.ts";
 import { RELEASE } from "../model/release.ts";
 import { SETTINGS } from "../model/request.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -84,4 +84,9 @@ function only({ properties, required, ...schema }: Schema, names: string): Schem
     properties: Object.fromEntries(kept.map((name) => [name, properties![name]!])),
     required: required!.filter((name) => kept.includes(name)),
   };
+}
+
+/** A result as it is saved. */
+export function withoutOutput({ explanation: _, ...result }: HostResult): HostResult {
+  return { ...result, output: [] };
 }

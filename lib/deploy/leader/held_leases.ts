@@ -1,0 +1,25 @@
+/** The two leases of a roll-out. An automatic rollback takes them over. */
+import { BatchLease } from "../leases/batch_lease.ts";
+import { RolloutLease } from "../leases/rollout_lease.ts";
+import type { Settings } from "../model/request.ts";
+import type { Fleet } from "./fleet.ts";
+import type { LeaderContext } from "./leader_context.ts";
+
+export interface HeldLeases {
+  readonly lease: RolloutLease;
+  readonly batchLease: BatchLease;
+}
+
+export function leasesOf(
+  { cluster, leases }: LeaderContext,
+  settings: Settings,
+  fleet: Fleet,
+  ownerId: number,
+): HeldLeases {
+  const { name, version, files, by } = settings;
+  const owner = { ownerId, name, version, files, by, from: cluster.roster.localMember().name };
+  return {
+    lease: new RolloutLease(cluster, leases, fleet, owner),
+    batchLease: new BatchLease(cluster, owner),
+  };
+}
