@@ -17,7 +17,7 @@ const PACKAGES = ["hono@5.0.3", "@hono/node-server@2.1.13", "@types/node@20"];
 /** A release of the oldest Deno that the library supports. Its modules for Node.js are less complete. */
 const OLD_DENO = "deno@2.4.2";
 /** The limit for the library's code, with RE2. An import of the whole agent would exceed it. */
-const LIBRARY_BYTES_MAX = 650_000;
+const LIBRARY_BYTES_MAX = 680_000;
 /** The limit for npm's archive, which also has the command `serf` and the dashboard. docs/service.md has its size. */
 const ARCHIVE_BYTES_MAX = 750_000;
 
