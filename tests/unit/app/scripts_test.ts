@@ -21,7 +21,7 @@ Deno.test({
     equal(await check(), "1 the process does not run");
     await Deno.writeTextFile(started, "");
     equal(await check(), "1 the process has run for less than 5 s");
-    for (const time of [new Date(Date.now() + 3_600_000), new Date(0)]) {
+    for (const time of [new Date("2100-01-01T00:00:00Z"), new Date(0)]) {
       await Deno.utime(started, time, time);
       equal(await check(), "0");
     }
