@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { concatBytes, NO_BYTES } from "../../lib/base/bytes.ts";
 import type { Random } from "../../lib/base/ports.ts";
-import type { DiskEntry, FileCrypto, FileDisk, FilePorts } from "../../lib/platform/platform.ts";
+import type { DiskEntry, FileCrypto, FileDisk, FileInput, FilePorts } from "../../lib/platform/platform.ts";
 import {
   CIPHER_NONCE_BYTES,
   CIPHER_OVERHEAD_BYTES,
@@ -170,7 +170,7 @@ export class MemoryFilePorts implements FilePorts {
     return Promise.resolve(this.disk.freeBytes);
   }
 
-  openInput(path: string): ReturnType<FilePorts["openInput"]> {
+  openInput(path: string): Promise<FileInput> {
     let rest = this.inputs.get(path);
     if (rest === undefined) return Promise.reject(new Error(`open ${path}: no such file or directory`));
     const read = (buffer: Uint8Array) => {

@@ -4,6 +4,7 @@ import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import type {
   DatagramSender,
   DefaultRoute,
+  FileInput,
   GossipOptions,
   GossipTransport,
   HttpListener,
@@ -210,6 +211,7 @@ export class FakePlatform implements Platform {
 
   readonly largeFiles = new MemoryFilePorts((path) => void this.files.ownDirectory(path));
   readonly filePorts = (): Promise<MemoryFilePorts> => Promise.resolve(this.largeFiles);
+  readonly openInput = (path: string): Promise<FileInput> => this.largeFiles.openInput(path);
 
   /** Accepts no requests. */
   serveHttp(host: string, port: number): Promise<HttpListener> {

@@ -22,7 +22,7 @@ export function createClientPlatform(): ClientPlatform {
     env: (name) => Deno.env.get(name),
     readSecretLine,
     readPayload,
-    filePorts: async () => (await import("./files/deno_file_ports.ts")).FILE_PORTS,
+    openInput: async (path) => (await import("./files/deno_input.ts")).openInput(path),
     dialStream: (...dial) => dialStream({ connect, resolveHost, alarm: signalAlarm }, ...dial),
     dialUnix,
     onSignal,

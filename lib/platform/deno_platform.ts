@@ -46,6 +46,7 @@ export function createPlatform(): Platform {
     openDatagrams: async (host, port) => (await import("./net/datagram_sender.ts")).openDatagrams(host, port),
     openUnixDatagrams: async (path) => (await import("./net/datagram_sender.ts")).openUnixDatagrams(path),
     readDashboard: async () => (await import("./files/dashboard_file.ts")).readDashboard(),
+    filePorts: async () => (await import("./files/deno_file_ports.ts")).FILE_PORTS,
     removeAbandonedFiles: async () =>
       (await import("./files/temporary_directory.ts")).removeAbandonedDirectories(),
     memoryRoom,

@@ -6,7 +6,7 @@ import type { Address } from "../base/address.ts";
 import type { ServiceSockets, StreamConnection, StreamListener } from "./net/service_sockets.ts";
 import type { Clock, Random, Storage, TransportSink } from "../base/ports.ts";
 import type { TransportCounters } from "../base/transport_counters.ts";
-import type { FilePorts } from "./files/file_ports.ts";
+import type { FileInput, FilePorts } from "./files/file_ports.ts";
 import type { Files, StorageOptions } from "./files/files.ts";
 import type { ChannelTransport } from "./net/channel.ts";
 import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
@@ -297,6 +297,8 @@ export interface Platform {
   openStorage(path: string, options?: StorageOptions): Promise<Storage>;
   /** For the files that travel with a roll-out. */
   filePorts(): Promise<FilePorts>;
+  /** Opens a file of `-file`. @param path `-` means standard input. @throws {Error} `open PATH: no such file or directory`. */
+  openInput(path: string): Promise<FileInput>;
   /** Deletes the temporary directories with such files that killed agents have left. @returns their paths. Never rejects. */
   removeAbandonedFiles?(): Promise<string[]>;
   /** Listens on a TCP port. @throws {TransportError} `listen tcp 127.0.0.1:7373: bind: address already in use`. */
@@ -405,7 +407,7 @@ export type ClientPlatform = Pick<
   | "env"
   | "readSecretLine"
   | "readPayload"
-  | "filePorts"
+  | "openInput"
   | "dialStream"
   | "dialUnix"
   | "onSignal"

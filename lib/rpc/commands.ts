@@ -1,6 +1,7 @@
 /** The table of all RPC commands, for the server, the client and the HTTP routes. */
 import type { Role } from "../access/roles.ts";
 import type { Schema } from "../base/schema.ts";
+import type { AuditedRequest } from "../deploy/model/payload_version.ts";
 import {
   bytes,
   type Codec,
@@ -27,7 +28,6 @@ import {
   version,
 } from "./messages.ts";
 import { OPTION_FIELDS } from "../deploy/model/options.ts";
-import type { AuditedRequest } from "../deploy/model/labels.ts";
 
 /** Names the payload and the user of a deployment. The server provides it, because a client needs no hash function. */
 type Describe = (request: AuditedRequest) => string;

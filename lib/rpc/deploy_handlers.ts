@@ -1,7 +1,7 @@
 /** Handles the RPC commands for roll-outs and retained values. */
-import { versionOf } from "../deploy/model/labels.ts";
 import type { CommandUpload } from "../deploy/files/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
+import { versionOf } from "../deploy/model/payload_version.ts";
 import type { RolloutPlan } from "../deploy/model/progress.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 import type { RpcSession } from "./rpc_session.ts";

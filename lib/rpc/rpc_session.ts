@@ -23,6 +23,7 @@
 import type { AccessToken } from "../access/access_tokens.ts";
 import { refusalText } from "../access/audit_log.ts";
 import { type Role, roleIncludes } from "../access/roles.ts";
+import { auditText } from "../deploy/model/payload_version.ts";
 import { waitAtMost } from "../support/timing.ts";
 import { WireError } from "../base/errors.ts";
 import { errorText } from "../base/error_text.ts";
@@ -43,7 +44,6 @@ import { PendingQueries } from "./pending_queries.ts";
 import type { QueryStream } from "./query_stream.ts";
 import type { RpcContext } from "./rpc_context.ts";
 import { RpcErrorText } from "./rpc_error.ts";
-import { auditText } from "../deploy/model/labels.ts";
 
 /** The maximum size of a request's header, and also of its body, in bytes. HashiCorp's agents have no limit. */
 export const REQUEST_BYTES_MAX = 1 << 20;

@@ -31,7 +31,14 @@ testOurs(
 testOurs("e2e: the frequent commands load no module of Node.js", (ours) =>
   withAgents(async (start) => {
     const directory = await Deno.makeTempDir();
-    const config = { token_dir: `${directory}/tokens`, event_handlers: ["query:slow=sleep 3; echo late"] };
+    const config = {
+      token_dir: `${directory}/tokens`,
+      event_handlers: ["query:slow=sleep 3; echo late", {
+        command: "true",
+        events: ["user:ship"],
+        files: true,
+      }],
+    };
     await Deno.writeTextFile(`${directory}/config.json`, JSON.stringify(config));
     const socket = `unix:${directory}/rpc.sock`;
     const [tcp] = await Promise.all([
@@ -60,7 +67,11 @@ testOurs("e2e: the frequent commands load no module of Node.js", (ours) =>
     for (const line of lines) {
       for (const address of [tcp.rpc, socket]) deepEqual((await run(line, address)).modules, [], line);
     }
-    deepEqual((await run("query slow")).modules, []);
+    for (
+      const line of ["query slow", `rollout -observe=0 -file=${directory}/config.json ship v1`, "deployed"]
+    ) {
+      deepEqual((await run(line)).modules, [], line);
+    }
     const isLazy = !/version = deno 2\.4\./.test((await run("info")).stdout);
     equal((await run("agent -h")).modules.length > 0, isLazy, "the runtime logs the modules that it loads");
     await Deno.remove(directory, { recursive: true });

@@ -30,7 +30,7 @@ export interface Computer {
   readonly bootedMs: number;
   readonly texts: ReadonlyMap<string, string>;
   readonly disks: Map<string, SimDisk>;
-  readonly largeFiles: ports.FilePorts;
+  readonly largeFiles: ports.FilePorts & Pick<ports.Platform, "openInput">;
   /** The process that listens for RPC. */
   readonly agent: Program | undefined;
   runScript(script: string, options: ports.ScriptOptions): Promise<ports.ScriptResult>;
@@ -130,6 +130,7 @@ export class Program {
       uptimeMs: () => Math.floor((this.process.nowMs() - computer.bootedMs) / 1_000) * 1_000,
       openStorage: (path) => this.#later(() => diskAt(computer.disks, path).open()),
       filePorts: () => this.#later(() => computer.largeFiles),
+      openInput: async (path) => await (await this.#later(() => computer.largeFiles)).openInput(path),
       runScript: (script, options) => this.#later(() => computer.runScript(script, options)),
       memoryUsage: () => ({ usedBytes: 1_000, residentBytes: 2_000 }),
       memoryRoom: () => ({ machineBytes: Infinity, heapBytes: Infinity }),

@@ -33,12 +33,9 @@ export interface NamedInput {
 
 /** Opens the files before the agent is asked, so that a wrong path costs no time. */
 export async function openFiles({ flags, platform }: CommandContext): Promise<NamedInput[]> {
-  const named = namedPaths(flags);
-  if (named.length === 0) return [];
-  const ports = await platform.filePorts();
   const files: NamedInput[] = [];
-  for (const file of named) {
-    const opened = ports.openInput(file.path).catch((error) =>
+  for (const file of namedPaths(flags)) {
+    const opened = platform.openInput(file.path).catch((error) =>
       Promise.reject(withShellHint(error, file.path))
     );
     files.push({ ...file, input: await orFail(PREFIX, opened) });

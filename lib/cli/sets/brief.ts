@@ -3,7 +3,7 @@
  * imported at once, because V8 parses code twice if a script runs it only on demand.
  *
  * Their script lacks the modules that shared code loads on demand (scripts/build/executable/bundle.ts). So they cannot
- * use `RpcClient.ask`, `filePorts`, or the methods of `files` that create something.
+ * use `RpcClient.ask`, `openInput`, or the methods of `files` that create something.
  */
 import type { ClientPlatform } from "../../platform/platform.ts";
 import type { CommandSet } from "../command_table.ts";

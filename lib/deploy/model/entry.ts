@@ -4,7 +4,7 @@ import { isTextWithin } from "../../base/byte_text.ts";
 import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import { USER_EVENT_BYTES_LIMIT } from "../../serf/options.ts";
-import { versionOf } from "./labels.ts";
+import { versionOf } from "./payload_version.ts";
 import type { Version } from "./progress.ts";
 import { isValidRevision, REVISION } from "./revision.ts";
 

@@ -2,8 +2,9 @@
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } from "../../base/schema.ts";
 import { encodePayload } from "./entry.ts";
-import { userOf, versionOf } from "./labels.ts";
+import { userOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
+import { versionOf } from "./payload_version.ts";
 import { KEPT_FILES } from "./progress.ts";
 import type { TakeBack } from "./release.ts";
 import { REVISION, type Revision } from "./revision.ts";

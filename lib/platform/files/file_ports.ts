@@ -9,8 +9,6 @@ export interface FilePorts {
   openDisk(path: string | undefined): FileDisk;
   /** The room for a directory, which need not exist yet. Infinity if the system does not tell it. */
   freeBytesAt(path: string): Promise<number>;
-  /** @param path `-` means standard input. @throws {Error} `open PATH: no such file or directory`. */
-  openInput(path: string): Promise<FileInput>;
 }
 
 /** Holds up the main thread only briefly, so that gossip does not wait. Arguments must not change until the result is there. */

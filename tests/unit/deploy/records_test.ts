@@ -1,8 +1,8 @@
 import { hasBooted } from "../../../lib/deploy/host/boot.ts";
+import { versionOf } from "../../../lib/deploy/model/payload_version.ts";
 import { nextRun } from "../../../lib/deploy/records/record.ts";
 import { Records } from "../../../lib/deploy/records/records.ts";
 import { RunOutput } from "../../../lib/deploy/host/run_output.ts";
-import { versionOf } from "../../../lib/deploy/model/labels.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { ExtraFile } from "../../../lib/support/extra_file.ts";

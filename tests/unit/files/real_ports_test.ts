@@ -107,7 +107,7 @@ Deno.test("files: an input notices that its file was written, but not that anoth
   const hasChangedBy = async (change) => {
     await Deno.writeTextFile(path, "one");
     await Deno.utime(path, 1, 1);
-    const input = await ports.openInput(path);
+    const input = await platform.openInput(path);
     await change();
     return await input.hasChanged().finally(input.close);
   };

@@ -1,0 +1,34 @@
+/**
+ * Derives the version of a payload. Commands do not import this file, because `node:crypto` would double the time of
+ * their start.
+ */
+import { createHash } from "node:crypto";
+import { printableLine } from "../../base/printable.ts";
+import { decodeText } from "../../wire/text.ts";
+import { deploymentText, HASH_DIGITS, userOf } from "./labels.ts";
+
+const SHOWN_BYTES_MAX = 64;
+const LINE_END = 0x0a;
+
+/**
+ * The version that a payload stands for: the payload itself if it is short and printable, and otherwise a hash. A final
+ * line end does not count, because handlers get one in any case.
+ */
+export function versionOf(payload: Uint8Array | null): string {
+  if (payload === null) return "";
+  const bytes = payload.at(-1) === LINE_END ? payload.subarray(0, -1) : payload;
+  const text = bytes.length > SHOWN_BYTES_MAX ? undefined : decodeText(bytes, 0, bytes.length);
+  if (text !== undefined && printableLine(text) === text) return text;
+  return `sha256:${createHash("sha256").update(bytes).digest("hex").slice(0, HASH_DIGITS)}`;
+}
+
+export interface AuditedRequest {
+  readonly name: string;
+  readonly payload?: Uint8Array | null;
+  readonly user: string;
+}
+
+/** Such as `'deploy v2' for alice`. The request is not checked yet. */
+export function auditText({ name, payload = null, user }: AuditedRequest): string {
+  return deploymentText(name.slice(0, 256), versionOf(payload)) + (user && ` for ${userOf(user)}`);
+}

@@ -1,0 +1,42 @@
+/** Reads a large file or a pipe for a command. */
+import { systemErrorText } from "../go_errors.ts";
+import type { FileInput } from "./file_ports.ts";
+import { fromStartDirectory } from "./working_directory.ts";
+
+export async function openInput(path: string): Promise<FileInput> {
+  const explain = (operation: string) => (error: unknown) => {
+    throw new Error(`${operation} ${path}: ${systemErrorText(error)}`, { cause: error });
+  };
+  const file = path === "-" ? undefined : await Deno.open(fromStartDirectory(path)).catch(explain("open"));
+  const info = await file?.stat();
+  if (info?.isDirectory) {
+    file!.close();
+    throw new Error(`${path} is a directory. Pack it into an archive, for example with tar`);
+  }
+  return {
+    size: info?.isFile ? info.size : undefined,
+    read: (buffer) => fill(file ?? Deno.stdin, buffer).catch(explain("read")),
+    hasChanged: async () => info?.isFile === true && isWrittenBetween(info, await file!.stat()),
+    close: () => file?.close(),
+  };
+}
+
+/**
+ * A program such as `cp -p` sets `mtime` back, but it cannot set `ctime`. That also changes when a rename replaces the
+ * file. The open file then loses a link, but keeps its content.
+ */
+function isWrittenBetween(before: Deno.FileInfo, after: Deno.FileInfo): boolean {
+  if (before.mtime?.getTime() !== after.mtime?.getTime()) return true;
+  return before.ctime?.getTime() !== after.ctime?.getTime() && before.nlink === after.nlink;
+}
+
+/** Reads until `buffer` is full, or the file has ended. @returns the number of bytes. */
+async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array): Promise<number> {
+  let length = 0;
+  while (length < buffer.length) {
+    const count = await file.read(buffer.subarray(length));
+    if (count === null) break;
+    length += count;
+  }
+  return length;
+}
