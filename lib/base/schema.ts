@@ -92,12 +92,20 @@ export function repair(schema: Schema, value: unknown, limits = REPAIR_LIMITS): 
     return typeof value === typeof none && value !== Infinity && value !== -Infinity ? value : none;
   }
   const source = typeof value === "object" && value !== null ? value as Record<string, unknown> : {};
-  const fields = properties === undefined
-    ? Object.keys(source).filter(({ length }) => length <= limits.textLength).slice(0, limits.entries).map((
-      key,
-    ) => [key, additionalProperties as Schema] as const)
-    : Object.entries(properties).filter(([key]) => Object.hasOwn(source, key) || required!.includes(key));
-  return Object.fromEntries(fields.map(([key, field]) => [key, repair(field, source[key], limits)]));
+  if (properties === undefined) {
+    const keys = Object.keys(source).filter(({ length }) => length <= limits.textLength);
+    const values = additionalProperties as Schema;
+    return Object.fromEntries(
+      keys.slice(0, limits.entries).map((key) => [key, repair(values, source[key], limits)]),
+    );
+  }
+  const fields: Record<string, unknown> = {};
+  for (const key in properties) {
+    if (Object.hasOwn(source, key) || required!.includes(key)) {
+      fields[key] = repair(properties[key]!, source[key], limits);
+    }
+  }
+  return fields;
 }
 
 /**

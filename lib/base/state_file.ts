@@ -47,6 +47,8 @@ export class StateFile {
   #nextReplaceMs = -Infinity;
   #lastError: StorageError | undefined = undefined;
   #isOutdated = false;
+  /** True if the last write was a sync. Further ones then have nothing to do until a record arrives. */
+  #isSynced = false;
   #isWriting = false;
   #isClosed = false;
 
@@ -115,6 +117,8 @@ export class StateFile {
     else if (this.#isOutdated) {
       this.#wakeAt(this.#nextReplaceMs);
       for (const done of this.#syncs.splice(0)) done(this.#lastError);
+    } else if (this.#isSynced && this.#records.length === 0) {
+      for (const done of this.#syncs.splice(0)) done();
     } else if (this.#syncs.length > 0) this.#write("sync");
     else if (this.#records.length === 0) return;
     else if (nowMs >= this.#nextFlushMs) this.#write("append");
@@ -138,6 +142,7 @@ export class StateFile {
     this.#isWriting = true;
     this.#nextFlushMs = startMs + this.#owner.flushMs;
     this.#storage.write(mode, bytes, (error) => {
+      this.#isSynced = mode === "sync" && error === undefined;
       if (error === undefined) this.#onSuccess(mode, bytes.length);
       else this.#onFailure(mode, error, wasOutdated ? undefined : records, syncs);
       this.#owner.onWritten(mode, error, this.#clock.nowMs() - startMs);

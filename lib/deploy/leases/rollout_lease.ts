@@ -58,6 +58,8 @@ export class RolloutLease {
   readonly #asked = new Map<string, Promise<unknown>>();
   /** The members at which a roll-out waits that could start a host. */
   readonly #contended = new Set<string>();
+  /** The lease and the stamp that each member was sent last. */
+  readonly #sent = new Map<string, { readonly lease: Lease; readonly stamp: number }>();
   #channel: LeaseChannel;
   #lease: Lease;
   #targets: ReadonlySet<string> = new Set();
@@ -254,6 +256,7 @@ export class RolloutLease {
     const services = this.#channel.drainsOf(member).map(serviceClaim);
     const claims = this.#targets.has(member) ? [nameClaim(this.#lease.name), ...services] : [];
     const answer = this.#channel.ask(member, { ...this.#lease, claims }, this.#stamp);
+    this.#sent.set(member, { lease: this.#lease, stamp: this.#stamp });
     this.#asked.set(member, Promise.all([this.#asked.get(member), answer]).then(() => {}));
     const facts = await answer;
     // A target of version 1.4.0 does not know whether the other roll-out could start a host.
@@ -278,7 +281,7 @@ export class RolloutLease {
   }
 
   #renewNext(): void {
-    void this.#renewAtEach(this.#isAnnounced ? this.#nextMembers() : this.#allMembers());
+    void this.#renewAtEach(this.#isAnnounced ? this.#nextMembers() : this.#untoldMembers());
     this.#isAnnounced = true;
     this.#cluster.clock.arm(this.#timer, RENEW_MS);
   }
@@ -289,6 +292,14 @@ export class RolloutLease {
     const first = this.#renewed % all.length;
     this.#renewed += RENEWED_MAX;
     return [...new Set([this.#lease.from, ...all.slice(first), ...all])].slice(0, RENEWED_MAX + 1);
+  }
+
+  /** The hosts that start at once have just been sent the lease. */
+  #untoldMembers(): string[] {
+    return this.#allMembers().filter((member) => {
+      const sent = this.#sent.get(member);
+      return sent?.lease !== this.#lease || sent.stamp !== this.#stamp;
+    });
   }
 
   #allMembers(): string[] {

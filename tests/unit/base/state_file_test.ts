@@ -123,3 +123,20 @@ Deno.test("StateFile: under random stalls and faults, no record is skipped and e
     );
   }
 });
+
+Deno.test("StateFile: a sync does not wait for the disk if no record has arrived since the last one", () => {
+  const { clock, disk, writes, file, count, lines } = counter();
+  let synced = 0;
+  const sync = () => {
+    file.sync((error) => error === undefined && synced++);
+    clock.runFor(1_000);
+  };
+  // The earlier process may not have synced its last lines.
+  sync();
+  sync();
+  deepEqual([writes, synced], [["sync"], 2]);
+  count();
+  clock.runFor(1_000);
+  sync();
+  deepEqual([writes, synced, lines(disk.syncedBytes)], [["sync", "append", "sync"], 3, [1]]);
+});
