@@ -1,18 +1,19 @@
 /** Decides when the leader asks the targets of a transfer again. Each poll costs both sides a connection. */
 
-/** The short pause is a tenth of the time so far, within these limits. */
-const SHORT_MS_MIN = 20;
-const SHORT_MS_MAX = 250;
+const PAUSE_MS_MIN = 20;
+/** The limit as long as nothing tells when the end comes. */
+const BLIND_MS_MAX = 250;
 /** The progress that users see is no older than this. */
-const LONG_MS_MAX = 1_000;
+const PAUSE_MS_MAX = 1_000;
 
 /**
  * The pause is long while the end is far, and short near it, so that the roll-out goes on without delay.
- * @param share how much of the set the slowest host has, from 0 to 1. At 0, nothing tells when the end comes.
+ * @param share how much of the set the slowest host has, from 0 to 0.99.
  */
 export function pollPauseMs(elapsedMs: number, share: number): number {
-  const shortMs = Math.min(SHORT_MS_MAX, Math.max(SHORT_MS_MIN, elapsedMs / 10));
-  const remainingMs = share > 0 ? elapsedMs * (1 - share) / share : 0;
-  // A transfer gains speed, most of all at its start. So the pause is only a part of either time.
-  return Math.max(shortMs, Math.min(LONG_MS_MAX, elapsedMs / 2, remainingMs / 3));
+  // A transfer gains speed, most of all at its start. So the pause is only half of the time so far, or of the rest.
+  const pauseMs = share > 0
+    ? Math.min(PAUSE_MS_MAX, elapsedMs / 2, elapsedMs * (1 - share) / share / 2)
+    : Math.min(BLIND_MS_MAX, elapsedMs / 10);
+  return Math.max(PAUSE_MS_MIN, pauseMs);
 }

@@ -23,3 +23,9 @@ Deno.test("the leader soon sees the end of a transfer, also of one that gains sp
     }
   }
 });
+
+Deno.test("the leader sees the end of a steady transfer within 20 ms", () => {
+  for (let totalMs = 100; totalMs < 100_000; totalMs *= 1.3) {
+    ok(follow(totalMs, (part) => part).lateMs <= 20, `${totalMs} ms`);
+  }
+});
