@@ -1,55 +1,18 @@
 /** Roll-outs that replace the agents themselves, and rollbacks on hosts of version 1.4.0. */
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../../lab/agents.ts";
 import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
-import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
+import { withServiceHosts } from "../support/service_hosts.ts";
 import { allAlive, allPrint, catchingUp, restart, stayAt } from "./deploy_hosts.ts";
 import { testReleased } from "./released.ts";
-
-function upgrading(host: ServiceHost): Record<string, unknown> {
-  const upgrade = { command: `cat >> ${host.directory}/ran`, events: ["user:upgrade"], restarts: "agent" };
-  return { event_handlers: [upgrade, ...catchingUp(host).event_handlers] };
-}
-
-/** The retained values, and the hosts of each version of `deploy`. */
-async function deployments(host: ServiceHost): Promise<unknown> {
-  const lines = (await host.run("deployed", "deploy")).trim().split("\n");
-  return [
-    JSON.parse(await host.run("retained", "-format=json")),
-    lines.map((line) => line.split(/ {2,}/, 3)),
-  ];
-}
-
-/** Does what the package does: when the handler has ended, it restarts the agent with another executable. */
-async function install(host: ServiceHost, binary: string): Promise<void> {
-  const waits = async () => {
-    const { deployed } = JSON.parse(await host.run("status", "-format=json"));
-    return deployed.some(({ state }) => state === "restarting");
-  };
-  await eventually(`${host.name} waits for its restart`, 3 * PATIENCE_MS, waits, 300);
-  await restart(host, binary, upgrading(host));
-}
-
-/** The leader's own version gives the command, as in the manual. It runs on while its agent is replaced. */
-async function replaceAll(hosts: readonly ServiceHost[], binary: string, payload: string): Promise<void> {
-  const { rpc, spec } = hosts[0]!.agent;
-  const args = ["rollout", `-rpc-addr=${rpc}`, "-observe=1s", "upgrade", payload];
-  const [{ code, stdout, stderr }] = await Promise.all([
-    runCommand(spec.binary, args, { timeoutMs: 4 * PATIENCE_MS }),
-    ...hosts.map((host) => install(host, binary)),
-  ]);
-  equal(code, 0, stdout + stderr);
-  match(stdout, new RegExp(`^Done: ${hosts.length} ok`, "m"));
-  await allAlive(hosts);
-  await allPrint(hosts, new RegExp(`^upgrade +${payload} +a, b, c `), "deployed", "upgrade");
-}
+import { deployments, replaceAll, upgrading } from "./self_upgrade.ts";
 
 testReleased(
   "a roll-out upgrades a cluster of 1.4.0 and takes it back, and no deployment is lost or runs again",
   ({ ours, theirs }) =>
     withServiceHosts("127.187.0", async (add) => {
       const hosts = ["a", "b", "c"].map(add);
-      for (const host of hosts) await host.boot(theirs, upgrading(host));
+      for (const host of hosts) await host.boot(theirs, upgrading(host, catchingUp(host)));
       await allAlive(hosts);
       await hosts[1]!.run("event", "-retain", "motd", "hello");
       await hosts[1]!.run("rollout", "-retain", "deploy", "v1");
@@ -65,7 +28,7 @@ testReleased(
       await replace(ours, "new", "new");
       await replace(theirs, "old", "new old");
       // This time, the leader is ahead of its targets.
-      await restart(hosts[0]!, ours, upgrading(hosts[0]!));
+      await restart(hosts[0]!, ours, upgrading(hosts[0]!, catchingUp(hosts[0]!)));
       await allAlive(hosts);
       await replace(ours, "again", "new old again");
     }),
