@@ -3,15 +3,16 @@
  * a user without roll-outs pays for them. It needs root.
  *
  * ```
- * deno run -A scripts/measure/rollout_speed.ts [--only PART,...] [--rounds N] [--against VERSION]
+ * deno run -A scripts/measure/rollout_speed.ts [--only PART,...] [--rounds N] [--against PATH]
  * ```
  * The parts are `released`, `quick`, `ansible` and `costs`. `quick` has the roll-outs of `ansible` without Ansible: no
- * host waits for a second run of its check, so they show the time of the program itself. `--against` names a released
- * version. The default is the latest one.
+ * host waits for a second run of its check, so they show the time of the program itself. `--against` names another
+ * executable. The default is that of the latest release.
  */
+import { resolve } from "node:path";
 import { existing, OURS } from "../../lab/binaries.ts";
 import { parseNames, parseOptions } from "../../lab/arguments.ts";
-import { releasedSerf, RELEASES } from "../check/released.ts";
+import { releasedSerf } from "../check/released.ts";
 import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
 import type { Comparison } from "./rollout_speed/comparison.ts";
 import { measureCosts } from "./rollout_speed/costs.ts";
@@ -30,7 +31,6 @@ const PARTS = {
   costs: measureCosts,
 };
 const PART_NAMES = Object.keys(PARTS) as (keyof typeof PARTS)[];
-const VERSIONS = Object.keys(RELEASES) as (keyof typeof RELEASES)[];
 
 /** Runs this script again with a network and a /run of its own. All its processes end with it. */
 async function runIsolated(): Promise<number> {
@@ -50,16 +50,16 @@ async function main(): Promise<number> {
   const options = parseOptions(Deno.args, [
     "--only PART,...",
     "--rounds N",
-    "--against VERSION",
+    "--against PATH",
     "--isolated",
   ]);
   const parts = parseNames(options.get("--only")?.at(-1), PART_NAMES, "part") ?? ["released", "ansible"];
   const rounds = Number(options.get("--rounds")?.at(-1) ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) throw new RangeError("--rounds needs a whole number above 0");
   const ours = need(OURS ?? `${ROOT}/dist/serf`, "Run 'deno task build'");
-  const [version] = parseNames(options.get("--against")?.at(-1), VERSIONS, "released version") ?? [];
+  const other = options.get("--against")?.at(-1);
   const released = need(
-    releasedSerf(version && RELEASES[version]),
+    other === undefined ? releasedSerf() : resolve(other),
     "Run 'deno run -A scripts/check/released.ts'",
   );
   if (parts.includes("ansible")) {
