@@ -4,6 +4,7 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { HostFiles } from "../files/host_files.ts";
 import { versionIn } from "../model/entry.ts";
 import {
+  belongsTo,
   byRevision,
   changesGoodVersion,
   eventPlaceOf,
@@ -13,7 +14,6 @@ import {
   isMarkedBy,
   type KnownRelease,
   type PastRun,
-  type Release,
 } from "../model/release.ts";
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
@@ -57,7 +57,10 @@ export class HostHistory {
     return runs;
   }
 
-  /** The roll-outs of the log, and the releases of which only a run tells: events, and roll-outs of older leaders. */
+  /**
+   * The roll-outs of the log, and the releases of which only a run tells: events, and roll-outs of older leaders. The
+   * oldest first.
+   */
   releasesOf(name: string): KnownRelease[] {
     const { records } = this.#host;
     const logged = records.releases.of(name).releases.map(({ atMs, role, end: _, ...release }) => ({
@@ -81,7 +84,7 @@ export class HostHistory {
         };
       },
     );
-    return [...logged, ...others];
+    return [...logged, ...others].sort(byRevision);
   }
 
   /** The newest release that this member knows, for a survey. */
@@ -125,7 +128,7 @@ export class HostHistory {
     if (run.intent === "repair" && (before === undefined || isSameVersion(before.recorded, recorded))) {
       return undefined;
     }
-    return this.releasesOf(name).sort(byRevision).findLast((release) => belongsTo(run, release));
+    return this.releasesOf(name).findLast((release) => belongsTo(run, release));
   }
 
   /** @param before if set, the retained value counts only if it is older. */
@@ -189,16 +192,10 @@ export class HostHistory {
   }
 
   #newestRelease(name: string): KnownRelease | undefined {
-    return this.releasesOf(name).sort(byRevision).findLast(({ isWithdrawn }) => !isWithdrawn);
+    return this.releasesOf(name).findLast(({ isWithdrawn }) => !isWithdrawn);
   }
 
   #age({ atMs }: { readonly atMs: number }): number {
     return Math.max(0, Math.round(this.#host.clock.wallMs() - atMs));
   }
-}
-
-/** True if a run has the version of a release, and is not older. */
-function belongsTo(run: MarkedRun, release: Release): boolean {
-  return run.place !== undefined && !isNewer(release.place, run.place) &&
-    isCompatible(identityOf(run), identityOf(release));
 }

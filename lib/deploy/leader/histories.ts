@@ -6,7 +6,8 @@ import { isHashedVersion } from "../model/labels.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { HISTORY, type HostFacts, PAYLOAD, RUNS } from "../peers/calls.ts";
-import { withIntents } from "../records/older_runs.ts";
+import { askTwice } from "../peers/peer_calls.ts";
+import { withIntents, withLastRelease } from "../records/older_runs.ts";
 import { type ClusterHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
 import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -28,7 +29,7 @@ export async function askHistory(
   const asked = new Set([cluster.roster.localMember().name, ...facts.keys()]);
   const answers = await cluster.calls.askEach(
     [...asked],
-    async (member) => await ask(member) ?? await ask(member),
+    (member) => askTwice(() => ask(member)),
   );
   const targets = new Set(members.targets);
   const entry = retained.table.valueOf(name);
@@ -66,19 +67,13 @@ export async function askMember(
     : await calls.ask(member, RUNS, { name, detail: "history" });
   if (reply === undefined) return undefined;
   const { runs = [], hasRetained = false } = reply.names[0] ?? {};
-  // If this member has recorded the host's last roll-out as a release, it was no rollback, even to an earlier version.
   const logged = records.releases.of(name).releases.findLast(({ targets }) =>
     targets?.includes(member) ?? true
   );
   const heard = reply.heard.findLast(({ isTarget }) => isTarget);
   const isLogged = (run: RunSummary) => [logged, heard].every((each) => each?.version === run.version);
-  const others = runs.findIndex((run) => !isLogged(run));
-  const oldestLogged = (others < 0 ? runs.length : others) - 1;
-  const told = runs.map((run, index) =>
-    index === oldestLogged ? { ...run, intent: "release" as const } : run
-  );
   return {
-    runs: withIntents(told.reverse()),
+    runs: withIntents(withLastRelease(runs.toReversed(), isLogged)),
     releases: [],
     heard: reply.heard,
     running: [],

@@ -18,7 +18,7 @@ import type { Revision } from "../model/revision.ts";
 import { identityOf, isCompatible, labelOf } from "../model/version_identity.ts";
 import { type HostFacts, MARK_RUNS, RECORD_RELEASE, type StartIntent } from "../peers/calls.ts";
 import { peersOf } from "../peers/cluster.ts";
-
+import { askTwice } from "../peers/peer_calls.ts";
 import type { Fleet } from "./fleet.ts";
 import { askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -157,7 +157,7 @@ export class ReleaseRecorder {
   }
 
   /** Lets the targets of a rollback mark what it takes back. @param until the revision of its first turn. */
-  async markRuns({ targets }: RolloutPlan, until: Revision): Promise<void> {
+  async sendMarks({ targets }: RolloutPlan, until: Revision): Promise<void> {
     const { calls, roster } = this.#leader.cluster;
     const mark = markOf(this.#settings, until);
     const request = {
@@ -169,8 +169,7 @@ export class ReleaseRecorder {
     const notice = { name: request.name, mark: { versions: [], until } };
     const others = peersOf(roster).filter((member) => !marking.has(member));
     void calls.askEach(others, (member) => calls.ask(member, MARK_RUNS, notice));
-    const ask = (member: string) => calls.ask(member, MARK_RUNS, request);
-    await calls.askEach(targets, async (member) => await ask(member) ?? await ask(member));
+    await calls.askEach(targets, (member) => askTwice(() => calls.ask(member, MARK_RUNS, request)));
   }
 
   /** What a host records with its run. */

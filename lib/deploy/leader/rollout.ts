@@ -101,7 +101,7 @@ export class Rollout {
     const back = await rollbackSettings(leader, settings, history, mark);
     const rollback = await Rollout.#plan(leader, listener, back);
     // The marks come first. If this rollback ends early, or no host must run, the next one still finds them.
-    if (!request.dryRun) await rollback.#recorder.markRuns(rollback.plan, rollback.#recorder.nextRevision());
+    if (!request.dryRun) await rollback.#recorder.sendMarks(rollback.plan, rollback.#recorder.nextRevision());
     return rollback;
   }
 

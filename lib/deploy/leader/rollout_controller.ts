@@ -171,7 +171,7 @@ export class RolloutController {
     if (recorder.request !== undefined) lease.setRequest(recorder.request);
     lease.startRenewing(revision.stamp);
     this.deadline.reset();
-    if (isRollback(state.settings)) await recorder.markRuns(state.plan, this.#firstTurn);
+    if (isRollback(state.settings)) await recorder.sendMarks(state.plan, this.#firstTurn);
   }
 
   /** Gets the lease, or else waits until the roll-out that holds it has ended. @returns true in the second case. */
@@ -320,7 +320,7 @@ export class RolloutController {
       if (await lease.acquire(state.plan.targets, true) !== undefined) {
         return await this.#waitForTurn(true) ? undefined : "over";
       }
-      await recorder.markRuns(state.plan, this.#firstTurn!);
+      await recorder.sendMarks(state.plan, this.#firstTurn!);
     }
     await lease.confirm();
     let step = this.#decide();

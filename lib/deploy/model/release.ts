@@ -171,3 +171,9 @@ export function bestRecord<T extends Pick<Release, "files" | "isAmended">>(recor
 export function byRevision(a: { readonly place: Revision }, b: { readonly place: Revision }): number {
   return Number(isNewer(a.place, b.place)) - Number(isNewer(b.place, a.place));
 }
+
+/** True if a run has the version of a release, and is not older. */
+export function belongsTo(run: Pick<PastRun, "version" | "files" | "place">, release: Release): boolean {
+  return run.place !== undefined && !isNewer(release.place, run.place) &&
+    isCompatible(identityOf(run), identityOf(release));
+}

@@ -96,6 +96,11 @@ export class PeerCalls {
   }
 }
 
+/** Repeats a request once if it gets no answer. A member leaves some unanswered when it is busy. */
+export async function askTwice<Reply>(ask: () => Promise<Reply | undefined>): Promise<Reply | undefined> {
+  return await ask() ?? await ask();
+}
+
 /** The first items that fit into this number of bytes of a reply, but at least one. */
 export function fitting<T>(items: readonly T[], bytes: number): T[] {
   return items.slice(

@@ -34,3 +34,14 @@ export function withIntents<T extends Run>(
   }
   return read;
 }
+
+/**
+ * A roll-out that a newer member has recorded as a release was no rollback, even if the host has had its version before.
+ * Gives that intent to the first of its runs.
+ * @param runs the oldest first.
+ * @param isLogged true if a run has the version of that roll-out, which is the host's last one.
+ */
+export function withLastRelease<T extends Run>(runs: readonly T[], isLogged: (run: T) => boolean): T[] {
+  const first = runs.findLastIndex((run) => !isLogged(run)) + 1;
+  return runs.map((run, index) => index === first ? { ...run, intent: "release" } : run);
+}

@@ -5,7 +5,7 @@
  */
 import { shellWord } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { bestRecord, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
+import { belongsTo, bestRecord, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { hashRevision, isSameRevision, type Revision } from "../model/revision.ts";
 import { versionText } from "../model/run_text.ts";
 import {
@@ -94,11 +94,7 @@ function withVersion(releases: readonly KnownRelease[], version: string | undefi
 
 /** The release to which a run belongs: the last one of its version, up to the run. */
 export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): KnownRelease | undefined {
-  const { version, place } = run;
-  if (place === undefined) return undefined;
-  return withVersion(releases, version).findLast((release) =>
-    isCompatible(identityOf(release), identityOf(run)) && !isNewer(release.place, place)
-  );
+  return withVersion(releases, run.version).findLast((release) => belongsTo(run, release));
 }
 
 /**

@@ -15,7 +15,7 @@ import { userOf } from "../model/labels.ts";
 import type { RolloutStopped, RolloutView } from "../model/progress.ts";
 import { REPLY_BYTES_MAX, RUNS, type RunsReply, STOP, WATCH } from "../peers/calls.ts";
 import { type Cluster, isCallable } from "../peers/cluster.ts";
-import { fitting, type PeerCall } from "../peers/peer_calls.ts";
+import { askTwice, fitting, type PeerCall } from "../peers/peer_calls.ts";
 import type { RetainedTable } from "../retained/retained_table.ts";
 import { checkName } from "../retained/retained_values.ts";
 import { deploymentOf, withoutReason, withTakenBack } from "./run_groups.ts";
@@ -93,7 +93,7 @@ export class Survey {
   async watch(leader: string, id: number, known: number): Promise<RolloutView> {
     const { calls } = this.#cluster;
     const ask = () => calls.ask(leader, WATCH, { id, known });
-    const reply = await ask() ?? await ask();
+    const reply = await askTwice(ask);
     const lease = reply === undefined
       ? this.#leases.running.find(({ ownerId }) => ownerId === id)
       : undefined;

@@ -8,7 +8,6 @@ import type { GrantedLeases } from "../leases/granted_leases.ts";
 import { SENDER_LENGTH_MAX } from "../model/entry.ts";
 import { failureOf } from "../model/failure.ts";
 import { requesterText, userOf } from "../model/labels.ts";
-import { byRevision } from "../model/release.ts";
 import type { Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import {
@@ -141,7 +140,7 @@ export class SurveyAnswers {
       fitting(items.toReversed(), REPLY_BYTES_MAX * share).reverse();
     return {
       runs: newest(history.runsOf(name, this.#state.allRuns(name)), 0.55),
-      releases: newest(history.releasesOf(name).sort(byRevision), 0.3),
+      releases: newest(history.releasesOf(name), 0.3),
       heard: newest(this.#heard.of(name), 0.08),
       running: [...this.#leader.runningReleases(name), ...this.#runningForOlderLeader(name)],
       hasRetained: this.#state.retainedHandlersOf(name).length > 0,
