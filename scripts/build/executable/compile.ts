@@ -11,6 +11,29 @@ const FALLBACK_TARGET = "x86_64-unknown-linux-gnu";
 const FALLBACK_DENO = "2.4.2";
 
 /**
+ * These V8 flags reduce the memory of an agent:
+ * - The space for new objects grows to 4 MiB, not to 16 MiB. With 1 MiB, a flood of events takes a quarter more CPU
+ *   time, and 8 MiB are no faster than 4.
+ * - V8 collects garbage when the heap has grown by half. By default, it waits longer.
+ * - `--expose-gc` lets lib/daemon/idle_collector.ts start a collection when the agent is idle.
+ *
+ * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, `--max-opt` saves
+ * no memory, and further settings of the compilers and the garbage collector do not save CPU time at many events.
+ */
+const MEMORY_FLAGS = [
+  "--max-semi-space-size=4",
+  "--no-parallel-scavenge",
+  "--heap-growing-percent=50",
+  "--expose-gc",
+];
+
+/**
+ * V8 optimizes a function later than by default, which is after 400 and 3 000 calls. A roll-out or a transfer calls
+ * hundreds of functions just that often, and their optimization costs more than it saves.
+ */
+const COMPILER_FLAGS = ["--invocation-count-for-maglev=5000", "--invocation-count-for-turbofan=15000"];
+
+/**
  * The options with which Deno runs the program. `deno compile` stores them in the executable.
  *
  * With less than `--allow-all`, Deno refuses paths in /dev and /proc, such as /dev/log and /dev/stdin. A shorter list
@@ -19,15 +42,6 @@ const FALLBACK_DENO = "2.4.2";
  * `--no-code-cache` turns off Deno's own code cache. Its file has a predictable name in a directory that every user can
  * write to. So any user could put code there, and an agent that runs as root would execute it. The executable contains
  * its own code cache: code_cache.ts.
- *
- * The V8 flags reduce the memory of an agent:
- * - The space for new objects grows to 4 MiB, not to 16 MiB. With 1 MiB, a flood of events takes a quarter more CPU
- *   time, and 8 MiB are no faster than 4.
- * - V8 collects garbage when the heap has grown by half. By default, it waits longer.
- * - `--expose-gc` lets lib/daemon/idle_collector.ts start a collection when the agent is idle.
- *
- * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, `--max-opt` saves
- * no memory, and further settings of the compilers and the garbage collector do not save CPU time at many events.
  */
 export const RUNTIME_OPTIONS: readonly string[] = [
   "--allow-all",
@@ -37,7 +51,7 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   "--no-config",
   "--no-code-cache",
   "--unstable-net",
-  "--v8-flags=--max-semi-space-size=4,--no-parallel-scavenge,--heap-growing-percent=50,--expose-gc",
+  `--v8-flags=${[...MEMORY_FLAGS, ...COMPILER_FLAGS].join()}`,
 ];
 
 /** The files of a bundle that an executable contains. */
