@@ -279,7 +279,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
 
   async #serve(): Promise<void> {
     while (this.isOpen) {
-      const chunk = await this.#connection.read();
+      const chunk = await this.#connection.read(this.#isUploading);
       if (chunk === null) return this.#onEndOfStream();
       this.onBytes(chunk);
       // Also after the session was closed, wait for the current request, because its error must be caught.
@@ -289,9 +289,13 @@ export class RpcSession implements BudgetedClient, EvictableClient {
         await this.#waitUntilFree();
         this.outbox.compose(this.#handleRequests);
       }
-      this.#decoder.retain(this.upload?.isOver === false);
+      this.#decoder.retain(this.#isUploading);
       this.#account.update();
     }
+  }
+
+  get #isUploading(): boolean {
+    return this.upload?.isOver === false;
   }
 
   /**

@@ -12,7 +12,7 @@ const NODE_BYTES_MAX = Deno.version.deno.startsWith("2.4.") ? Infinity : 8 * 102
  * V8 lets 64 MiB of unused buffers gather before it collects them. A collection of the young generation takes less than a
  * millisecond, so one is requested each time WebCrypto has copied this number of bytes.
  */
-const COLLECT_BYTES = 2 * 1024 * 1024;
+const COLLECT_BYTES = 6 * 1024 * 1024;
 const TAG_BYTES = 16;
 
 type Bytes = Uint8Array<ArrayBuffer>;

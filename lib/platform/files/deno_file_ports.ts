@@ -1,12 +1,19 @@
 /** Large files with Deno's functions. */
+import { reuseFreedBlocks } from "../process/c_library.ts";
 import { DenoFileCrypto } from "./deno_file_crypto.ts";
 import { DenoFileDisk, freeBytesOf } from "./deno_file_disk.ts";
 import type { FilePorts } from "./file_ports.ts";
 import { absolutePath } from "./working_directory.ts";
 
+/** The largest buffer for a piece: WebCrypto doubles its size to append the tag. */
+const BLOCK_BYTES = 2 * 1024 * 1024;
+
 export const FILE_PORTS: FilePorts = {
   crypto: new DenoFileCrypto(),
-  openDisk: (path) => new DenoFileDisk(path === undefined ? undefined : absolutePath(path)),
+  openDisk(path) {
+    reuseFreedBlocks(BLOCK_BYTES);
+    return new DenoFileDisk(path === undefined ? undefined : absolutePath(path));
+  },
   freeBytesAt,
 };
 

@@ -30,6 +30,7 @@ const FUNCTIONS = {
   flock: { parameters: ["i32", "i32"], result: "i32" },
   close: { parameters: ["i32"], result: "i32" },
   malloc_trim: { parameters: ["usize"], result: "i32" },
+  mallopt: { parameters: ["i32", "i32"], result: "i32" },
   pause: { parameters: [], result: "i32", nonblocking: true },
 } as const;
 type Library = Deno.DynamicLibrary<typeof FUNCTIONS>;
@@ -38,6 +39,8 @@ type Library = Deno.DynamicLibrary<typeof FUNCTIONS>;
 const CLOCK_MONOTONIC = 1;
 const LOCK_EX = 2;
 const LOCK_NB = 4;
+const M_TRIM_THRESHOLD = -1;
+const M_MMAP_THRESHOLD = -3;
 const O_RDONLY = 0;
 const RLIMIT_NOFILE = 7;
 const SOL_SOCKET = 1;
@@ -133,6 +136,17 @@ export function isFileLocked(path: string): boolean | undefined {
 /** Returns the C library's free memory to the system. By itself, it returns only that at the end of its heap. */
 export function trimHeap(): void {
   withLibrary(({ malloc_trim: trim }) => trim(0n));
+}
+
+/**
+ * Makes the C library reuse the memory of freed blocks up to this size, and keep four of them. By itself, it returns them
+ * to the system, which must then clear new pages for the next ones. {@linkcode trimHeap} still returns them.
+ */
+export function reuseFreedBlocks(bytes: number): void {
+  withLibrary(({ mallopt }) => {
+    mallopt(M_MMAP_THRESHOLD, bytes);
+    mallopt(M_TRIM_THRESHOLD, 4 * bytes);
+  });
 }
 
 /** Makes a thread of Deno's pool wait until the process ends. */
