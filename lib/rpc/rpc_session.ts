@@ -49,6 +49,8 @@ import { RpcErrorText } from "./rpc_error.ts";
 export const REQUEST_BYTES_MAX = 1 << 20;
 /** The maximum size of a request from a client that is not authenticated yet, in bytes. */
 export const EARLY_REQUEST_BYTES_MAX = 1 << 16;
+/** The buffers that an upload needs beside those of the session: one for reads, and one for a piece. */
+const UPLOAD_BYTES = 1 << 20;
 /** The time that a client has to read the last replies of a session. Then the server closes the connection. */
 const LINGER_MS = 2_000;
 
@@ -121,7 +123,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get bufferedBytes(): number {
-    return this.outbox.bufferedBytes + this.#decoder.ownBytes;
+    return this.outbox.bufferedBytes + this.#decoder.ownBytes + (this.#isUploading ? UPLOAD_BYTES : 0);
   }
 
   get transferredBytes(): number {

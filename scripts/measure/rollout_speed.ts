@@ -60,7 +60,7 @@ async function main(): Promise<number> {
   const other = options.get("--against")?.at(-1);
   const released = need(
     other === undefined ? releasedSerf() : resolve(other),
-    "Run 'deno run -A scripts/check/released.ts'",
+    "Correct --against, or build the releases with 'deno run -A scripts/check/released.ts'",
   );
   if (parts.includes("ansible")) {
     need(ANSIBLE_PLAYBOOK, "Install ansible-core");

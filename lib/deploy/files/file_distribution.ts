@@ -10,7 +10,7 @@ import { sleep } from "../../support/timing.ts";
 import type { TransferView } from "../model/transfer_view.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { OFFER, OFFER_MS, STALL_MS } from "./calls.ts";
-import { pollPauseMs } from "./poll_pause.ts";
+import { PollPause } from "./poll_pause.ts";
 
 /** In a large fleet, the leader asks no more hosts than this in a second. */
 const HOSTS_PER_SECOND = 200;
@@ -82,10 +82,11 @@ export class FileDistribution {
     clock.arm(this.#renewal, OFFER_MS / 3);
     await this.#ask(members);
     this.#receivers = members.filter((member) => !this.#hosts.get(member)!.isWhole);
+    const pause = new PollPause();
     for (let waiting = this.#receivers; !isEnding(); await this.#ask(waiting)) {
       waiting = waiting.filter((member) => this.#isFetching(this.#hosts.get(member)!));
       if (waiting.length === 0) break;
-      const pauseMs = pollPauseMs(clock.nowMs() - this.#beganMs, this.#lowestShare(waiting));
+      const pauseMs = pause.nextMs(clock.nowMs() - this.#beganMs, this.#lowestShare(waiting));
       await sleep(clock, Math.max(pauseMs, 1_000 * waiting.length / HOSTS_PER_SECOND));
     }
     this.#endedMs = clock.nowMs();
@@ -100,12 +101,20 @@ export class FileDistribution {
     void calls.askEach([...this.#hosts.keys()], (member) => calls.ask(member, OFFER, this.#offer));
   }
 
-  #shareOf({ isWhole, presentBytes }: Receiver): number {
-    return isWhole ? 1 : Math.min(0.99, Math.max(0, presentBytes / Math.max(1, totalBytes(this.#set!))));
+  /** For the view, which shows 100 % only for a whole set. */
+  #shareOf(host: Receiver): number {
+    return host.isWhole ? 1 : Math.min(0.99, this.#presentShare(host));
+  }
+
+  #presentShare({ presentBytes }: Receiver): number {
+    return Math.max(0, presentBytes / Math.max(1, totalBytes(this.#set!)));
   }
 
   #lowestShare(members: readonly string[]): number {
-    return members.reduce((lowest, member) => Math.min(lowest, this.#shareOf(this.#hosts.get(member)!)), 1);
+    return members.reduce(
+      (lowest, member) => Math.min(lowest, this.#presentShare(this.#hosts.get(member)!)),
+      1,
+    );
   }
 
   #isFetching(host: Receiver): boolean {

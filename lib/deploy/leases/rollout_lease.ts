@@ -294,7 +294,7 @@ export class RolloutLease {
     return [...new Set([this.#lease.from, ...all.slice(first), ...all])].slice(0, RENEWED_MAX + 1);
   }
 
-  /** The hosts that start at once have just been sent the lease. */
+  /** The members that were not sent the present lease yet. A host that has just started was sent it. */
   #untoldMembers(): string[] {
     return this.#allMembers().filter((member) => {
       const sent = this.#sent.get(member);

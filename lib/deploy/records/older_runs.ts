@@ -36,10 +36,10 @@ export function withIntents<T extends Run>(
 }
 
 /**
- * A roll-out that a newer member has recorded as a release was no rollback, even if the host has had its version before.
- * Gives that intent to the first of its runs.
+ * Corrects the runs of a host whose last roll-out a newer member has recorded as a release. The first run with that
+ * roll-out's version gets the intent `release`. Otherwise it would count as a rollback if the host has had the version before.
  * @param runs the oldest first.
- * @param isLogged true if a run has the version of that roll-out, which is the host's last one.
+ * @param isLogged true if a run has that version.
  */
 export function withLastRelease<T extends Run>(runs: readonly T[], isLogged: (run: T) => boolean): T[] {
   const first = runs.findLastIndex((run) => !isLogged(run)) + 1;

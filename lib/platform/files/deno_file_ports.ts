@@ -5,8 +5,8 @@ import { DenoFileDisk, freeBytesOf } from "./deno_file_disk.ts";
 import type { FilePorts } from "./file_ports.ts";
 import { absolutePath } from "./working_directory.ts";
 
-/** The largest buffer for a piece: WebCrypto doubles its size to append the tag. */
-const BLOCK_BYTES = 2 * 1024 * 1024;
+/** More than the largest buffer for a piece. WebCrypto doubles that to about 1 MiB when it appends the tag. */
+const BLOCK_BYTES = 1_200_000;
 
 export const FILE_PORTS: FilePorts = {
   crypto: new DenoFileCrypto(),

@@ -103,7 +103,7 @@ export class QueuedConnection implements StreamConnection {
   #resizeReadBuffer(count: number, sizeMax: number): void {
     const size = this.#readBuffer.length;
     if (count === size && size < sizeMax) this.#readBuffer = new Uint8Array(size * 2);
-    else if (size > READ_BYTES_FIRST && Math.max(count, this.#lastReadBytes) < size / 8) {
+    else if (size > sizeMax || size > READ_BYTES_FIRST && Math.max(count, this.#lastReadBytes) < size / 8) {
       this.#readBuffer = new Uint8Array(READ_BYTES_FIRST);
     }
     this.#lastReadBytes = count;

@@ -139,8 +139,9 @@ export function trimHeap(): void {
 }
 
 /**
- * Makes the C library reuse the memory of freed blocks up to this size, and keep four of them. By itself, it returns them
- * to the system, which must then clear new pages for the next ones. {@linkcode trimHeap} still returns them.
+ * Makes the C library reuse the memory of freed blocks up to this size. By itself, it soon returns them to the system,
+ * which must then clear new pages for the next ones. This replaces its adaptive limits in the whole process. Each thread
+ * then keeps up to four free blocks, and {@linkcode trimHeap} returns only those of the main thread.
  */
 export function reuseFreedBlocks(bytes: number): void {
   withLibrary(({ mallopt }) => {

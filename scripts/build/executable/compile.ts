@@ -17,8 +17,8 @@ const FALLBACK_DENO = "2.4.2";
  * - V8 collects garbage when the heap has grown by half. By default, it waits longer.
  * - `--expose-gc` lets lib/daemon/idle_collector.ts start a collection when the agent is idle.
  *
- * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, `--max-opt` saves
- * no memory, and further settings of the compilers and the garbage collector do not save CPU time at many events.
+ * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, and `--max-opt`
+ * saves no memory. No further flag saves CPU time in a flood of events.
  */
 const MEMORY_FLAGS = [
   "--max-semi-space-size=4",

@@ -1,10 +1,11 @@
-import { pollPauseMs } from "../../../lib/deploy/files/poll_pause.ts";
+import { PollPause } from "../../../lib/deploy/files/poll_pause.ts";
 import { ok } from "../../support/assert.ts";
 
 /** Polls a transfer that ends after `totalMs`. `shareAt` gets the part of that time that has passed. */
 function follow(totalMs: number, shareAt: (part: number) => number) {
+  const pause = new PollPause();
   let [polls, nowMs] = [0, 0];
-  for (; nowMs < totalMs; polls++) nowMs += pollPauseMs(nowMs, shareAt(nowMs / totalMs));
+  for (; nowMs < totalMs; polls++) nowMs += pause.nextMs(nowMs, shareAt(nowMs / totalMs));
   return { polls, lateMs: nowMs - totalMs };
 }
 
@@ -28,4 +29,8 @@ Deno.test("the leader sees the end of a steady transfer within 20 ms", () => {
   for (let totalMs = 100; totalMs < 100_000; totalMs *= 1.3) {
     ok(follow(totalMs, (part) => part).lateMs <= 20, `${totalMs} ms`);
   }
+});
+
+Deno.test("the leader polls about four times in a second while the last piece does not come", () => {
+  ok(follow(60_000, () => 0.999).polls <= 270);
 });
