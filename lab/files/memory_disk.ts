@@ -2,7 +2,14 @@
 import { createHash } from "node:crypto";
 import { concatBytes, NO_BYTES } from "../../lib/base/bytes.ts";
 import type { Random } from "../../lib/base/ports.ts";
-import type { DiskEntry, FileCrypto, FileDisk, FileInput, FilePorts } from "../../lib/platform/platform.ts";
+import type {
+  DiskEntry,
+  DiskRoom,
+  FileCrypto,
+  FileDisk,
+  FileInput,
+  FilePorts,
+} from "../../lib/platform/platform.ts";
 import {
   CIPHER_NONCE_BYTES,
   CIPHER_OVERHEAD_BYTES,
@@ -166,8 +173,9 @@ export class MemoryFilePorts implements FilePorts {
     return this.disk.open(path === undefined);
   }
 
-  freeBytesAt(): Promise<number> {
-    return Promise.resolve(this.disk.freeBytes);
+  roomAt(): Promise<DiskRoom | undefined> {
+    const { freeBytes, capacityBytes: diskBytes } = this.disk;
+    return Promise.resolve(diskBytes === Infinity ? undefined : { freeBytes, diskBytes });
   }
 
   openInput(path: string): Promise<FileInput> {

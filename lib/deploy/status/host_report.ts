@@ -2,6 +2,7 @@
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { DeploymentReport } from "../../health/deployments.ts";
 import type { Installation, KeptSet, RunFailure } from "../../health/installations.ts";
+import type { DiskRoom } from "../../platform/platform.ts";
 import type { FileSupport } from "../files/open_store.ts";
 import { usesOf } from "../files/set_policy.ts";
 import { countedChecks, countedServices } from "../host/counted_checks.ts";
@@ -17,7 +18,7 @@ import { begunRuns, isSameVersion } from "../records/record.ts";
 const NAMES_MAX = 16;
 const SERVICES_MAX = 8;
 
-export type DiskReport = Pick<DeploymentReport, "keptSets" | "freeBytes">;
+export type DiskReport = Pick<DeploymentReport, "keptSets" | "freeBytes" | "diskBytes">;
 
 export class HostReport {
   readonly #host: Host;
@@ -54,8 +55,7 @@ export class HostReport {
   /** Looks for the kept files, and for the room on the disk. */
   async inspectDisk(): Promise<DiskReport> {
     const keptSets = (await Promise.all(this.#names.map((name) => this.#keptSets(name)))).flat();
-    const freeBytes = await this.#freeBytes();
-    return { ...keptSets.length > 0 && { keptSets }, ...freeBytes < Infinity && { freeBytes } };
+    return { ...keptSets.length > 0 && { keptSets }, ...await this.#room() };
   }
 
   get #names(): string[] {
@@ -117,9 +117,9 @@ export class HostReport {
     );
   }
 
-  async #freeBytes(): Promise<number> {
+  async #room(): Promise<DiskRoom | undefined> {
     const { platform, directory } = this.#support;
-    return directory === undefined ? Infinity : await (await platform.filePorts()).freeBytesAt(directory);
+    return directory === undefined ? undefined : await (await platform.filePorts()).roomAt(directory);
   }
 }
 

@@ -106,8 +106,9 @@ export function lacksRoom({ freeBytes = Infinity }: AgentReport): boolean {
   return freeBytes < ROOM_BYTES_MIN;
 }
 
-export function isDiskFull({ freeBytes = Infinity }: AgentReport): boolean {
-  return freeBytes < FULL_DISK_BYTES;
+/** A very small disk, such as a tmpfs for the snapshot alone, is full only if less than a tenth of it is free. */
+export function isDiskFull({ freeBytes = Infinity, diskBytes = Infinity }: AgentReport): boolean {
+  return freeBytes < FULL_DISK_BYTES && freeBytes <= diskBytes / 10;
 }
 
 /** True if the service has failed before the run began, although the run before it had succeeded. */

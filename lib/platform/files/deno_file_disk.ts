@@ -1,7 +1,7 @@
 /** The directory of lib/files on a real disk. */
 import { statfs, type StatsFs } from "node:fs";
 import { systemErrorText } from "../go_errors.ts";
-import type { DiskEntry, FileDisk, NewFile } from "./file_ports.ts";
+import type { DiskEntry, DiskRoom, FileDisk, NewFile } from "./file_ports.ts";
 import { lstatOrUndefined, writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
 import {
@@ -124,8 +124,9 @@ export class DenoFileDisk implements FileDisk {
   }
 
   async freeBytes(): Promise<number> {
-    const known = await this.#creation?.then(freeBytesOf, () => undefined);
-    return known ?? await freeBytesOf(await this.#ensureDirectory()) ?? Infinity;
+    const known = await this.#creation?.then(roomOf, () => undefined);
+    const room = known ?? await roomOf(await this.#ensureDirectory());
+    return room?.freeBytes ?? Infinity;
   }
 
   close(): void {
@@ -164,15 +165,17 @@ export class DenoFileDisk implements FileDisk {
   }
 }
 
-export function freeBytesOf(directory: string): Promise<number | undefined> {
+/** Undefined if the directory is missing. */
+export function roomOf(directory: string): Promise<DiskRoom | undefined> {
   return new Promise((resolve) =>
-    statfs(directory, (error, facts) => resolve(error ? undefined : freeBytesIn(facts)))
+    statfs(directory, (error, facts) => resolve(error ? undefined : roomIn(facts)))
   );
 }
 
-/** Some file systems, such as ramfs, report no blocks at all. Their room is unknown. */
-function freeBytesIn({ blocks, bavail, bsize }: StatsFs): number {
-  return blocks === 0 ? Infinity : bavail * bsize;
+/** Some file systems, such as ramfs, report no blocks at all. Their room is unknown, and counts as infinite. */
+function roomIn({ blocks, bavail, bsize }: StatsFs): DiskRoom {
+  if (blocks === 0) return { freeBytes: Infinity, diskBytes: Infinity };
+  return { freeBytes: bavail * bsize, diskBytes: blocks * bsize };
 }
 
 async function readEntries(directory: string): Promise<DiskEntry[]> {

@@ -1,8 +1,8 @@
 /** Large files with Deno's functions. */
 import { reuseFreedBlocks } from "../process/c_library.ts";
 import { DenoFileCrypto } from "./deno_file_crypto.ts";
-import { DenoFileDisk, freeBytesOf } from "./deno_file_disk.ts";
-import type { FilePorts } from "./file_ports.ts";
+import { DenoFileDisk, roomOf } from "./deno_file_disk.ts";
+import type { DiskRoom, FilePorts } from "./file_ports.ts";
 import { absolutePath } from "./working_directory.ts";
 
 /** More than the largest buffer for a piece. WebCrypto doubles that to about 1 MiB when it appends the tag. */
@@ -14,11 +14,12 @@ export const FILE_PORTS: FilePorts = {
     reuseFreedBlocks(BLOCK_BYTES);
     return new DenoFileDisk(path === undefined ? undefined : absolutePath(path));
   },
-  freeBytesAt,
+  roomAt,
 };
 
-async function freeBytesAt(path: string): Promise<number> {
+async function roomAt(path: string): Promise<DiskRoom | undefined> {
   const { dirname } = process.getBuiltinModule("node:path");
   const absolute = absolutePath(path);
-  return await freeBytesOf(absolute) ?? await freeBytesOf(dirname(absolute)) ?? Infinity;
+  const room = await roomOf(absolute) ?? await roomOf(dirname(absolute));
+  return room?.freeBytes === Infinity ? undefined : room;
 }

@@ -7,8 +7,14 @@ export interface FilePorts {
    * @param path undefined for a temporary directory, which {@linkcode FileDisk.close} removes.
    */
   openDisk(path: string | undefined): FileDisk;
-  /** The room for a directory, which need not exist yet. Infinity if the system does not tell it. */
-  freeBytesAt(path: string): Promise<number>;
+  /** The room for a directory, which need not exist yet. Undefined if the system does not tell it. */
+  roomAt(path: string): Promise<DiskRoom | undefined>;
+}
+
+export interface DiskRoom {
+  readonly freeBytes: number;
+  /** The size of the whole file system. */
+  readonly diskBytes: number;
 }
 
 /** Holds up the main thread only briefly, so that gossip does not wait. Arguments must not change until the result is there. */
