@@ -33,6 +33,7 @@ testOurs("e2e: the frequent commands load no module of Node.js", (ours) =>
     const directory = await Deno.makeTempDir();
     const config = {
       token_dir: `${directory}/tokens`,
+      snapshot_path: `${directory}/snapshot`,
       event_handlers: ["query:slow=sleep 3; echo late", {
         command: "true",
         events: ["user:ship"],
