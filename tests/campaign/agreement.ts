@@ -19,6 +19,8 @@ const CHANCE_ROUNDS = 12;
 const ISOLATING_FAULTS: readonly FaultName[] = [
   "crash",
   "restart",
+  // It restarts members too.
+  "tcp-only",
   "container",
   "outage",
   "power",

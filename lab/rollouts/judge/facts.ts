@@ -63,7 +63,7 @@ export function ledRunsOf(world: World): LedRun[] {
 function ledRunOf(run: Run, command: Command, rollouts: readonly Command[]): LedRun {
   const { host, handler, services, startMs } = run;
   const drainMs = parseGoDuration(handler.drain ?? "0s");
-  // The host can have left DNS for its previous run, or for one that this has replaced in its drain.
+  // The host can have left DNS for its previous run, or for a roll-out or catch-up that this has replaced in its drain.
   const previousMs = host.runs.findLast(({ number }) => number < run.number)?.startMs ?? 0;
   const replaced = rollouts.flatMap(({ results }) => results).findLast(({ member, text, atMs }) =>
     member === host.name && text.includes("has replaced it") && atMs <= startMs
@@ -72,6 +72,7 @@ function ledRunOf(run: Run, command: Command, rollouts: readonly Command[]): Led
     command.startMs,
     previousMs,
     replaced?.atMs ?? 0,
+    host.abortedCatchUpsMs.findLast((ms) => ms <= startMs) ?? 0,
     startMs - drainMs - GOSSIP_MS,
   );
   const leftMs = (service: string) =>

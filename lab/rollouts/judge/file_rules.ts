@@ -122,8 +122,11 @@ export class FileRules {
     const successes = world.runs.filter(({ handler, outcome, endMs }) =>
       handler.files && outcome === "ok" && endMs <= run.startMs
     );
-    // The selected hosts can be new ones.
-    const hasNoBase = run.files!.size === build.files.size && build.command.has("node");
+    // A command that selects only a new host has nothing to keep.
+    const builtMs = run.host.buildsMs.findLast((ms) => ms <= run.startMs)!;
+    const isNewHost = !successes.some(({ host, endMs }) => host === run.host && endMs >= builtMs);
+    const hasNoBase = run.files!.size === build.files.size && build.command.values("node").length > 0 &&
+      isNewHost;
     expect(
       hasNoBase || successes.length === 0 || successes.some(fits),
       "has kept the files of no earlier success",

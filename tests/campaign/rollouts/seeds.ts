@@ -2,7 +2,11 @@ import { loadRunKind, type RunKind } from "../../../lab/rollouts/run_kinds.ts";
 import { breachLines, totalsOf } from "../../../lab/rollouts/summary.ts";
 import { deepEqual } from "../../support/assert.ts";
 
-/** Runs these seeds of the checker. @param needed what must have occurred, so that the seeds prove something. */
+/**
+ * Runs these seeds of the checker.
+ * @param needed what must have occurred, so that the seeds prove something. Some of it is rare, so further seeds run
+ * until it has occurred, up to five times as many.
+ */
 export async function assertSeeds(
   from: number,
   count: number,
@@ -11,10 +15,15 @@ export async function assertSeeds(
 ): Promise<void> {
   const newRun = await loadRunKind(kind);
   const outcomes = [];
-  for (let seed = from; seed < from + count; seed++) outcomes.push(await newRun(seed).play());
-  const totals = totalsOf(outcomes);
+  const missing = () => {
+    const totals = totalsOf(outcomes);
+    return needed.filter((what) => !totals.has(what));
+  };
+  while (outcomes.length < count || outcomes.length < 5 * count && missing().length > 0) {
+    outcomes.push(await newRun(from + outcomes.length).play());
+  }
   const lines = breachLines(outcomes);
   const command = `deno run -A scripts/check/rollouts.ts ${kind === "random" ? "" : `--${kind} `}--seed SEED`;
   deepEqual(lines, [], [...lines, `To see a timeline: ${command}`].join("\n"));
-  deepEqual(needed.filter((what) => !totals.has(what)), []);
+  deepEqual(missing(), []);
 }
