@@ -1,4 +1,5 @@
 /** Finds false positives: reports that a member has failed, although it runs and all others can reach it. */
+import { Address } from "../../lib/base/address.ts";
 import { AssertionError } from "../../lib/base/assert.ts";
 import type { SerfEvent } from "../../lib/serf/events.ts";
 import type { SimCluster } from "../../lib/sim/sim_cluster.ts";
@@ -70,10 +71,12 @@ export class FalsePositiveChecker {
   /** @throws {AssertionError} when the event reports a false positive. */
   onEvent(observer: SimNode<SerfLife>, event: SerfEvent): void {
     if (event.type !== "member-failed" || this.#watched === "none") return;
-    for (const { name } of event.members) {
+    for (const { name, ip, port } of event.members) {
       const subject = this.#cluster.nodes.find((node) => node.name === name);
       const isStaying = subject?.running === true && subject.life.serf.state === "alive";
-      if (!isStaying || this.#watched === "settled" && this.#hasJustRestarted(subject)) {
+      const isExcused = isStaying && this.#watched === "settled" &&
+        (this.#hasJustRestarted(subject) || isLostElsewhere(subject, Address.fromBytes(ip, port)));
+      if (!isStaying || isExcused) {
         this.confirmed++;
         continue;
       }
@@ -85,4 +88,12 @@ export class FalsePositiveChecker {
   #hasJustRestarted(member: SimNode<SerfLife>): boolean {
     return this.#cluster.world.clock.nowMs() - (this.#restartsMs.get(member) ?? -Infinity) < RESTART_MS;
   }
+}
+
+/**
+ * True if a member has moved from this address, and knows nobody whom it could tell. Its snapshot is empty if it has
+ * crashed right after its first join.
+ */
+function isLostElsewhere({ address, life }: SimNode<SerfLife>, reported: Address | undefined): boolean {
+  return reported?.equals(address) === false && life.serf.members().length === 1;
 }
