@@ -24,24 +24,28 @@ export class OrderRules {
       this.verdicts.expect("order", newer === undefined, run.startMs, `${place} after ${newer?.payload}`);
       this.#once(run, earlier, place);
     }
-    for (const led of this.ledRuns) this.#overtaken(led);
+    for (const command of this.world.rollouts) this.#overtaken(command);
   }
 
-  /** A roll-out has its place while its files travel. So it does not replace one that has begun meanwhile. */
-  #overtaken({ command, host, run }: LedRun): void {
+  /**
+   * A roll-out has its place while its files travel. So it does not replace one that has begun meanwhile: it runs before
+   * that one, or not at all.
+   */
+  #overtaken(command: Command): void {
     const { label, lines, startMs, output } = command;
-    if (command.isRollback || command.values("file").length === 0 || output.includes("Waiting for")) return;
-    if (command.isOld || run.agent.isOld) return;
+    if (command.isRollback || command.isOld) return;
+    if (command.values("file").length === 0 || output.includes("Waiting for")) return;
     const sentMs = lines.find(({ text }) => /^Sending .*: done/.test(text))?.atMs ?? 0;
-    const rivals = this.ledRuns.filter((other) =>
-      other.host === host && other.run.name === run.name && !other.command.isRollback &&
-      !other.command.isOld &&
-      startMs + GOSSIP_MS < other.command.startMs && other.command.startMs < sentMs &&
-      isCalm(this.world, [host, command.host, other.command.host], startMs, run.startMs)
+    const rivals = this.ledRuns.filter(({ command: other, run }) =>
+      run.name === command.name && !other.isRollback && !other.isOld &&
+      startMs + GOSSIP_MS < other.startMs && other.startMs < sentMs
     );
-    for (const { command: rival, run: { number } } of rivals) {
+    for (const { command: rival, host, run: { number } } of rivals) {
+      const own = this.ledRuns.findLast((led) => led.command === command && led.host === host)?.run;
+      const atMs = own?.startMs ?? sentMs;
+      if (own?.agent.isOld || !isCalm(this.world, [host, command.host, rival.host], startMs, atMs)) continue;
       const text = `${label} runs on ${host.name} after ${rival.label}, which began later`;
-      this.verdicts.expect("overtaken", run.number < number, run.startMs, text);
+      this.verdicts.expect("overtaken", own === undefined || own.number < number, atMs, text);
     }
   }
 
