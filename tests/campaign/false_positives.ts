@@ -91,8 +91,8 @@ export class FalsePositiveChecker {
 }
 
 /**
- * True if a member has moved from this address, and knows nobody whom it could tell. Its snapshot is empty if it has
- * crashed right after its first join.
+ * True if a member has a new address, and knows no other member. It then cannot announce that address. This happens if
+ * it crashes before it has written its first snapshot line.
  */
 function isLostElsewhere({ address, life }: SimNode<SerfLife>, reported: Address | undefined): boolean {
   return reported?.equals(address) === false && life.serf.members().length === 1;

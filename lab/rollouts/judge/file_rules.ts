@@ -149,7 +149,7 @@ export class FileRules {
       const host = world.host(member);
       const isAlone = !host.runs.some((run) => run.endMs > startMs - 10_000 && run.startMs < atMs + 10_000);
       if (!isAlone || !isCalm(world, [host], startMs, atMs + 10_000)) continue;
-      // A roll-out whose run this one has replaced can have drained the host. The host must then return.
+      // This roll-out can have replaced an earlier one that had drained the host. The host must then return to DNS.
       const replaced = world.rollouts.flatMap(({ results }) => results).findLast((other) =>
         other.member === member && other.text.includes("has replaced it") && startMs <= other.atMs &&
         other.atMs < atMs

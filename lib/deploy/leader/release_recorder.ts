@@ -164,7 +164,8 @@ export class ReleaseRecorder {
       name: this.#settings.name,
       mark: mark.to === undefined ? mark : { ...mark, versions: [] },
     };
-    // The mark would cover the next event of a member whose clock is behind, unless that member knows its revision.
+    // All members get the revision of the mark. Otherwise, a member with a slow clock could give its next event an
+    // earlier revision, and the mark would apply to that event.
     const marking = new Set(targets);
     const notice = { name: request.name, mark: { versions: [], until } };
     const others = peersOf(roster).filter((member) => !marking.has(member));

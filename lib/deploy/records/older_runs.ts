@@ -36,8 +36,8 @@ export function withIntents<T extends Run>(
 }
 
 /**
- * Corrects the runs of a host whose last roll-out a newer member has recorded as a release. The first run with that
- * roll-out's version gets the intent `release`. Otherwise it would count as a rollback if the host has had the version before.
+ * Corrects the runs of an older host if a newer member has recorded the host's last roll-out as a release. The first run
+ * of that roll-out gets the intent `release`. Otherwise, a version that the host has had before would count as a rollback.
  * @param runs the oldest first.
  * @param isLogged true if a run has that version.
  */

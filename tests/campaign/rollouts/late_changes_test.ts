@@ -5,7 +5,7 @@ import { untilPrinted, webHosts, whoRan } from "./fleets.ts";
 import { releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";
 
 releaseScenario(
-  "A rollback of one host does not take back a later event from a member whose clock is behind",
+  "A rollback of one host does not take back a later event from a member with a slow clock",
   webHosts(2),
   async (fleet, w1) => {
     await fleet.retain("v1", "v2");
@@ -35,7 +35,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A host whose drain an operator ends during its run is observed",
+  "A roll-out observes a host if an operator ends its drain during the run",
   webHosts(1),
   async (fleet, w1) => {
     await fleet.retain("v1");
@@ -49,7 +49,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A new host whose agent ends while its catch-up waits for the checks enters DNS when they pass",
+  "A new host enters DNS even if its agent ends during the checks of its catch-up",
   withLateHosts(1, 1),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1");
