@@ -38,6 +38,8 @@ export class MemoryDisk {
   capacityBytes = Infinity;
   /** If it is not "", each read fails with this text. */
   readFault = "";
+  /** If it is not "", each write into a handler's copy fails with this text. */
+  copyFault = "";
   /** The sync of each of these files fails. */
   syncFaults: readonly string[] = [];
   readonly #unsynced = new Set<string>();
@@ -103,7 +105,8 @@ export class MemoryDisk {
           this.#put(path, NO_BYTES);
           return {
             directory: `${this.path}/${directory}`,
-            append: (bytes) => act(() => this.#append(path, bytes)),
+            write: (offset, bytes) => act(() => this.#writeAt(path, offset, bytes)),
+            sizeAtPath: () => act(() => this.files.get(path)?.length),
             close() {},
           };
         }),
@@ -143,9 +146,14 @@ export class MemoryDisk {
   }
 
   /** As on a real disk, a file that was deleted while it is open does not come back. */
-  #append(name: string, bytes: Uint8Array): void {
+  #writeAt(name: string, offset: number, bytes: Uint8Array): void {
+    if (this.copyFault !== "") throw new Error(`write ${this.path}/${name}: ${this.copyFault}`);
     const earlier = this.files.get(name);
-    if (earlier !== undefined) this.#put(name, concatBytes([earlier, bytes]));
+    if (earlier === undefined) return;
+    const content = new Uint8Array(Math.max(earlier.length, offset + bytes.length));
+    content.set(earlier);
+    content.set(bytes, offset);
+    this.#put(name, content);
   }
 
   #remove(name: string): void {

@@ -23,7 +23,9 @@ export interface StoreObserver {
   onChanged(hash: string): void;
   /** This piece was missing or changed when it was read. */
   onDamaged(hash: string): void;
-  /** The disk lacks so many bytes. Resolves when the sets that can be spared are deleted. */
+  /** The disk lacks room. Resolves when the copies that no run has asked for yet are deleted. */
+  discardDrafts(): Promise<void>;
+  /** The disk still lacks so many bytes. Resolves when the sets that can be spared are deleted. */
   makeRoom(bytes: number): Promise<void>;
 }
 
@@ -136,6 +138,7 @@ export class PieceStore {
   async checkRoom(bytes: number): Promise<void> {
     const needed = bytes + RESERVE_BYTES;
     if (await this.disk.freeBytes() >= needed) return;
+    await this.#observer.discardDrafts();
     await this.#sweep;
     await this.#observer.makeRoom(needed - await this.disk.freeBytes());
     const free = await this.disk.freeBytes();

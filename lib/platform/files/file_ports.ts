@@ -53,7 +53,7 @@ export interface FileDisk {
   /** Creates a subdirectory, unless it exists. @returns its absolute path. */
   makeSubdirectory(name: string): Promise<string>;
   /** Begins a file in a subdirectory, and creates that if necessary. */
-  create(directory: string, name: string): Promise<NewFile>;
+  create(directory: string, name: string): Promise<GrowingFile>;
   /** Removes a file, or a subdirectory with its content. A missing one is no error. */
   remove(name: string): Promise<void>;
   /** Infinity if the system does not tell it. */
@@ -69,11 +69,14 @@ export interface DiskEntry {
   readonly bytes: number;
 }
 
-/** A file that is written once, from its beginning. */
-export interface NewFile {
+/** A new file, which is written in any order. Call one method at a time. */
+export interface GrowingFile {
   /** The absolute path of its directory. */
   readonly directory: string;
-  append(bytes: Uint8Array): Promise<void>;
+  write(offset: number, bytes: Uint8Array): Promise<void>;
+  /** Undefined if the file was deleted or moved. */
+  sizeAtPath(): Promise<number | undefined>;
+  /** Idempotent. */
   close(): void;
 }
 
