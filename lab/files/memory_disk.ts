@@ -106,6 +106,7 @@ export class MemoryDisk {
           return {
             directory: `${this.path}/${directory}`,
             write: (offset, bytes) => act(() => this.#writeAt(path, offset, bytes)),
+            read: (offset, count) => act(() => this.#read(path)?.slice(offset, offset + count) ?? NO_BYTES),
             sizeAtPath: () => act(() => this.files.get(path)?.length),
             close() {},
           };

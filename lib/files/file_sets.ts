@@ -7,6 +7,7 @@ import type { MetricsSink } from "../base/metrics.ts";
 import type { Clock, Logger, Random } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platform.ts";
+import { CopyDraft } from "./copy_draft.ts";
 import { Download } from "./download.ts";
 import { chooseEvicted } from "./eviction.ts";
 import { changedNames, type FileList } from "./file_list.ts";
@@ -14,7 +15,7 @@ import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.
 import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
 import { PieceStore } from "./piece_store.ts";
-import { CopyDraft, type PrivateCopy } from "./private_copy.ts";
+import type { PrivateCopy } from "./private_copy.ts";
 import { ReceiveWindow } from "./receive_window.ts";
 import { type FileCounters, Reporter } from "./reporter.ts";
 import type { SharedPort } from "./shared_port.ts";
@@ -297,25 +298,20 @@ export class FileSets {
         ? await Promise.race([this.#fetch(entry), released])
         : RELEASED_TEXT;
       if (failure !== "") throw new Error(failure);
-      const draft = takeDraft(entry) ?? this.#newDraft(entry);
+      const draft = takeDraft(entry) ?? new CopyDraft(this.#context, entry.stored.list!);
       const [copy] = await Promise.all([draft.finish(isWanted), this.#store.sync(entry.stored.hashes)]);
       if (copy !== undefined) return copy;
     }
     throw new Error("its disk damages the files again and again. Check the disk");
   }
 
-  #newDraft({ stored }: Entry): CopyDraft {
-    // The name is random, because a copy that could not be deleted must not be used again.
-    return new CopyDraft(this.#store, stored.list!, newCopyName(this.#context.random));
-  }
-
   async #addToDraft(entry: Entry, index: number, content: Uint8Array): Promise<void> {
     if (!needsPieces(entry)) return;
-    entry.draft ??= this.#newDraft(entry);
+    entry.draft ??= new CopyDraft(this.#context, entry.stored.list!);
     await entry.draft.add(index, content);
   }
 
-  /** They stay in their entries, so that the downloads begin no new ones. */
+  /** A discarded draft stays in its entry, so that its download begins no new one. */
   async #discardDrafts(): Promise<void> {
     await Promise.all(this.#entries.values().map(({ draft }) => draft?.discard()));
   }

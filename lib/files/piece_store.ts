@@ -12,8 +12,11 @@ import { roleOf } from "./store_layout.ts";
 
 /** This much of the disk stays free for the snapshot, the records and the service itself. */
 export const RESERVE_BYTES = 32_000_000;
-/** The free room is checked each time this much was written. */
+/** The free room is checked each time so many bytes of pieces were written. */
 const UNCHECKED_BYTES_MAX = RESERVE_BYTES / 8;
+
+/** A piece that was verified within this time is not hashed again before it is sent, nor in a draft of a copy. */
+export const VERIFIED_MS = 30_000;
 
 /** So many pieces are read, hashed or synced at a time, because other threads do that work. */
 export const DISK_CONCURRENCY = 4;

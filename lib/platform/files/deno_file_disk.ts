@@ -1,6 +1,7 @@
 /** The directory of lib/files on a real disk. */
 import { statfs, type StatsFs } from "node:fs";
 import { systemErrorText } from "../go_errors.ts";
+import { fill } from "./deno_input.ts";
 import type { DiskEntry, DiskRoom, FileDisk, GrowingFile } from "./file_ports.ts";
 import { lstatOrUndefined, writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
@@ -183,20 +184,29 @@ async function readEntries(directory: string): Promise<DiskEntry[]> {
 
 async function createFile(directory: string, name: string): Promise<GrowingFile> {
   const path = `${directory}/${name}`;
-  const explain = (error: unknown) => Promise.reject(pathError("write", path, error));
-  const options = { write: true, create: true, truncate: true, mode: FILE_MODE };
-  const file = await Deno.open(path, options).catch(explain);
-  const writeAt = async (offset: number, bytes: Uint8Array) => {
-    // This only sets a number, and does not wait for the disk.
-    file.seekSync(offset, Deno.SeekMode.Start);
-    await writeAll(file, bytes);
-  };
+  const explain = (operation: string) => (error: unknown) =>
+    Promise.reject(pathError(operation, path, error));
+  const options = { read: true, write: true, create: true, truncate: true, mode: FILE_MODE };
+  const file = await Deno.open(path, options).catch(explain("write"));
   return {
     directory,
-    write: (offset, bytes) => writeAt(offset, bytes).catch(explain),
+    write: (offset, bytes) => writeAt(file, offset, bytes).catch(explain("write")),
+    read: (offset, count) => readAt(file, offset, count).catch(explain("read")),
     sizeAtPath: async () => (await lstatOrUndefined(Deno, path))?.size,
     close: () => file[Symbol.dispose](),
   };
+}
+
+async function writeAt(file: Deno.FsFile, offset: number, bytes: Uint8Array): Promise<void> {
+  // This only sets a number, and does not wait for the disk.
+  file.seekSync(offset, Deno.SeekMode.Start);
+  await writeAll(file, bytes);
+}
+
+async function readAt(file: Deno.FsFile, offset: number, count: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(count);
+  file.seekSync(offset, Deno.SeekMode.Start);
+  return bytes.subarray(0, await fill(file, bytes));
 }
 
 async function replacePiece(path: string, bytes: Uint8Array): Promise<void> {

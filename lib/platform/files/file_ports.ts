@@ -74,6 +74,8 @@ export interface GrowingFile {
   /** The absolute path of its directory. */
   readonly directory: string;
   write(offset: number, bytes: Uint8Array): Promise<void>;
+  /** The result is shorter at the end of the file. */
+  read(offset: number, count: number): Promise<Uint8Array>;
   /** Undefined if the file was deleted or moved. */
   sizeAtPath(): Promise<number | undefined>;
   /** Idempotent. */

@@ -1,15 +1,16 @@
 /** The handler's copy is written while the pieces arrive. */
 import { SMALL_PIECE_BYTES as PIECE, Swarm } from "../../../lab/files/swarm.ts";
-import { RESERVE_BYTES } from "../../../lib/files/piece_store.ts";
+import { RESERVE_BYTES, VERIFIED_MS } from "../../../lib/files/piece_store.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 
 const MINUTE = 60_000;
 
 /** A host that has begun to fetch a set. Nobody has asked for a copy yet, as before its turn in a roll-out. */
-async function begin() {
-  const swarm = await new Swarm(2).startAll();
+async function begin(freeBytes = Infinity, pieceBytes = PIECE) {
+  const swarm = await new Swarm(2).startAll({ pieceBytes });
   const [first, host] = swarm.hosts;
-  const files = { ".env": swarm.randomBytes(9), app: swarm.randomBytes(40 * PIECE + 7) };
+  host.disk.capacityBytes = freeBytes;
+  const files = { ".env": swarm.randomBytes(9), app: swarm.randomBytes(40 * pieceBytes + 7) };
   const { set } = await swarm.upload(first, files);
   const claim = host.sets.claim(set);
   const drafted = () => [...host.disk.files.keys()].filter((path) => path.includes("/"));
@@ -66,6 +67,27 @@ Deno.test("drafts: the handler gets the right files if the draft is deleted duri
   await fetch(claim, 10 * PIECE);
   for (const path of drafted()) host.disk.files.delete(path);
   await receive();
+});
+
+Deno.test("drafts: one that has waited is verified, and is used only if it is unchanged", async () => {
+  for (const isChanged of [false, true]) {
+    const { swarm, host, drafted, fetch, receive } = await begin();
+    await fetch();
+    const path = drafted().at(-1);
+    if (isChanged) host.disk.files.get(path)[20 * PIECE] ^= 1;
+    await swarm.time.run(VERIFIED_MS);
+    equal(`${await receive()}/app` === `${host.disk.path}/${path}`, !isChanged);
+    deepEqual(drafted(), []);
+  }
+});
+
+Deno.test("drafts: a host without room for ten times the set writes the copy only when a handler needs it", async () => {
+  for (const [freeBytes, draftedFiles] of [[47_000_000, 0], [49_000_000, 2]]) {
+    const { drafted, fetch, receive } = await begin(freeBytes, 120_000);
+    await fetch();
+    equal(drafted().length, draftedFiles);
+    await receive();
+  }
 });
 
 Deno.test("drafts: one goes with the last claim that needs the pieces, although the set is kept", async () => {

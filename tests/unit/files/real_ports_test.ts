@@ -107,6 +107,7 @@ Deno.test("files: a real file of a copy is written in any order, and tells when 
   await file.write(3, Uint8Array.of(4, 5));
   await file.write(0, Uint8Array.of(1, 2, 3));
   deepEqual(await Deno.readFile(`${file.directory}/app`), Uint8Array.of(1, 2, 3, 4, 5));
+  deepEqual([await file.read(1, 2), await file.read(4, 2)], [Uint8Array.of(2, 3), Uint8Array.of(5)]);
   equal(await file.sizeAtPath(), 5);
   await Deno.remove(directory, { recursive: true });
   equal(await file.sizeAtPath(), undefined);
