@@ -261,10 +261,8 @@ export class Download {
       this.#stored.setList(content);
       await this.#checkRoom();
     }
-    await Promise.all([
-      request.kind === "piece" && this.#receiver.onPiece(reply.index, content),
-      !store.has(hash) && store.write(hash, content),
-    ]);
+    if (request.kind === "piece") await this.#receiver.onPiece(reply.index, content);
+    if (!store.has(hash)) await store.write(hash, content);
     store.syncInBackground(hash);
     return true;
   }
