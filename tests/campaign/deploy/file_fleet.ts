@@ -73,8 +73,16 @@ export async function send(fleet: Fleet, leader: FleetHost, payload: string, let
 }
 
 /** The letters of the files that a host keeps. No private copy may be left. */
-export function keptBy({ largeFiles: { disk } }: FleetHost): string {
+export function keptBy(host: FleetHost): string {
+  const { disk } = host.largeFiles;
   deepEqual([...disk.files.keys()], disk.pieces);
-  const full = [...disk.files.values()].filter(({ length }) => length === PIECE_BYTES);
+  return fetchedBy(host);
+}
+
+/** Like {@linkcode keptBy}, for a host that waits for its turn, and so can have the draft of a copy. */
+export function fetchedBy({ largeFiles: { disk } }: FleetHost): string {
+  const full = disk.pieces.map((name) => disk.files.get(name)!).filter(({ length }) =>
+    length === PIECE_BYTES
+  );
   return [...new Set(full.map((bytes) => String.fromCharCode(bytes[1])))].sort().join("");
 }

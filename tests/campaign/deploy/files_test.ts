@@ -2,7 +2,16 @@
 import { deployedLines } from "../../../lib/cli/deploy/deployed_text.ts";
 import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
-import { FILE_HANDLER, keptBy, LITTLE_ROOM, planWith, seen, send, startWithFiles } from "./file_fleet.ts";
+import {
+  fetchedBy,
+  FILE_HANDLER,
+  keptBy,
+  LITTLE_ROOM,
+  planWith,
+  seen,
+  send,
+  startWithFiles,
+} from "./file_fleet.ts";
 import { bytesOf, HANDLER } from "./fleet.ts";
 
 const RETAIN = { retain: true };
@@ -23,7 +32,7 @@ Deno.test("files: all targets fetch before the first drain, others get the paylo
   ]);
   rollout.start();
   await fleet.reach(() => !a.isInDns);
-  equal(keptBy(b), "A");
+  equal(fetchedBy(b), "A");
   deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 ok", "h3 ok"]);
   deepEqual(lastOf(a, b, plain), ["v1 A", "v1 A", "v1 -"]);
   const { sending } = rollout.view();
@@ -200,6 +209,8 @@ Deno.test("files: what a cut roll-out has left is deleted, on targets and on a l
   a.behave = () => ({ ms: 5_000, outcome: "works" });
   (await planWith(fleet, leader, "v1", "A")).start();
   await fleet.reach(() => a.runs.length > 0);
+  // A claim is not synced. Until the system has written it, chance decides whether it survives.
+  for (const disk of b.disks.values()) disk.syncedBytes = disk.content.length;
   leader.cutPower();
   b.cutPower();
   await leader.start(a);
