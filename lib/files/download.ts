@@ -36,7 +36,7 @@ const BLOCKED_MS = 1_000;
 export interface Receiver {
   /** True if the download may end as soon as it has the list. */
   isListEnough(): boolean;
-  /** Gets each verified piece. Its content is freed when the promise resolves. Never rejects. */
+  /** Gets each verified piece. It must not use the content after the promise has resolved. Never rejects. */
   onPiece(index: number, content: Uint8Array): Promise<void>;
 }
 

@@ -132,6 +132,7 @@ export class PieceServer implements FileRequestSink {
     const index = stored.picker.pick(candidates, stored.isOrigin && !isIsolated, clock.nowMs());
     if (index === undefined) return NO_CONTENT;
     const { hash, bytes } = stored.pieces[index]!;
+    // A recent verification is enough, because the receiver verifies the piece too.
     return contentOf(index, await store.read(hash, bytes, VERIFIED_MS));
   }
 
