@@ -13,6 +13,7 @@ export const RELEASES = {
   "1.3.0": "b7d53ae0",
   "1.4.0": "68f3c1d9",
   "1.5.0": "0a01fadc",
+  "1.6.0": "f3bf69f2",
 } as const;
 
 /** The commit of the latest release. */

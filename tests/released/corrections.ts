@@ -3,7 +3,7 @@ import { type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
-  commands: [...RUNS.commands, ["The list of commands has new ones.", /^ {4}app +[A-Z].*\n/gm, ""]],
+  commands: [...RUNS.commands],
   starts: [...RUNS.starts],
   records: [...RUNS.records],
 };
