@@ -4,8 +4,8 @@ import { stop } from "esbuild";
 import { HttpServer } from "../../lib/http/http_server.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { dashboard } from "./executable/dashboard.ts";
-import { ROOT } from "../../lab/root.ts";
-import { exampleCluster, exampleFindings, ExampleSource } from "../../lab/dashboard/example_cluster.ts";
+import { ROOT } from "../../tests/lab/root.ts";
+import { exampleCluster, exampleFindings, ExampleSource } from "../../tests/lab/dashboard/example_cluster.ts";
 
 /** A served page. */
 export interface ExamplePage {

@@ -1,6 +1,6 @@
 /**
  * Tests `serf doctor` in simulated clusters with one to three random faults, one cluster for each seed. A finding is
- * false if it accuses a member without a fault, or gives a cause that is not there (lab/doctor/fault_list.ts).
+ * false if it accuses a member without a fault, or gives a cause that is not there (tests/lab/doctor/fault_list.ts).
  *
  * ```
  * deno run -A scripts/check/doctor.ts --seeds 2000 --from 515f1a0 --workers 2
@@ -16,9 +16,9 @@
  * The exit code is 1 when a finding was false.
  */
 import { parseArgs } from "node:util";
-import { HELD_OUT_NAMES, KNOWN_FAULTS } from "../../lab/doctor/plan.ts";
-import { type DoctorTask, runDoctor } from "../../lab/doctor/run.ts";
-import { parseNames, parseSeed } from "../../lab/arguments.ts";
+import { HELD_OUT_NAMES, KNOWN_FAULTS } from "../../tests/lab/doctor/plan.ts";
+import { type DoctorTask, runDoctor } from "../../tests/lab/doctor/run.ts";
+import { parseNames, parseSeed } from "../../tests/lab/arguments.ts";
 import { measureDoctor, mistakesOf, tablesOf } from "../measure/evidence/doctor.ts";
 
 async function runOne(task: DoctorTask): Promise<boolean> {

@@ -8,7 +8,7 @@
  * ```
  */
 import { parseArgs } from "node:util";
-import { runEvents } from "../../lab/events/random_run.ts";
+import { runEvents } from "../../tests/lab/events/random_run.ts";
 
 const SHOWN_MAX = 20;
 

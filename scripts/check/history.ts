@@ -1,6 +1,6 @@
 /**
  * Tests `serf history` in simulated clusters with one to three random incidents, one cluster for each seed. A sentence is
- * false if no incident explains it (lab/history/expected.ts and lab/history/incidents.ts).
+ * false if no incident explains it (tests/lab/history/expected.ts and tests/lab/history/incidents.ts).
  *
  * ```
  * deno run -A scripts/check/history.ts --seeds 500 --from 20001 --workers 2
@@ -14,8 +14,8 @@
  * The exit code is 1 if a sentence was false.
  */
 import { parseArgs } from "node:util";
-import { type HistoryTask, INCIDENT_NAMES, runHistory } from "../../lab/history/run.ts";
-import { parseNames, parseSeed } from "../../lab/arguments.ts";
+import { type HistoryTask, INCIDENT_NAMES, runHistory } from "../../tests/lab/history/run.ts";
+import { parseNames, parseSeed } from "../../tests/lab/arguments.ts";
 import { measureHistory, mistakesOf, tableOf } from "../measure/evidence/history.ts";
 
 async function runOne(task: HistoryTask): Promise<boolean> {

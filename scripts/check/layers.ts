@@ -3,13 +3,13 @@
  * if there is one.
  *
  * - A layer imports only the layers below it, and no imports are circular.
- * - The folders import each other in one direction: `tests`, `scripts`, `lab`, `lib`.
+ * - The folders import each other in one direction: `tests`, `scripts`, `tests/lab`, `lib`.
  * - So do the folders of `lib/memberlist` and of `lib/deploy`.
  * - The core is synchronous. It gets the time and random numbers only from `Clock` and `Random`. It calls no functions
  *   of Deno.
  * - Files are short.
  */
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../tests/lab/root.ts";
 
 /** The layers of the core, from the lowest to the highest. All code in them must be synchronous. */
 const ENGINE = ["base", "wire", "health", "coordinate", "memberlist", "serf"];
@@ -42,10 +42,11 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
   app: ["base", "access"],
   cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon", "app"],
+  ui: ["base", "health", "files", "deploy", "http"],
 };
 
 /** The folders of the project. Each may import those before it, but none after it. */
-const FOLDERS = ["lib", "lab", "scripts", "tests"];
+const FOLDERS = ["lib", "tests/lab", "scripts", "tests"];
 
 /**
  * The layers whose folders have an order, with these folders and their other files. Each may import those before it, but
@@ -100,6 +101,8 @@ const PACKAGES: Readonly<Record<string, RegExp>> = {
 const { imports: VERSIONS } = JSON.parse(await Deno.readTextFile(`${ROOT}/deno.json`)) as {
   imports: Readonly<Record<string, string>>;
 };
+/** Only the build reads the dashboard, so it names its package as deno.json maps it. */
+const BUNDLED_IN_DASHBOARD = /^preact(\/hooks)?$/;
 const NODE_IN_CORE = /^node:(crypto|zlib|buffer)$/;
 
 const FILE_LINES_MAX = 450;
@@ -123,6 +126,7 @@ function checkImport(file: string, specifier: string): string | undefined {
       ? undefined
       : `lib/${layer} must not import ${specifier}`;
   }
+  if (layer === "ui" && BUNDLED_IN_DASHBOARD.test(specifier)) return undefined;
   if (!specifier.startsWith(".")) {
     const name = Object.keys(PACKAGES).find((name) => `${specifier}/`.startsWith(`${VERSIONS[name]}/`));
     return name !== undefined && PACKAGES[name]!.test(file)
@@ -163,7 +167,7 @@ function findCircularImports(imports: ReadonlyMap<string, readonly string[]>): s
 
 /** Finds the imports that go against the order of {@linkcode FOLDERS}. */
 function checkDirection(file: string, targets: readonly string[]): string[] {
-  const rank = (path: string) => FOLDERS.indexOf(path.split("/")[0]!);
+  const rank = (path: string) => FOLDERS.findIndex((folder) => path.startsWith(`${folder}/`));
   return targets.filter((target) => rank(target) > rank(file))
     .map((target) => `${file}:1: ${FOLDERS[rank(file)]} must not import ${target}`);
 }
@@ -190,7 +194,8 @@ function checkFile(file: string, source: string): string[] {
   const lines = source.split("\n");
   const texts = withoutComments(source).split("\n");
   const layer = layerOf(file);
-  const banned = layer === undefined
+  // The dashboard runs in a browser, so it costs the program's start nothing.
+  const banned = layer === undefined || layer === "ui"
     ? []
     : CORE.includes(layer)
     ? [...BANNED_IN_CORE, ...BANNED_EVERYWHERE]
@@ -223,7 +228,7 @@ async function* sources(path: string): AsyncGenerator<string> {
   for await (const entry of Deno.readDir(`${ROOT}/${path}`)) {
     const child = `${path}/${entry.name}`;
     if (entry.isDirectory) yield* sources(child);
-    else if (entry.name.endsWith(".ts")) yield child;
+    else if (/\.tsx?$/.test(entry.name)) yield child;
   }
 }
 

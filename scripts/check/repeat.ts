@@ -4,7 +4,7 @@
  *     deno run --allow-env --allow-read scripts/check/repeat.ts < OUTPUT
  */
 import { dirname } from "node:path";
-import { isScript, OURS } from "../../lab/binaries.ts";
+import { isScript, OURS } from "../../tests/lab/binaries.ts";
 
 /** The variables that decide what a test does, and those that only the tests of a folder need. */
 const SEEDS = ["TEST_SEED", "FUZZ_CASES"];

@@ -1,6 +1,6 @@
 /**
  * Tests roll-outs in simulated fleets of whole agents, one fleet for each seed. A simulated application knows the
- * truth, and lab/rollouts/judge holds DNS and the output of the commands against it.
+ * truth, and tests/lab/rollouts/judge holds DNS and the output of the commands against it.
  *
  * ```
  * deno run -A scripts/check/rollouts.ts --seeds 2000 --from 1
@@ -20,12 +20,12 @@
  * The exit code is 1 after a breach.
  */
 import { parseArgs } from "node:util";
-import type { Breach } from "../../lab/rollouts/judge/facts.ts";
-import type { Outcome, RandomRun } from "../../lab/rollouts/run.ts";
-import { loadRunKind, type NewRun } from "../../lab/rollouts/run_kinds.ts";
-import { breachLines, totalsOf } from "../../lab/rollouts/summary.ts";
-import { timeText } from "../../lab/rollouts/world/stage.ts";
-import { parseSeed } from "../../lab/arguments.ts";
+import type { Breach } from "../../tests/lab/rollouts/judge/facts.ts";
+import type { Outcome, RandomRun } from "../../tests/lab/rollouts/run.ts";
+import { loadRunKind, type NewRun } from "../../tests/lab/rollouts/run_kinds.ts";
+import { breachLines, totalsOf } from "../../tests/lab/rollouts/summary.ts";
+import { timeText } from "../../tests/lab/rollouts/world/stage.ts";
+import { parseSeed } from "../../tests/lab/arguments.ts";
 
 function lineOf({ kind, atMs, text }: Breach): string {
   return `BREACH ${kind} at ${timeText(atMs)}: ${text}`;

@@ -13,7 +13,7 @@
  * test's name contains the text.
  */
 import { parseArgs } from "node:util";
-import { sleep } from "../../lab/waiting.ts";
+import { sleep } from "../../tests/lab/waiting.ts";
 import { repeatFile } from "./repeat.ts";
 
 /** Starts the loopback interface, with a private address for agents that choose their own. Then runs the arguments. */

@@ -7,11 +7,11 @@
  * deno task soak [--minutes 10] [--warm-up 3]
  * ```
  */
-import { OURS, THEIRS } from "../../lab/binaries.ts";
-import { type AgentTrend, SIZE, soak, type SoakReport } from "../../lab/faults/soak.ts";
-import { parseOptions } from "../../lab/arguments.ts";
+import { OURS, THEIRS } from "../../tests/lab/binaries.ts";
+import { type AgentTrend, SIZE, soak, type SoakReport } from "../../tests/lab/faults/soak.ts";
+import { parseOptions } from "../../tests/lab/arguments.ts";
 import { markdownTable, quantile } from "../measure/tables.ts";
-import { withCluster } from "../../lab/faults/fault_cluster.ts";
+import { withCluster } from "../../tests/lab/faults/fault_cluster.ts";
 
 const SEED = 6;
 const MINUTE_MS = 60_000;

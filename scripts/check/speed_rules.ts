@@ -1,6 +1,6 @@
 /** Finds the code in a test whose result can depend on the speed of the machine. The quick tier has none. */
 import ts from "typescript";
-import { PATIENCE_MS } from "../../lab/waiting.ts";
+import { PATIENCE_MS } from "../../tests/lab/waiting.ts";
 
 export type Rule = "sleep" | "clock" | "deadline" | "repeat";
 

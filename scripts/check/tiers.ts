@@ -1,6 +1,6 @@
 /** Says which tests belong to the quick tier of CI. CONTRIBUTING.md has the rule. */
 import { posix } from "node:path";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../tests/lab/root.ts";
 
 /** The files that only the full tier runs. */
 const FULL_TIER = /^tests\/(?:faults|hostile)\/|_long_test\.ts$/;
@@ -12,11 +12,11 @@ function* filesIn(folder: string): Generator<string> {
   }
 }
 
-/** @returns the sources of the quick tier's tests, and of all that they import from `tests`, by their paths. */
+/** @returns the sources of the quick tier's tests, and of all that they import from `tests` outside the lab, by their paths. */
 export function quickSources(): Map<string, string> {
   const sources = new Map<string, string>();
   const add = (file: string) => {
-    if (sources.has(file) || !/^tests\/.*\.ts$/.test(file)) return;
+    if (sources.has(file) || !/^tests\/(?!lab\/).*\.ts$/.test(file)) return;
     const source = Deno.readTextFileSync(`${ROOT}/${file}`);
     sources.set(file, source);
     for (const [, path] of source.matchAll(/^(?:import (?!type )|export \{)[^;"]*"(\.[^"]+)";$/gm)) {

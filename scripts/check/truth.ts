@@ -1,12 +1,12 @@
 /**
- * Holds the reports of simulated members against what really happened to them (lab/stories/record.ts).
+ * Holds the reports of simulated members against what really happened to them (tests/lab/stories/record.ts).
  *
  * ```
  * deno run -A scripts/check/truth.ts --clusters 200 --from 515f1a0 --workers 2
  * deno run -A scripts/check/truth.ts --seed 55,111 --size 100
  * deno run -A scripts/check/truth.ts --seed 14 --show call-left,entry-missing
  * ```
- * The first command simulates 200 clusters, and prints the totals of each kind of wrong report (lab/stories/harms.ts).
+ * The first command simulates 200 clusters, and prints the totals of each kind of wrong report (tests/lab/stories/harms.ts).
  * `--from` is the first seed: a number or a commit's hash. `--seed` names the seeds instead. `--size` sets the number
  * of members, and `--only leave,cut` tells some of the stories only. `--show` prints the first report of each incident
  * of these kinds, and what led to it.
@@ -15,11 +15,11 @@
  */
 import { parseArgs } from "node:util";
 import { LogLevel } from "../../lib/base/ports.ts";
-import { explain } from "../../lab/stories/explain.ts";
-import { type Harm, HARM_NAMES } from "../../lab/stories/harms.ts";
-import { runTruth, type TruthOverrides } from "../../lab/stories/run.ts";
-import { STORY_NAMES } from "../../lab/stories/stories.ts";
-import { parseNames, parseSeed } from "../../lab/arguments.ts";
+import { explain } from "../../tests/lab/stories/explain.ts";
+import { type Harm, HARM_NAMES } from "../../tests/lab/stories/harms.ts";
+import { runTruth, type TruthOverrides } from "../../tests/lab/stories/run.ts";
+import { STORY_NAMES } from "../../tests/lab/stories/stories.ts";
+import { parseNames, parseSeed } from "../../tests/lab/arguments.ts";
 import { delayTable, harmTable, runClusters, summary } from "../measure/evidence/truth.ts";
 
 /** @returns the number of incidents. */

@@ -4,8 +4,8 @@
  *
  *     deno task bench [--against PATH|NAME] [--run-with-deno] [--quick] [--only GROUP,...] [--markdown]
  */
-import { THEIRS } from "../../lab/binaries.ts";
-import { CAN_MAKE_NETWORKS } from "../../lab/network/network_lab.ts";
+import { THEIRS } from "../../tests/lab/binaries.ts";
+import { CAN_MAKE_NETWORKS } from "../../tests/lab/network/network_lab.ts";
 import { LARGE_GROUP, pingGroup, REQUEST_GROUP } from "./bench/agent_cases.ts";
 import { BURST_GROUP, WARM_FLOOD_GROUP } from "./bench/burst_cases.ts";
 import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
@@ -19,7 +19,7 @@ import { REPAIR_GROUP } from "./bench/repair_cases.ts";
 import { prepareSides } from "./bench/subjects.ts";
 import { renderLine, renderMarkdown, renderText, type Row } from "./bench/table.ts";
 import { TRAFFIC_GROUP } from "./bench/traffic_cases.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../tests/lab/root.ts";
 
 /** All groups of measurements. Those that start whole clusters are the last ones, because they take the longest time. */
 const GROUPS: readonly Group[] = [

@@ -8,7 +8,7 @@
  * of HashiCorp's agents.
  */
 import { parseArgs } from "node:util";
-import { costOf, lastEventMs, partitionMs, singleEventsMs } from "../../lab/events/figures.ts";
+import { costOf, lastEventMs, partitionMs, singleEventsMs } from "../../tests/lab/events/figures.ts";
 
 const { values } = parseArgs({
   args: Deno.args,

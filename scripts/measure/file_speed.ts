@@ -3,11 +3,11 @@
  * and needs root. `--against PATH` compares it with another executable. The part `simulated` runs lib/files on up to 1 000 simulated hosts.
  */
 import { resolve } from "node:path";
-import { existing } from "../../lab/binaries.ts";
-import { spread } from "../../lab/files/swarm.ts";
-import { parseNames, parseOptions } from "../../lab/arguments.ts";
+import { existing } from "../../tests/lab/binaries.ts";
+import { spread } from "../../tests/lab/files/swarm.ts";
+import { parseNames, parseOptions } from "../../tests/lab/arguments.ts";
 import { measureHosts } from "./file_speed/hosts.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../tests/lab/root.ts";
 import { count, markdownTable, reported } from "./tables.ts";
 
 /** The pieces of 100 MB. */

@@ -9,13 +9,13 @@
  * `--collect` adds the results to a file, so that sizes can be measured one at a time. `--svg` draws the picture
  * docs/growth.svg. It needs the results of two or more sizes.
  */
-import { OURS } from "../../lab/binaries.ts";
-import { parseOptions } from "../../lab/arguments.ts";
+import { OURS } from "../../tests/lab/binaries.ts";
+import { parseOptions } from "../../tests/lab/arguments.ts";
 import { findProgram } from "./bench/options.ts";
 import { type Measured, type MeasuredPoint, renderGrowth } from "./growth/figures.ts";
 import { GrowthSubject } from "./growth/measure.ts";
 import { renderGrowthSvg } from "./growth/plot.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../tests/lab/root.ts";
 import type { Side } from "./bench/meter.ts";
 
 async function measureSize(sides: readonly Side[], members: number): Promise<MeasuredPoint> {

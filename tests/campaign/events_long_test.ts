@@ -1,8 +1,8 @@
 /** Shows that the checker of user events can fail, and runs it with more seeds. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { CASES } from "../../lab/events/cases.ts";
-import { runEvents } from "../../lab/events/random_run.ts";
-import { EventWorld } from "../../lab/events/world.ts";
+import { CASES } from "../lab/events/cases.ts";
+import { runEvents } from "../lab/events/random_run.ts";
+import { EventWorld } from "../lab/events/world.ts";
 
 for (const { name, breach, play } of CASES) {
   Deno.test(`events: with the rules of HashiCorp's agents, the checker finds "${breach}" when ${name}`, () => {

@@ -1,9 +1,9 @@
 /** The promise about user events, and the checker that holds simulated clusters to it. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { CASES } from "../../lab/events/cases.ts";
-import { deploy, EDGES } from "../../lab/events/edges.ts";
-import { runEvents } from "../../lab/events/random_run.ts";
-import { EventWorld } from "../../lab/events/world.ts";
+import { CASES } from "../lab/events/cases.ts";
+import { deploy, EDGES } from "../lab/events/edges.ts";
+import { runEvents } from "../lab/events/random_run.ts";
+import { EventWorld } from "../lab/events/world.ts";
 
 for (const { name, play } of CASES) {
   Deno.test(`events: all arrive once and in order when ${name}`, () => {

@@ -12,8 +12,8 @@
 import { parseArgs } from "node:util";
 import { FAULTS, planOf, type PlanOverrides } from "./plan.ts";
 import { runTask, type SeedOutcome, type SeedTask } from "./worker.ts";
-import { parseNames, parseSeed } from "../../lab/arguments.ts";
-import { runInWorkers } from "../../lab/worker_pool.ts";
+import { parseNames, parseSeed } from "../lab/arguments.ts";
+import { runInWorkers } from "../lab/worker_pool.ts";
 
 const COMMAND = "deno task campaign";
 /** Interval between two lines of progress. */

@@ -1,5 +1,5 @@
 /** A worker that runs seeds of the campaign. It receives one message for each seed, and answers with one message. */
-import { answerTasks } from "../../lab/worker_pool.ts";
+import { answerTasks } from "../lab/worker_pool.ts";
 import { RunError, runSeed } from "./run.ts";
 import { replayArguments, shrinkFailure } from "./shrink.ts";
 import type { PlanOverrides } from "./plan.ts";

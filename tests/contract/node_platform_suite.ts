@@ -10,7 +10,7 @@ import { createNodePlatform } from "../../lib/platform/node/node_platform.ts";
 import { resolveService } from "../../lib/platform/node/node_host.ts";
 import { realWorld } from "./real_world.ts";
 import { start } from "./transport_fakes.ts";
-import { nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
+import { nextTurn, PATIENCE_MS } from "../lab/waiting.ts";
 
 const OPTIONS = { tcpTimeoutMs: 1000 };
 const platform: LibraryPlatform = createNodePlatform();

@@ -2,7 +2,7 @@
 import type { Clock } from "../../lib/base/ports.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
 import { SimClock } from "../../lib/sim/sim_clock.ts";
-import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 import type { ClockWorld } from "./clock_contract.ts";
 import type { ContractTransport, TransportWorld } from "./transport_contract.ts";
 import { framed, Outcome, start } from "./transport_fakes.ts";

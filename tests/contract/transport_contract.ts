@@ -5,7 +5,7 @@ import { Address } from "../../lib/base/address.ts";
 import type { Transport, TransportSink } from "../../lib/base/ports.ts";
 import { idleStreamContract } from "./idle_stream_contract.ts";
 import { framed, Outcome, start } from "./transport_fakes.ts";
-import { nextTurn } from "../../lab/waiting.ts";
+import { nextTurn } from "../lab/waiting.ts";
 
 /** A transport with the methods that both implementations share. */
 export interface ContractTransport extends Transport {

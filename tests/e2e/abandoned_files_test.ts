@@ -1,6 +1,6 @@
 /** The temporary directory of a leader without a snapshot, after the leader is killed. */
-import { eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 
 testOurs("e2e: an agent deletes the files that a killed one has left, and no others", async (binary) => {

@@ -4,8 +4,8 @@
  */
 import { deepEqual } from "../support/assert.ts";
 import { MessageType } from "../../lib/memberlist/messages/message_type.ts";
-import { withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { createPing, encodePing } from "../../lib/memberlist/messages/probe_messages.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 

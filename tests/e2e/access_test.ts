@@ -1,8 +1,8 @@
 /** Tests tokens, roles, Unix sockets and files with secrets of the compiled program. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { RunningChild } from "../support/running_child.ts";
-import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const NEW_KEY = "HxwdHh8AAQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRo=";

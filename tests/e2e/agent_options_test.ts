@@ -1,6 +1,6 @@
 /** Options that need real processes: a command that finds the cluster, and failed members with tags. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { equal, ok } from "../support/assert.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 

@@ -1,6 +1,6 @@
 /** A wildcard address means IPv4 and IPv6, also where one socket cannot have both. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { equal, ok } from "../support/assert.ts";
 import { MemberProgram, type Runtime, RUNTIMES } from "../support/member_runtimes.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";

@@ -8,8 +8,8 @@ import {
   runCommand,
   type RunningAgent,
   withAgents,
-} from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import type { ServiceCheck } from "../../lib/health/service_checks.ts";
 import { RunningChild } from "../support/running_child.ts";
 

@@ -1,6 +1,6 @@
 /** Deno refuses paths in /dev and /proc to a program that has less than all permissions. */
-import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { OURS, testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { OURS, testOurs } from "../lab/binaries.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import { CAN_MOUNT, MountNamespace } from "../support/namespaces.ts";
 

@@ -1,6 +1,6 @@
 /** HAProxy with the configuration of docs/discovery.md, while no agent answers it. */
-import { sleep } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { sleep } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { deepEqual } from "../support/assert.ts";
 import { HAPROXY, withWebFarm } from "../support/web_farm.ts";
 

@@ -1,6 +1,6 @@
 /** The examples of docs/discovery.md with Debian's HAProxy, nginx and dnsmasq, in front of three web servers. */
-import { commandAt, eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../../lab/agents.ts";
-import { existing, OURS } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../lab/agents.ts";
+import { existing, OURS } from "../lab/binaries.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { example } from "../support/discovery_examples.ts";
 import { CAN_MOUNT, MountNamespace } from "../support/namespaces.ts";

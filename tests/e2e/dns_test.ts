@@ -1,6 +1,6 @@
 /** The DNS server of a real agent, asked by `dig` (Debian's package bind9-dnsutils). */
-import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { existing, OURS } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { existing, OURS } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 
 const DIG = existing("/usr/bin/dig");

@@ -5,8 +5,8 @@
  * print the expected output, because gossip takes time. An agent is started with the configuration in each JSON block.
  * Blocks that cannot run here have a comment with the reason.
  */
-import { eventually } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { type CodeBlock, codeBlocks, DOCUMENTS, prints, readDocument } from "../support/documents.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 import { ok } from "../support/assert.ts";

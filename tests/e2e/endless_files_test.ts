@@ -1,7 +1,7 @@
 /** Each file that a user can name has a limit, and the refusal names the file. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 
 const HOST = "127.0.95.1";
 

@@ -3,13 +3,13 @@
  * source. Both must answer alike: the agent loads many modules only at their first use, and its bundle can lack one.
  */
 import { decodeMultiStream } from "@msgpack/msgpack";
-import { type RunningAgent, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { type RunningAgent, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { ROLES } from "../../lib/access/roles.ts";
 import { TOKEN_FILES } from "../../lib/access/token_files.ts";
 import { ROUTES } from "../../lib/http/routes.ts";
 import { type CommandSpec, RPC_COMMANDS } from "../../lib/rpc/commands.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { authRequest, HANDSHAKE, request } from "../unit/rpc/conversation.ts";
 

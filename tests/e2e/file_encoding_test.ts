@@ -1,6 +1,6 @@
 /** Files that an editor has saved in another encoding than UTF-8. */
-import { runCommand, withAgents } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { runCommand, withAgents } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 import { inFolder } from "../support/installation.ts";
 

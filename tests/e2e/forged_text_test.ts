@@ -1,7 +1,7 @@
 /** Names, tags and payloads with line ends and escape sequences: logs and terminals show them escaped. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { Forger } from "../support/forger.ts";
 import { RunningChild } from "../support/running_child.ts";
 

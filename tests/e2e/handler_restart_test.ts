@@ -1,7 +1,7 @@
 /** Events that wait for a slow handler while its agent ends. */
 import { equal, match } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 
 const NET = "127.0.171";
 

@@ -1,14 +1,7 @@
 /** `serf history` and the file of the option `-history`. */
 import { equal, match, ok } from "../support/assert.ts";
-import {
-  type AgentSpec,
-  commandAt,
-  eventually,
-  PATIENCE_MS,
-  runCommand,
-  withAgents,
-} from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { type AgentSpec, commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 
 testOurs("e2e: after a restart of all agents, history tells what happened before", async (ours) => {
   const directory = await Deno.makeTempDir();

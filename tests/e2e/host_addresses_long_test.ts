@@ -1,7 +1,7 @@
 /** Real agents on hosts whose address changes, or is not private. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
+import { eventually } from "../lab/agents.ts";
+import { OURS, THEIRS } from "../lab/binaries.ts";
 import { BridgedHosts } from "../support/bridged_hosts.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 

@@ -1,7 +1,7 @@
 /** The HTTP server of the compiled agent: readiness, the token, and requests that pages of other sites cause. */
-import { eventually, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, withAgents } from "../lab/agents.ts";
 import { equal, ok } from "../support/assert.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { testOurs } from "../lab/binaries.ts";
 
 const NET = "127.0.72";
 const PORT = 7380;

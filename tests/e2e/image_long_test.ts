@@ -1,6 +1,6 @@
 /** Hosts that start with a copy of a member's files, as from the image of a machine. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { equal, match, ok } from "../support/assert.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import type { RunningChild } from "../support/running_child.ts";

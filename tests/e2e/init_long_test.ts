@@ -1,6 +1,6 @@
 /** `serf init -dir` for a user without root, on hosts with addresses of their own. tests/systems has the service. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { decodeSecret, encodeSecret } from "../../lib/cli/init/secret.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { BridgedHosts, quoted } from "../support/bridged_hosts.ts";

@@ -1,6 +1,6 @@
 /** `serf rollout -keep-files` on real agents, as in files.md. The leader has no snapshot and no handler. */
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 import { withWebFarm } from "../support/web_farm.ts";
 

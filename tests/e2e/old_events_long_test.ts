@@ -1,6 +1,6 @@
 /** Old deployments do not run again on hosts with the manual's configuration. */
-import { runCommand } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { runCommand } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 

@@ -1,5 +1,5 @@
 /** The recipe of docs/handlers.md for a job on one host of several. */
-import { OURS } from "../../lab/binaries.ts";
+import { OURS } from "../lab/binaries.ts";
 import { equal, ok } from "../support/assert.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";

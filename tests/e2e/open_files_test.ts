@@ -6,9 +6,9 @@ import {
   runCommand,
   type RunningAgent,
   withAgents,
-} from "../../lab/agents.ts";
+} from "../lab/agents.ts";
 import { deepEqual, equal } from "../support/assert.ts";
-import { isScript, testOurs } from "../../lab/binaries.ts";
+import { isScript, testOurs } from "../lab/binaries.ts";
 import { close } from "../support/hostile_client.ts";
 import { allowOpenFiles } from "../support/process_facts.ts";
 import { command, HANDSHAKE } from "../unit/rpc/conversation.ts";

@@ -1,6 +1,6 @@
 /** The commands that `serf doctor` and `serf validate` suggest, pasted into a shell. */
-import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { Forger } from "../support/forger.ts";
 

@@ -1,6 +1,6 @@
 /** What a rollback takes back on real agents. tests/campaign/rollouts has many more cases on simulated ones. */
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import { HoldingRelay } from "../support/holding_relay.ts";
 import { RunningChild } from "../support/running_child.ts";

@@ -7,8 +7,8 @@ import {
   type RunningAgent,
   sleep,
   withAgents,
-} from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { deepEqual, match } from "../support/assert.ts";
 
 /** The version repairs `worker`. Its `web` passes the checks, and crashes 4 s later. */

@@ -1,6 +1,6 @@
 /** Roll-outs to five real hosts behind Debian's HAProxy, while a client sends requests all the time. */
-import { commandAt, eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../../lab/agents.ts";
-import { OURS, testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../lab/agents.ts";
+import { OURS, testOurs } from "../lab/binaries.ts";
 import { Client, Member } from "../../mod.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { RunningChild } from "../support/running_child.ts";

@@ -1,6 +1,6 @@
 /** Several copies of a service, weights and the fallback, behind Debian's HAProxy and with counted requests. */
-import { commandAt, eventually, PATIENCE_MS, type RunningAgent } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, type RunningAgent } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { SECOND_NAME_SERVER } from "../support/discovery_examples.ts";
 import { HAPROXY, type WebFarm, type WebServer, withWebFarm } from "../support/web_farm.ts";

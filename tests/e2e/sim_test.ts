@@ -1,7 +1,7 @@
 /** The compiled program simulates a cluster without an agent. The result depends only on the options. */
 import { deepEqual, equal, match } from "../support/assert.ts";
-import { runCommand } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { runCommand } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 
 testOurs(
   "e2e: sim prints the same report each time for the same options",

@@ -7,8 +7,8 @@ import {
   PATIENCE_MS,
   runCommand,
   withAgents,
-} from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import type { Diagnosis } from "../../lib/health/finding.ts";
 import { FreezableDisk } from "../support/freezable_disk.ts";
 import { MemberProgram, type Runtime, RUNTIMES } from "../support/member_runtimes.ts";

@@ -1,7 +1,7 @@
 /** Tests an agent after the reader of its output has stopped, as in `serf agent | less`. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../lib/rpc/rpc_client.ts";
 

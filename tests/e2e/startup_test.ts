@@ -1,7 +1,7 @@
 /** The start and the end of the compiled program. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, runCommand, RunningAgent, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand, RunningAgent, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { COMMANDS } from "../../lib/cli/all_commands.ts";
 import { RunningChild } from "../support/running_child.ts";
 

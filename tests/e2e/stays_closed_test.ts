@@ -1,6 +1,6 @@
 /** A real agent stays closed when its configuration disappears, and says when its encryption leaves it open. */
-import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 
 const ONE = "127.0.86.1";

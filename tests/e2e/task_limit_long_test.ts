@@ -1,13 +1,6 @@
 /** An agent whose user can start no further thread or process, as at the limit `TasksMax` of systemd. */
-import {
-  eventually,
-  PATIENCE_MS,
-  runCommand,
-  type RunningAgent,
-  sleep,
-  withAgents,
-} from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, sleep, withAgents } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 
 /** The limit does not apply to root. No account has this number. */

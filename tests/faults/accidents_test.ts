@@ -5,9 +5,9 @@
 import { deepEqual, match, ok } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
 import { CAN_FAKE_TIME, FakeTime } from "../support/fake_time.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
-import { type FaultCluster, testFaults } from "../../lab/faults/fault_cluster.ts";
-import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
+import { eventually, sleep } from "../lab/agents.ts";
+import { type FaultCluster, testFaults } from "../lab/faults/fault_cluster.ts";
+import { CAN_FILTER, Firewall } from "../lab/network/firewall.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "h01"];
 /** The members of another cluster. */

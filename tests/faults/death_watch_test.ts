@@ -3,16 +3,16 @@
  * like ended processes.
  */
 import { deepEqual, ok } from "../support/assert.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
-import { CAN_FILTER, countOpened, Firewall } from "../../lab/network/firewall.ts";
-import { makeUrgent, Priority } from "../../lab/faults/priority.ts";
+import { eventually, sleep } from "../lab/agents.ts";
+import { CAN_FILTER, countOpened, Firewall } from "../lab/network/firewall.ts";
+import { makeUrgent, Priority } from "../lab/faults/priority.ts";
 import {
   AGREE_MS,
   type FaultCluster,
   noFailureReports,
   type Step,
   testFaults,
-} from "../../lab/faults/fault_cluster.ts";
+} from "../lab/faults/fault_cluster.ts";
 
 const OURS = ["o01", "o02", "o03", "o04", "o05", "o06"];
 const MEMBERS = [...OURS, "h01"];

@@ -1,8 +1,8 @@
 /** Tests the promise of docs/event-rules.md with seven agents: through cuts, bursts, partitions and restarts. */
 import { deepEqual, equal } from "../support/assert.ts";
 import { EventTap } from "../support/event_tap.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
-import { AGREE_MS, type FaultCluster, SPREAD_MS, testFaults } from "../../lab/faults/fault_cluster.ts";
+import { eventually, sleep } from "../lab/agents.ts";
+import { AGREE_MS, type FaultCluster, SPREAD_MS, testFaults } from "../lab/faults/fault_cluster.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "o07"];
 /** The member that is cut off, paused and restarted. */

@@ -1,7 +1,7 @@
 /** Sends files through the system's own firewalls and queues. */
-import { existing, OURS } from "../../lab/binaries.ts";
-import { BridgedHosts } from "../../lab/files/bridged_hosts.ts";
-import { CAN_MAKE_NETWORKS } from "../../lab/network/network_lab.ts";
+import { existing, OURS } from "../lab/binaries.ts";
+import { BridgedHosts } from "../lab/files/bridged_hosts.ts";
+import { CAN_MAKE_NETWORKS } from "../lab/network/network_lab.ts";
 import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
 import { equal, match, ok } from "../support/assert.ts";
 

@@ -1,9 +1,9 @@
 /** Injects faults. Only the error texts of the agents name the cause. `serf doctor` must name it, and accuse nobody else. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
-import { eventually, runCommand, sleep } from "../../lab/agents.ts";
-import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
-import { testFaults } from "../../lab/faults/fault_cluster.ts";
+import { eventually, runCommand, sleep } from "../lab/agents.ts";
+import { CAN_FILTER, Firewall } from "../lab/network/firewall.ts";
+import { testFaults } from "../lab/faults/fault_cluster.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "h01"];
 /** This host has no agent at first. */

@@ -1,7 +1,7 @@
 /** Cuts the network between real agents. `serf history` must tell the incident as a whole. */
 import { deepEqual, match } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
-import { type FaultCluster, type Step, testFaults } from "../../lab/faults/fault_cluster.ts";
+import { type FaultCluster, type Step, testFaults } from "../lab/faults/fault_cluster.ts";
 import type { ClusterHistory } from "../../lib/health/history/schema.ts";
 
 const LEFT = ["o01", "o03", "o05"];

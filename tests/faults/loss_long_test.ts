@@ -2,7 +2,7 @@
 import { ok } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
 import { survive } from "./survive_loss.ts";
-import { NAMES, testFaults } from "../../lab/faults/fault_cluster.ts";
+import { NAMES, testFaults } from "../lab/faults/fault_cluster.ts";
 
 testFaults(
   "faults: the doctor finds 8 % loss at one host, and 30 % between two others",

@@ -3,7 +3,7 @@
  * declared failed.
  */
 import { survive } from "./survive_loss.ts";
-import { NAMES, noFailureReports, noWidespreadReports, testFaults } from "../../lab/faults/fault_cluster.ts";
+import { NAMES, noFailureReports, noWidespreadReports, testFaults } from "../lab/faults/fault_cluster.ts";
 
 /**
  * Maximum number of members that can miss one refutation. By the protocol's formula, each member misses it with a

@@ -1,9 +1,9 @@
 /** Tests real agents behind a forwarder that restarts, and behind a tunnel that drops fragments. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, runCommand, sleep } from "../../lab/agents.ts";
-import { CAN_FILTER, countOpened, Firewall } from "../../lab/network/firewall.ts";
-import { makeUrgent, Priority } from "../../lab/faults/priority.ts";
-import { AGREE_MS, type FaultCluster, type Step, testFaults } from "../../lab/faults/fault_cluster.ts";
+import { eventually, runCommand, sleep } from "../lab/agents.ts";
+import { CAN_FILTER, countOpened, Firewall } from "../lab/network/firewall.ts";
+import { makeUrgent, Priority } from "../lab/faults/priority.ts";
+import { AGREE_MS, type FaultCluster, type Step, testFaults } from "../lab/faults/fault_cluster.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04"];
 const BEHIND = "o03";

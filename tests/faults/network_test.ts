@@ -1,8 +1,8 @@
 /** Tests a cluster of both programs on slow, partitioned and asymmetric networks. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { sleep } from "../../lab/agents.ts";
-import { AGREE_MS, NAMES, noFailureReports, others, testFaults } from "../../lab/faults/fault_cluster.ts";
-import { eventually } from "../../lab/waiting.ts";
+import { sleep } from "../lab/agents.ts";
+import { AGREE_MS, NAMES, noFailureReports, others, testFaults } from "../lab/faults/fault_cluster.ts";
+import { eventually } from "../lab/waiting.ts";
 
 const OBSERVE_MS = 10_000;
 /**

@@ -1,8 +1,8 @@
 /** Injects two faults at once. `serf doctor` must name both, and accuse nobody else. */
 import { Doctor } from "../support/doctor.ts";
-import { sleep } from "../../lab/agents.ts";
-import { testFaults } from "../../lab/faults/fault_cluster.ts";
-import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
+import { sleep } from "../lab/agents.ts";
+import { testFaults } from "../lab/faults/fault_cluster.ts";
+import { CAN_FILTER, Firewall } from "../lab/network/firewall.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "h01"];
 /** This member never has a fault. */

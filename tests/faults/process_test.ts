@@ -3,8 +3,8 @@
  * disk, or have a wrong wall clock.
  */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, sleep } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { CpuQuota } from "../support/cpu_quota.ts";
 import { CAN_FAKE_TIME, FakeTime } from "../support/fake_time.ts";
 import { CAN_MOUNT, SmallDisk } from "../support/namespaces.ts";
@@ -15,7 +15,7 @@ import {
   noFailureReports,
   others,
   testFaults,
-} from "../../lab/faults/fault_cluster.ts";
+} from "../lab/faults/fault_cluster.ts";
 
 const STOPPED = ["o05", "o17", "h03"];
 /** The members with too little processor time: a third of the cluster. */

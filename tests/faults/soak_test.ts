@@ -1,8 +1,8 @@
 /** A short soak: no event is lost, and an agent's resources do not grow under constant load. */
 import { ok } from "../support/assert.ts";
-import { testFaults } from "../../lab/faults/fault_cluster.ts";
+import { testFaults } from "../lab/faults/fault_cluster.ts";
 import { median } from "../../scripts/measure/tables.ts";
-import { soak } from "../../lab/faults/soak.ts";
+import { soak } from "../lab/faults/soak.ts";
 
 const DURATION_MS = 75_000;
 const WARM_UP_MS = 25_000;

@@ -1,7 +1,7 @@
 /** Runs a cluster on a network that loses UDP and TCP packets on every link. */
 import { ok } from "../support/assert.ts";
-import { sleep } from "../../lab/agents.ts";
-import { type FailureReport, type FaultCluster, NAMES } from "../../lab/faults/fault_cluster.ts";
+import { sleep } from "../lab/agents.ts";
+import { type FailureReport, type FaultCluster, NAMES } from "../lab/faults/fault_cluster.ts";
 
 const OBSERVE_MS = 20_000;
 /** The members that send events. Joining members contact the first one, but not the other two. */

@@ -1,11 +1,11 @@
 /** A firewall drops all UDP packets, and an agent restarts. Twenty clusters run side by side, because they mostly wait. */
 import { deepEqual } from "../support/assert.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
-import { makeUrgent, Priority } from "../../lab/faults/priority.ts";
-import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
-import { LabAgent, type LabAgentSpec } from "../../lab/network/lab_agent.ts";
-import { CAN_MAKE_NETWORKS, NetworkLab } from "../../lab/network/network_lab.ts";
+import { eventually, sleep } from "../lab/agents.ts";
+import { OURS, THEIRS } from "../lab/binaries.ts";
+import { makeUrgent, Priority } from "../lab/faults/priority.ts";
+import { CAN_FILTER, Firewall } from "../lab/network/firewall.ts";
+import { LabAgent, type LabAgentSpec } from "../lab/network/lab_agent.ts";
+import { CAN_MAKE_NETWORKS, NetworkLab } from "../lab/network/network_lab.ts";
 
 const CLUSTERS = 20;
 /** `o` stands for our agent, and `h` for HashiCorp's. The first one restarts. */

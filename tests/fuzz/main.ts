@@ -14,9 +14,9 @@ import { parseArgs } from "node:util";
 import { BATCH_CASES } from "./support/fuzz_run.ts";
 import { TARGETS } from "./targets/all.ts";
 import { markdownTable } from "../../scripts/measure/tables.ts";
-import { parseNames } from "../../lab/arguments.ts";
+import { parseNames } from "../lab/arguments.ts";
 import { type FuzzOutcome, type FuzzTask, runTask } from "./worker.ts";
-import { runInWorkers } from "../../lab/worker_pool.ts";
+import { runInWorkers } from "../lab/worker_pool.ts";
 
 /** Number of batches of one target before the next target has its turn. */
 const TURN_BATCHES = 40;

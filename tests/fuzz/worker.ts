@@ -1,7 +1,7 @@
 /** A worker of main.ts. It runs one batch of test cases for each message that it receives. */
 import { type BatchResult, runBatch } from "./support/fuzz_run.ts";
 import { TARGETS } from "./targets/all.ts";
-import { answerTasks } from "../../lab/worker_pool.ts";
+import { answerTasks } from "../lab/worker_pool.ts";
 
 export interface FuzzTask {
   readonly target: string;

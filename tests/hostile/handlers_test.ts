@@ -1,7 +1,7 @@
 /** Faulty scripts, and a host without a shell. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, runCommand, sleep, withAgents } from "../../lab/agents.ts";
-import { OURS, testOurs, THEIRS } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, runCommand, sleep, withAgents } from "../lab/agents.ts";
+import { OURS, testOurs, THEIRS } from "../lab/binaries.ts";
 import { Forger } from "../support/forger.ts";
 import { CAN_MOUNT } from "../support/namespaces.ts";
 

@@ -4,9 +4,9 @@
  */
 import { injectMembers } from "../../scripts/measure/bench/inject.ts";
 import { startResponder } from "../../scripts/measure/bench/responder.ts";
-import { eventually, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
+import { eventually, type RunningAgent, sleep, withAgents } from "../lab/agents.ts";
 import { equal, ok } from "../support/assert.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { close, sendTo } from "../support/hostile_client.ts";
 import { allowOpenFiles, openFiles, peakKib } from "../support/process_facts.ts";
 

@@ -1,6 +1,6 @@
 /** Nothing from the network ends a program that uses the library. member_long_test.ts has the costly attacks. */
 import { ok } from "../support/assert.ts";
-import { runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../lab/agents.ts";
 import { testMembers } from "../support/attacked_members.ts";
 import { close } from "../support/hostile_client.ts";
 import { GOSSIP, resetCalls, sendLies, sendResets } from "../support/hostile_gossip.ts";

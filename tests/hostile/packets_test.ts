@@ -1,8 +1,8 @@
 /** Sends invalid bytes to every open port of the compiled agent. It still serves clients, and writes few log lines. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
-import { commandAt, eventually, membersOf, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, type RunningAgent, sleep, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { Forger } from "../support/forger.ts";
 import { anonymousKib } from "../support/process_facts.ts";
 

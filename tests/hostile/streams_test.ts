@@ -4,8 +4,8 @@
  * released memory and descriptors.
  */
 import { deepEqual, ok } from "../support/assert.ts";
-import { eventually, membersOf, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
-import { testOurs } from "../../lab/binaries.ts";
+import { eventually, membersOf, type RunningAgent, sleep, withAgents } from "../lab/agents.ts";
+import { testOurs } from "../lab/binaries.ts";
 import { allowOpenFiles, anonymousKib, openFiles, peakKib } from "../support/process_facts.ts";
 import { injectMembers } from "../../scripts/measure/bench/inject.ts";
 import { close, sendTo } from "../support/hostile_client.ts";

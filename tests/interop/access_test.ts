@@ -1,7 +1,7 @@
 /** HashiCorp's commands with named tokens, at an agent of this project. */
 import { deepEqual, equal, match } from "../support/assert.ts";
-import { runCommand, withAgents } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { runCommand, withAgents } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const CONFIG = {

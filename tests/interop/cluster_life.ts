@@ -9,7 +9,7 @@ import {
   PATIENCE_MS,
   runCommand,
   type RunningAgent,
-} from "../../lab/agents.ts";
+} from "../lab/agents.ts";
 import { ALIVE, type MixedCluster, SPREAD_MS } from "../support/mixed_cluster.ts";
 
 /** Joins in both directions, by flag and by command. */

@@ -1,6 +1,6 @@
 /** Coalescing of user events in a cluster of three HashiCorp agents and three of ours. */
 import { deepEqual, equal } from "../support/assert.ts";
-import { eventually } from "../../lab/agents.ts";
+import { eventually } from "../lab/agents.ts";
 import { EventTap } from "../support/event_tap.ts";
 import { NAMES, SPREAD_MS, testMixed } from "../support/mixed_cluster.ts";
 import { linesOf, writesEventsTo } from "./event_files.ts";

@@ -1,7 +1,7 @@
 /** Direct queries, long queries and long responses, beside HashiCorp's agent. */
 import { deepEqual, equal, match } from "../support/assert.ts";
-import { withPeers } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { withPeers } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { Client } from "../../mod.ts";
 import { checkMarkBesideOlder } from "../support/mark_beside_older.ts";
 import { testMixed } from "../support/mixed_cluster.ts";

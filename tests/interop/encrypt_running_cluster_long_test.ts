@@ -8,8 +8,8 @@ import {
   runCommand,
   type RunningAgent,
   withAgents,
-} from "../../lab/agents.ts";
-import { testBoth, testOurs } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testBoth, testOurs } from "../lab/binaries.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const NETWORK = "127.0.85";

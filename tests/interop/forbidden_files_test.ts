@@ -3,8 +3,8 @@
  * same cases. The tests run as root, but the agents run without the capability to ignore file modes.
  */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { membersOf, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
+import { membersOf, runCommand, type RunningAgent, withAgents } from "../lab/agents.ts";
+import { OURS, THEIRS } from "../lab/binaries.ts";
 
 const SETPRIV = "/usr/bin/setpriv";
 const LESS = [

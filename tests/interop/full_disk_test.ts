@@ -7,8 +7,8 @@ import {
   PATIENCE_MS,
   runCommand,
   RunningAgent,
-} from "../../lab/agents.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { OURS, THEIRS } from "../lab/binaries.ts";
 import { EventTap } from "../support/event_tap.ts";
 import { CAN_MOUNT, SmallDisk } from "../support/namespaces.ts";
 

@@ -1,7 +1,7 @@
 /** Typical event handlers, run by agents of both programs. */
 import { equal, match } from "../support/assert.ts";
-import { commandAt, eventually, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, withAgents } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 
 const NET = "127.0.104";
 const PATH = "/usr/local/bin:/usr/bin:/bin";

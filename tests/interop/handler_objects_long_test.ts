@@ -1,7 +1,7 @@
 /** Handlers that are objects in the configuration. HashiCorp's agents do not support them. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, PATIENCE_MS, sleep, withAgents } from "../../lab/agents.ts";
-import { existing, testOurs } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, sleep, withAgents } from "../lab/agents.ts";
+import { existing, testOurs } from "../lab/binaries.ts";
 
 const NET = "127.0.82";
 const PATH = "/usr/local/bin:/usr/bin:/bin";

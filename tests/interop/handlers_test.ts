@@ -7,8 +7,8 @@ import {
   runCommand,
   type RunningAgent,
   withAgents,
-} from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { untilIdle } from "../support/threads.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { PING_ALL } from "../../lib/rpc/messages.ts";

@@ -1,6 +1,6 @@
 /** `serf status` and `serf doctor` with agents of both programs. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { testMixed } from "../support/mixed_cluster.ts";
 
 const MEMBERS = ["o1", "o2", "h1", "h2"];

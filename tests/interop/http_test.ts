@@ -6,9 +6,9 @@ import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { hashicorpReport } from "../../lib/cli/health/agent_reports.ts";
 import { foreignDiagnosis } from "../../lib/cli/health/foreign_diagnosis.ts";
 import { RpcClient } from "../../lib/rpc/rpc_client.ts";
-import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withPeers } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withPeers } from "../lab/agents.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { eventsOf } from "../unit/http/http_client.ts";
 
 const NET = "127.0.72";

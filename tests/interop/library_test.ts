@@ -9,8 +9,8 @@ import {
   PATIENCE_MS,
   type RunningAgent,
   withPeers,
-} from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { Client, type Cluster, type ClusterEvent, Member } from "../../mod.ts";
 
 const KEY = "T9jncgl9mbLus+baTTa7q7nPSUrXwbDi2dhbtqir37s=";

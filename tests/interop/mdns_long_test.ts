@@ -3,8 +3,8 @@
  * veth pair). This needs root.
  */
 import { equal, ok } from "../support/assert.ts";
-import { runCommand } from "../../lab/agents.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
+import { runCommand } from "../lab/agents.ts";
+import { OURS, THEIRS } from "../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 const IP = ["/usr/sbin/ip", "/sbin/ip", "/usr/bin/ip"].find((path) => {

@@ -1,7 +1,7 @@
 /** The options for mDNS. mdns_long_test.ts has the discovery itself, whose agents wait only a second for answers. */
 import { equal } from "../support/assert.ts";
-import { runCommand } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { runCommand } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 
 Deno.test({
   name: "mDNS: an agent with impossible mDNS options exits with one line that has the reason",

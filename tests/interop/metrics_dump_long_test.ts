@@ -1,7 +1,7 @@
 /** SIGUSR1: both agents print the metrics of the complete intervals to standard error, in the same format. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, sleep } from "../../lab/agents.ts";
-import { isScript, testBoth } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, sleep } from "../lab/agents.ts";
+import { isScript, testBoth } from "../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 /** A little longer than the agents' interval of ten seconds. */

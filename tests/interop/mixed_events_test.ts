@@ -3,7 +3,7 @@
  * replay of events to agents that join later.
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import {
   type Implementation,
   type MixedCluster,

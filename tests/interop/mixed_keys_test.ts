@@ -3,7 +3,7 @@
  * keyring files change, and agents restart with them.
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, membersOf, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, membersOf, PATIENCE_MS } from "../lab/agents.ts";
 import {
   ALIVE,
   type Implementation,

@@ -1,6 +1,6 @@
 /** Queries in a cluster of three HashiCorp agents and three of this project: filters, responses and relays. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { type Implementation, type MixedCluster, NAMES, testMixed } from "../support/mixed_cluster.ts";
 import { SlowLink } from "../support/slow_link.ts";
 

@@ -3,7 +3,7 @@
  * agent exits. Both agents can be of either program.
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../lab/agents.ts";
 import {
   ALIVE,
   type Implementation,

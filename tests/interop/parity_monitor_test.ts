@@ -1,7 +1,7 @@
 /** `serf monitor` of both programs with one agent: the same lines, events and exit codes. */
 import { equal, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 /** Waits for the end of a monitor. @returns its log lines and events, sorted, because HashiCorp's order is random. */

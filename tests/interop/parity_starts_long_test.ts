@@ -1,7 +1,7 @@
 /** Starts agents of both programs with the same flags and files (parity/starts.ts), and compares their output. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { runCommand, withAgents } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { runCommand, withAgents } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { AGENTS, compareStarts } from "./parity/comparisons.ts";
 import { type AgentCase, runAgentCase, runBoth } from "./parity/start_runner.ts";
 import * as starts from "./parity/starts.ts";

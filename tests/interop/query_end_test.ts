@@ -4,7 +4,7 @@
  */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { programOf, testMixed } from "../support/mixed_cluster.ts";
-import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 
 const NAMES = ["h1", "h2", "o1", "o2"];
 const EACH = NAMES.map((name) => `-node=${name}`);

@@ -3,8 +3,8 @@
  * file without a lock. Twenty clusters run side by side, because they mostly wait.
  */
 import { deepEqual } from "../support/assert.ts";
-import { commandAt, eventually, PATIENCE_MS, sleep, withPeers } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, sleep, withPeers } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 
 const CLUSTERS = 20;
 /** The time between two clusters, so that their agents do not start at the same time. */

@@ -3,9 +3,9 @@
  * differ from HashiCorp's own result by at most a quarter.
  */
 import { ok } from "../support/assert.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
+import { eventually, sleep } from "../lab/agents.ts";
 import { type Implementation, type MixedCluster, testMixed } from "../support/mixed_cluster.ts";
-import { makeUrgent } from "../../lab/faults/priority.ts";
+import { makeUrgent } from "../lab/faults/priority.ts";
 import { SlowLink } from "../support/slow_link.ts";
 import { distanceSeconds } from "../../lib/coordinate/coordinate.ts";
 import { createPlatform } from "../../lib/platform/deno_platform.ts";

@@ -8,8 +8,8 @@ import {
   runCommand,
   type RunningAgent,
   withAgents,
-} from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 
 const REJOINED = "Re-joined to previously known node: ";
 

@@ -1,6 +1,6 @@
 /** HashiCorp's agent misses the return of a member, and goes on listing its old leave, with a later and later time. */
 import { equal } from "../support/assert.ts";
-import { eventually, membersOf, sleep } from "../../lab/agents.ts";
+import { eventually, membersOf, sleep } from "../lab/agents.ts";
 import { SPREAD_MS, testMixed } from "../support/mixed_cluster.ts";
 
 testMixed(

@@ -7,8 +7,8 @@ import {
   PATIENCE_MS,
   type RunningAgent,
   withPeers,
-} from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 
 /** @param block the digit after `127.0.161.` in the addresses of this test. */
 async function staysApart(ours: string, strangers: string, block: number): Promise<void> {

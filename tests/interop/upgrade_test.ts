@@ -1,7 +1,7 @@
 /** A host changes from HashiCorp's agent to this one, as an upgrade of Debian's package does. */
 import { equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, PATIENCE_MS, withPeers } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, withPeers } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 
 testBoth(
   "upgrade interop: without a snapshot and a join, the new agent lists its cluster, and gets no old events",

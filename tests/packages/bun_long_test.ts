@@ -1,5 +1,5 @@
 /** The installed package on Bun, which uses the library's ports for Node.js. */
-import { THEIRS } from "../../lab/binaries.ts";
+import { THEIRS } from "../lab/binaries.ts";
 import { testApi } from "./library_api.ts";
 import { testSameClasses } from "./loaders.ts";
 import { inProject, installArchive, LIBRARY_PROGRAMS, run } from "./project.ts";

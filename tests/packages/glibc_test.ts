@@ -1,6 +1,6 @@
 /** The system libraries that the executable needs. */
-import { runCommand } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { runCommand } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { match } from "../support/assert.ts";
 import { inFolder } from "../support/installation.ts";
 import { CAN_MOUNT } from "../support/namespaces.ts";

@@ -4,9 +4,9 @@
  */
 import { equal, ok } from "../support/assert.ts";
 import { RunningChild } from "../support/running_child.ts";
-import { eventually, membersOf, PATIENCE_MS, runCommand, withPeers } from "../../lab/agents.ts";
-import { THEIRS } from "../../lab/binaries.ts";
-import { ROOT } from "../../lab/root.ts";
+import { eventually, membersOf, PATIENCE_MS, runCommand, withPeers } from "../lab/agents.ts";
+import { THEIRS } from "../lab/binaries.ts";
+import { ROOT } from "../lab/root.ts";
 import { testApi, testExamples } from "./library_api.ts";
 import * as loaders from "./loaders.ts";
 import { inProject, installArchive, LIBRARY_PROGRAMS as PROGRAMS, run } from "./project.ts";

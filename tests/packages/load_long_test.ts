@@ -1,7 +1,7 @@
 /** The installed package under load. An overloaded machine loses answers, so only the full tier has these tests. */
 import { deepEqual } from "../support/assert.ts";
 import { inChatProject, LOADS, withSerfServers } from "./socket_io/servers.ts";
-import { THEIRS } from "../../lab/binaries.ts";
+import { THEIRS } from "../lab/binaries.ts";
 import { testApi } from "./library_api.ts";
 
 Deno.test({

@@ -1,6 +1,6 @@
 /** Compares gossip with the figures that Serf publishes, at small sizes. evidence.md also has 10 000 members. */
 import { ok } from "../support/assert.ts";
-import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../../lab/paper/dissemination.ts";
+import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../lab/paper/dissemination.ts";
 
 const MESSAGES: Readonly<Record<number, number>> = { 30: 100, 1_000: 3 };
 

@@ -2,7 +2,7 @@
  * Compares gossip with early rounds and gossip with ticks only. An early round sends a message before the next tick.
  */
 import { equal, ok } from "../support/assert.ts";
-import { GossipCluster, type GossipOutcome } from "../../lab/paper/gossip_cluster.ts";
+import { GossipCluster, type GossipOutcome } from "../lab/paper/gossip_cluster.ts";
 
 /** The time until this share of all deliveries was made. */
 function within({ timesMs, pairs }: GossipOutcome, ratio: number): number {

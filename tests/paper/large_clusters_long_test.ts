@@ -3,9 +3,9 @@
  * tables.
  */
 import { ok } from "../support/assert.ts";
-import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../../lab/paper/dissemination.ts";
-import { CONFIGURATIONS, runInterval } from "../../lab/paper/interval.ts";
-import { loadAtRest } from "../../lab/paper/swim.ts";
+import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../lab/paper/dissemination.ts";
+import { CONFIGURATIONS, runInterval } from "../lab/paper/interval.ts";
+import { loadAtRest } from "../lab/paper/swim.ts";
 
 Deno.test("SWIM section 5: the load of a member is the same among 16 and 4 096 members, within 2 %", () => {
   const few = loadAtRest(1, 16, 5).packets;

@@ -4,7 +4,7 @@
  * full size.
  */
 import { ok } from "../support/assert.ts";
-import { CONFIGURATIONS, type IntervalOutcome, runInterval } from "../../lab/paper/interval.ts";
+import { CONFIGURATIONS, type IntervalOutcome, runInterval } from "../lab/paper/interval.ts";
 
 function outcomes(members: number, slow: number): Record<string, IntervalOutcome> {
   return Object.fromEntries(

@@ -3,12 +3,7 @@
  * Membership Protocol", DSN 2002), measured in simulations of the engine.
  */
 import { equal, ok } from "../support/assert.ts";
-import {
-  expectedDetectionPeriod,
-  firstDetections,
-  loadAtRest,
-  longestProbeGap,
-} from "../../lab/paper/swim.ts";
+import { expectedDetectionPeriod, firstDetections, loadAtRest, longestProbeGap } from "../lab/paper/swim.ts";
 
 Deno.test("SWIM section 3: on average, a crash is first detected after 1.58 protocol periods", () => {
   const MEMBERS = 64;

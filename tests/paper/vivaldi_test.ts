@@ -8,9 +8,9 @@
  * implementation. So this test has a higher limit for the mean error of the circle.
  */
 import { equal, ok } from "../support/assert.ts";
-import { GoRandom } from "../../lab/paper/go_random.ts";
+import { GoRandom } from "../lab/paper/go_random.ts";
 import { median } from "../../scripts/measure/tables.ts";
-import { relativeErrors, seededErrors, TRIALS } from "../../lab/paper/vivaldi_networks.ts";
+import { relativeErrors, seededErrors, TRIALS } from "../lab/paper/vivaldi_networks.ts";
 
 const SEEDS = Array.from({ length: 21 }, (_, index) => index + 1);
 /**

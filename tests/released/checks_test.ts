@@ -1,5 +1,5 @@
 /** Version 1.1.0 has no checks, but opens the files of an agent that had some. */
-import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
 import { releasedSources } from "../../scripts/check/released.ts";
 import { run } from "../packages/project.ts";
 import { equal, match, ok } from "../support/assert.ts";

@@ -1,6 +1,6 @@
 /** The commands and flags of the released version remain. commands_long_test.ts compares what they print. */
 import { deepEqual } from "../support/assert.ts";
-import { runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../lab/agents.ts";
 import { flagsOf } from "../interop/parity/comparisons.ts";
 import { CORRECTED_FLAGS } from "./corrections.ts";
 import { testReleased } from "./released.ts";

@@ -1,5 +1,5 @@
 /** Hosts with a retained handler, which change between versions with their files. */
-import { eventually, PATIENCE_MS, sleep } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, sleep } from "../lab/agents.ts";
 import { equal } from "../support/assert.ts";
 import type { ServiceHost } from "../support/service_hosts.ts";
 

@@ -1,5 +1,5 @@
 /** A script for `serf rollout` gets the same results with each mix of client, leader and target. */
-import { runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../lab/agents.ts";
 import { deepEqual } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 import { allPrint } from "./deploy_hosts.ts";

@@ -1,6 +1,6 @@
 /** Agents that know no retained values never make a host go back to an earlier version. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
 import { equal } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";

@@ -2,8 +2,8 @@
 import { deepEqual } from "../support/assert.ts";
 import { EventTap } from "../support/event_tap.ts";
 import { SPREAD_MS } from "../support/mixed_cluster.ts";
-import { type AgentSpec, commandAt, eventually, type RunningAgent, withPeers } from "../../lab/agents.ts";
-import { THEIRS } from "../../lab/binaries.ts";
+import { type AgentSpec, commandAt, eventually, type RunningAgent, withPeers } from "../lab/agents.ts";
+import { THEIRS } from "../lab/binaries.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODw==";

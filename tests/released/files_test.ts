@@ -1,6 +1,6 @@
 /** The program opens the files that the released versions have written, and reads its configuration. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand, withAgents } from "../lab/agents.ts";
 import { releasedSources, RELEASES } from "../../scripts/check/released.ts";
 import { KEY, OTHER_KEY } from "../interop/parity/command_lines.ts";
 import type { Programs } from "../interop/parity/differences.ts";

@@ -1,5 +1,5 @@
 /** `serf history` of version 1.1.0 has no words for the kinds of incidents that were added later. */
-import { commandAt, withAgents } from "../../lab/agents.ts";
+import { commandAt, withAgents } from "../lab/agents.ts";
 import { match, ok } from "../support/assert.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 

@@ -1,5 +1,5 @@
 /** The program opens the history file that the released version has written, and the other way round. */
-import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withAgents } from "../lab/agents.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";

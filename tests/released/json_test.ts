@@ -1,6 +1,6 @@
 /** JSON output and HTTP answers have all fields of the released version. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../lab/agents.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased } from "./released.ts";
 import type { Finding } from "../../lib/health/finding.ts";

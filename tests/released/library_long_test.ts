@@ -1,4 +1,4 @@
-import { testBoth } from "../../lab/binaries.ts";
+import { testBoth } from "../lab/binaries.ts";
 import { besideOlderAgent, checkBurst } from "../support/library_beside_older.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 

@@ -1,6 +1,6 @@
 /** The agent's log has the same lines about members, joins, events and handlers as that of the released version. */
 import { deepEqual, ok } from "../support/assert.ts";
-import { commandAt, eventually, PATIENCE_MS, withAgents } from "../../lab/agents.ts";
+import { commandAt, eventually, PATIENCE_MS, withAgents } from "../lab/agents.ts";
 import { undone } from "../interop/parity/differences.ts";
 import { testReleased } from "./released.ts";
 

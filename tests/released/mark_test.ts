@@ -1,4 +1,4 @@
-import { withAgents } from "../../lab/agents.ts";
+import { withAgents } from "../lab/agents.ts";
 import { checkMarkBesideOlder } from "../support/mark_beside_older.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 

@@ -1,5 +1,5 @@
 /** An executable reads all its scripts at each start, so their layout can cost every agent memory. */
-import { sleep, withAgents } from "../../lab/agents.ts";
+import { sleep, withAgents } from "../lab/agents.ts";
 import { memoryKib } from "../../scripts/measure/bench/measure.ts";
 import { ok } from "../support/assert.ts";
 import { testReleased } from "./released.ts";

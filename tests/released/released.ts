@@ -1,7 +1,7 @@
 /** Registers tests that compare the program with the released version. */
 import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
 import type { Programs } from "../interop/parity/differences.ts";
-import { existing, OURS } from "../../lab/binaries.ts";
+import { existing, OURS } from "../lab/binaries.ts";
 import { CORRECTIONS } from "./corrections.ts";
 
 /** The last release without the extension level, numbered events, checks and requests. */

@@ -1,5 +1,5 @@
 /** Hosts with retained values change between a released version and this one, with their files. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { equal } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
 import { testDeployingReleases } from "./released.ts";

@@ -1,5 +1,5 @@
 /** Hosts change between the released version and this one, with their files, while events flow. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { EventTap } from "../support/event_tap.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";

@@ -1,5 +1,5 @@
 /** Helpers for roll-outs that replace the agents themselves. */
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { equal, match } from "../support/assert.ts";
 import type { ServiceHost } from "../support/service_hosts.ts";
 import { allAlive, allPrint, restart } from "./deploy_hosts.ts";

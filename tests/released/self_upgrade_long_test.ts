@@ -1,5 +1,5 @@
 /** Roll-outs that replace the agents themselves, and rollbacks on hosts of version 1.4.0. */
-import { runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../lab/agents.ts";
 import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import { withServiceHosts } from "../support/service_hosts.ts";

@@ -1,6 +1,6 @@
 /** A broken service and a failed run, in a cluster with HashiCorp's agent and version 1.4.0, whose gossip has no failed runs. */
-import { commandAt, eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { THEIRS } from "../../lab/binaries.ts";
+import { commandAt, eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
+import { THEIRS } from "../lab/binaries.ts";
 import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import { withWebFarm } from "../support/web_farm.ts";

@@ -1,6 +1,6 @@
 /** Services, roll-outs and retained events in a cluster with HashiCorp's agent and the last release without them. */
-import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { THEIRS } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand } from "../lab/agents.ts";
+import { THEIRS } from "../lab/binaries.ts";
 import { RELEASES } from "../../scripts/check/released.ts";
 import { equal, match } from "../support/assert.ts";
 import { withWebFarm } from "../support/web_farm.ts";

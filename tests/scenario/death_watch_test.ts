@@ -2,7 +2,7 @@
 import { equal, ok } from "../support/assert.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
 import { NodeStatus } from "../../lib/memberlist/state/node_state.ts";
-import { crashAndDetect } from "../../lab/paper/detection.ts";
+import { crashAndDetect } from "../lab/paper/detection.ts";
 import { ANY_HOST, CutKind, type LinkConditions } from "../../lib/sim/faults.ts";
 import type { MemberlistLife } from "../../lib/sim/memberlist_life.ts";
 import { dead } from "../unit/memberlist/fakes.ts";

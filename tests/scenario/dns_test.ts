@@ -1,5 +1,5 @@
 /** What a simulated member answers over DNS while other members change their tags, leave and fail. */
-import { answersOf, decodeReply, encodeQuery } from "../../lab/dns_client.ts";
+import { answersOf, decodeReply, encodeQuery } from "../lab/dns_client.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { Responder } from "../../lib/dns/responder.ts";
 import { Zone } from "../../lib/dns/zone.ts";

@@ -1,6 +1,6 @@
 /** How fast user events reach ten simulated members, and with how many messages, at different rates of events. */
 import { equal, ok } from "../support/assert.ts";
-import { GossipCluster } from "../../lab/paper/gossip_cluster.ts";
+import { GossipCluster } from "../lab/paper/gossip_cluster.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 
 const SIZE = 10;

@@ -1,6 +1,6 @@
 /** Runs hostile input against a member of the library, on each runtime. */
 import { equal, ok } from "./assert.ts";
-import { eventually } from "../../lab/agents.ts";
+import { eventually } from "../lab/agents.ts";
 import { within } from "../../lib/platform/waiting.ts";
 import { injectMembers } from "../../scripts/measure/bench/inject.ts";
 import { STREAM_LIMIT_MS } from "./hostile_gossip.ts";

@@ -3,7 +3,7 @@
  * system. All changes are in memory, and are lost when it is disposed of. The system needs root and `systemd-nspawn`
  * (Debian's package `systemd-container`).
  */
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { equal, ok } from "./assert.ts";
 import { Nspawn } from "./nspawn.ts";
 

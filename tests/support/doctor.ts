@@ -1,8 +1,8 @@
 /** Runs `serf doctor` in a cluster with faults, one after the other, and compares its findings with the expected ones. */
 import { deepEqual, ok } from "./assert.ts";
-import { eventually, runCommand } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
-import type { FaultCluster } from "../../lab/faults/fault_cluster.ts";
+import { eventually, runCommand } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
+import type { FaultCluster } from "../lab/faults/fault_cluster.ts";
 import type { Diagnosis, Finding } from "../../lib/health/finding.ts";
 
 /** The time limit for a fault that the agents must observe for a while. A loss of packets must last for minutes. */

@@ -7,9 +7,9 @@
 import { bundle } from "../../scripts/build/executable/bundle.ts";
 import { packEngine } from "../../scripts/build/executable/code_cache.ts";
 import { ENTRY } from "../../scripts/build/executable/file_names.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { ok } from "./assert.ts";
-import { runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../lab/agents.ts";
 
 /** The directory of the Debian system that contains the emulators; undefined if the variable is not set. */
 export const DEBIAN_ROOT: string | undefined = Deno.env.get("DEBIAN_ROOT");

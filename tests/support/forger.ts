@@ -4,7 +4,7 @@ import { MessageType } from "../../lib/memberlist/messages/message_type.ts";
 import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
 import { encodeTags } from "../../lib/serf/members/tags.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
-import { sleep } from "../../lab/agents.ts";
+import { sleep } from "../lab/agents.ts";
 
 /** Number of packets between two pauses. The kernel drops packets that the agent does not read in time. */
 const BURST = 20;

@@ -1,6 +1,6 @@
 /** Hostile input for the gossip port of an agent, or of a member of the library, at a loopback address. */
 import { ok } from "./assert.ts";
-import { eventually, sleep } from "../../lab/agents.ts";
+import { eventually, sleep } from "../lab/agents.ts";
 import { encodeCompressed } from "../../lib/memberlist/messages/messages.ts";
 import { lzwBoundBytes, lzwCompressInto } from "../../lib/wire/lzw.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";

@@ -1,5 +1,5 @@
 /** A member beside an agent that knows no requests, and a client of that agent. */
-import { eventually, PATIENCE_MS, withPeers } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, withPeers } from "../lab/agents.ts";
 import { Client, Member } from "../../mod.ts";
 import { deepEqual, equal, rejects } from "./assert.ts";
 

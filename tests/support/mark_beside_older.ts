@@ -1,6 +1,6 @@
 /** Checks with real agents that members know who is modern, through an older agent, a rollback and an upgrade. */
 import { deepEqual, equal } from "./assert.ts";
-import { type AgentSpec, eventually, membersOf, runCommand, type RunningAgent } from "../../lab/agents.ts";
+import { type AgentSpec, eventually, membersOf, runCommand, type RunningAgent } from "../lab/agents.ts";
 import { SPREAD_MS } from "./mixed_cluster.ts";
 
 /** The tags of each target. Those of `full` have exactly 512 bytes when they are encoded. */

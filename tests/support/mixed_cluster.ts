@@ -9,8 +9,8 @@ import {
   runCommand,
   type RunningAgent,
   withPeers,
-} from "../../lab/agents.ts";
-import { testBoth } from "../../lab/binaries.ts";
+} from "../lab/agents.ts";
+import { testBoth } from "../lab/binaries.ts";
 
 /** The expected status of each member when all six agents run. */
 export const ALIVE: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 /** Runs `systemd-nspawn`, from Debian's package `systemd-container`. It needs root. */
-import { runCommand } from "../../lab/agents.ts";
-import { existing } from "../../lab/binaries.ts";
+import { runCommand } from "../lab/agents.ts";
+import { existing } from "../lab/binaries.ts";
 import { RunningChild } from "./running_child.ts";
 
 const OPTIONS = ["--quiet", "--register=no", "--keep-unit", "--private-network", "--volatile=overlay"];

@@ -1,5 +1,5 @@
 /** A child process with an empty environment. Its output can be read while it runs. */
-import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 
 const POLL_MS = 10;
 

@@ -6,7 +6,7 @@ import {
   PATIENCE_MS,
   type RunningAgent,
   withAgents,
-} from "../../lab/agents.ts";
+} from "../lab/agents.ts";
 import { codeBlocks, readDocument } from "./documents.ts";
 
 type Start = (spec: AgentSpec) => Promise<RunningAgent>;

@@ -1,5 +1,5 @@
 /** Waits for states of a process that only Linux shows, if the process prints nothing about them. */
-import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 
 /** @returns the state of each thread, with the number of times that it has stopped running. Empty after the end. */
 function threadsOf(pid: number): string[] {

@@ -1,6 +1,6 @@
 /** Web servers with agents behind Debian's HAProxy, which has the configuration of docs/discovery.md. */
-import { eventually, PATIENCE_MS, type RunningAgent, sleep, withAgents } from "../../lab/agents.ts";
-import { existing, OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS, type RunningAgent, sleep, withAgents } from "../lab/agents.ts";
+import { existing, OURS } from "../lab/binaries.ts";
 import { example, SECOND_NAME_SERVER } from "./discovery_examples.ts";
 import { RunningChild } from "./running_child.ts";
 

@@ -1,11 +1,11 @@
 /** The archive of a release, installed with the commands of docs/service.md in a booted Debian. */
 import { match } from "../support/assert.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { OURS } from "../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { archiveNames, packRelease, readReleaseFiles } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";

@@ -3,11 +3,11 @@
  * engine. No image is downloaded: the system of `scripts/check/debian_root.sh` takes the place of Debian's image.
  */
 import { equal } from "../support/assert.ts";
-import { type CommandResult, eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
-import { existing, OURS } from "../../lab/binaries.ts";
+import { type CommandResult, eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
+import { existing, OURS } from "../lab/binaries.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { Nspawn } from "../support/nspawn.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 
 /** The archive of a minimal Debian system. */
 export const BASE = existing(DEBIAN_ROOT && `${DEBIAN_ROOT}.tar`);

@@ -1,9 +1,9 @@
 /** The agent in the image of `packaging/Dockerfile`. */
 import { match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { existing, OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { existing, OURS } from "../lab/binaries.ts";
 import { readDocument } from "../support/documents.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { BASE, buildOurs, Container } from "./container.ts";
 
 const CONFIG = {

@@ -1,12 +1,12 @@
 /** The Debian package and its service, in a booted Debian. HashiCorp's agent at 10.0.0.2 is the other member. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { OURS, THEIRS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { OURS, THEIRS } from "../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { packDebian } from "../../scripts/build/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { downloadPackage } from "./service.ts";
 

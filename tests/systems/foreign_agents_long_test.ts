@@ -1,7 +1,7 @@
 /** Runs this program for other systems under emulators. They are slow, so the time limits are minutes. */
 import { equal, ok } from "../support/assert.ts";
-import { commandAt, eventually, membersOf, runCommand, withAgents } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { commandAt, eventually, membersOf, runCommand, withAgents } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import {
   DEBIAN_ROOT,
   foreignSerf,

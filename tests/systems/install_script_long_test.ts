@@ -1,10 +1,10 @@
 /** The `install.sh` of a release in booted hosts, each of which serves the release on its loopback address. */
-import { OURS } from "../../lab/binaries.ts";
+import { OURS } from "../lab/binaries.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../scripts/build/release_archive.ts";
 import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { equal, match, notEqual } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";

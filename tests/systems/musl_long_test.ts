@@ -1,6 +1,6 @@
 /** The recipe of docs/compatibility.md. Debian's musl and BusyBox take the place of Alpine's image. */
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
+import { OURS } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { inFolder, shell } from "../support/installation.ts";

@@ -1,14 +1,14 @@
 /** A booted Debian in which a test can install the Debian package. */
 import { dirname } from "node:path";
-import { runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../lab/agents.ts";
 import { ok } from "../support/assert.ts";
-import { existing, OURS, THEIRS } from "../../lab/binaries.ts";
+import { existing, OURS, THEIRS } from "../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { packDebian } from "../../scripts/build/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
 import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";

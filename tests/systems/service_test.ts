@@ -1,6 +1,6 @@
 /** The service of the Debian package on hosts that are not ready, in a booted Debian. */
 import { equal, match, ok } from "../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { installWithoutPrivateAddress, RESTARTS, testService } from "./service.ts";

@@ -1,9 +1,9 @@
 /** The three hosts of docs/tutorial.md. The first line of a block of code names those on which it runs. */
-import { eventually, PATIENCE_MS, runCommand } from "../../lab/agents.ts";
+import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { sumsOf } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 import { deepEqual, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";

@@ -1,5 +1,5 @@
 /** `serf init`, and the steps of the README, on two Windows hosts under an emulator. */
-import { runCommand } from "../../lab/agents.ts";
+import { runCommand } from "../lab/agents.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { DEBIAN_ROOT, foreignSerf, WINDOWS } from "../support/foreign_system.ts";
 import { RunningChild } from "../support/running_child.ts";

@@ -1,8 +1,8 @@
 /** Tests in Chromium what the page tells of two applications after an automatic rollback. */
 import type { Page } from "playwright-core";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
-import { shopAfterRollback, showShop, smallCluster } from "../../lab/dashboard/example_shop.ts";
+import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
+import { shopAfterRollback, showShop, smallCluster } from "../lab/dashboard/example_shop.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
 
 Deno.test({

@@ -1,11 +1,11 @@
 /** Tests in Chromium, in virtual time, when the page asks for new findings. */
 import type { Locator, Page } from "playwright-core";
 import { deepEqual, equal } from "../support/assert.ts";
-import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
+import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
 import { diagnoseWithoutLinks } from "../../lib/health/diagnose.ts";
-import { withServices } from "../../lab/dashboard/example_cluster.ts";
+import { withServices } from "../lab/dashboard/example_cluster.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
-import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 
 /** Advances the time of the page in small steps, because it draws and applies events only after a timer. */
 async function runUntilShown(page: Page, part: Locator): Promise<void> {

@@ -1,5 +1,5 @@
 /** The verdict of the dashboard about real agents. It is "No problems found" only if the machine lets them run. */
-import { commandAt, withAgents } from "../../lab/agents.ts";
+import { commandAt, withAgents } from "../lab/agents.ts";
 import { testDashboard, withDashboard } from "./live_page.ts";
 
 /** For a minute after some pings were lost, the verdict is "There may be a problem". Then the page must ask again. */

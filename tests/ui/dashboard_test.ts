@@ -1,6 +1,6 @@
 /** Tests the dashboard of the compiled program in Chromium, with real agents. */
 import { rejects } from "../support/assert.ts";
-import { commandAt, withAgents } from "../../lab/agents.ts";
+import { commandAt, withAgents } from "../lab/agents.ts";
 import { testDashboard, withDashboard } from "./live_page.ts";
 
 const NETWORK = "127.0.73";

@@ -1,10 +1,10 @@
 /** Tests the versions and roll-outs in Chromium, and in virtual time when the page asks for them. */
 import type { Page } from "playwright-core";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
-import { exampleCluster, type ExampleSource } from "../../lab/dashboard/example_cluster.ts";
-import { exampleRollout } from "../../lab/dashboard/example_rollout.ts";
-import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
+import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
+import { exampleCluster, type ExampleSource } from "../lab/dashboard/example_cluster.ts";
+import { exampleRollout } from "../lab/dashboard/example_rollout.ts";
+import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 import type { Deployed } from "../../lib/deploy/model/inventory.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
 

@@ -1,9 +1,9 @@
 /** The dashboard of the compiled program in Chromium, for tests with real agents. */
 import type { Page } from "playwright-core";
 import { equal, match, ok } from "../support/assert.ts";
-import { OURS } from "../../lab/binaries.ts";
+import { OURS } from "../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
-import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
+import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
 
 /** Registers a test that needs our executable and a browser. */
 export function testDashboard(name: string, run: (ours: string) => Promise<void>): void {

@@ -1,6 +1,6 @@
 /** Tests in Chromium that names stay text, and that the page says no more about encryption than it knows. */
 import type { Page } from "playwright-core";
-import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
+import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
 import { removalAdvice } from "../../lib/health/advice.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";

@@ -1,15 +1,15 @@
 /** Tests in Chromium that the page begins with the user's services, tells one fault once, and is never green beside one. */
 import type { Page } from "playwright-core";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { HAS_BROWSER, withBrowser, withPage } from "../../lab/dashboard/browser.ts";
-import type { ExampleSource } from "../../lab/dashboard/example_cluster.ts";
+import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
+import type { ExampleSource } from "../lab/dashboard/example_cluster.ts";
 import {
   type Shop,
   shopAfterFailure,
   shopInRollout,
   showShop,
   smallCluster,
-} from "../../lab/dashboard/example_shop.ts";
+} from "../lab/dashboard/example_shop.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
 
 Deno.test({

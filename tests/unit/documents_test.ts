@@ -2,7 +2,7 @@
 import { deepEqual, ok } from "../support/assert.ts";
 import { DOCUMENTS, readDocument } from "../support/documents.ts";
 import { RELEASE } from "../../lib/version.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../lab/root.ts";
 
 const texts = new Map(
   await Promise.all(DOCUMENTS.map(async (path) => [path, await readDocument(path)] as const)),
@@ -66,7 +66,6 @@ Deno.test("documents: every section that the code cites exists", async () => {
   for (
     const file of [
       ...await sourcesIn("lib"),
-      ...await sourcesIn("lab"),
       ...await sourcesIn("scripts"),
       ...await sourcesIn("tests"),
     ]

@@ -1,5 +1,5 @@
 import strict from "node:assert/strict";
-import { withAgents, withPeers } from "../../lab/agents.ts";
+import { withAgents, withPeers } from "../lab/agents.ts";
 import { deepEqual, equal, match, notDeepEqual, notEqual, ok, rejects } from "../support/assert.ts";
 
 Deno.test("equal() and deepEqual() distinguish a number from its text", () => {

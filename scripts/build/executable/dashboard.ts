@@ -1,5 +1,5 @@
 /**
- * Builds the dashboard in `ui/` as one HTML file, which sends requests only to the agent. The page's security policy
+ * Builds the dashboard in `lib/ui/` as one HTML file, which sends requests only to the agent. The page's security policy
  * contains the hashes of its script and its style sheet, so that the browser refuses all others.
  */
 import { createHash } from "node:crypto";
@@ -13,7 +13,7 @@ import { BuildError, run } from "./run.ts";
  */
 export const DASHBOARD = "dashboard.html.br";
 
-/** The texts in `ui/page.html` that the build replaces with the security policy, the style sheet and the script. */
+/** The texts in `lib/ui/page.html` that the build replaces with the security policy, the style sheet and the script. */
 const POLICY = 'content=""';
 const STYLE = "<style></style>";
 const SCRIPT = '<script type="module"></script>';
@@ -34,12 +34,12 @@ export async function writeDashboard(root: string, directory: string): Promise<v
 export async function dashboard(root: string, directory: string): Promise<string> {
   const file = `${directory}/dashboard.js`;
   const options = ["--quiet", "--frozen", "--platform", "browser", "--minify", "--output", file];
-  const outcome = await run(root, Deno.execPath(), ["bundle", ...options, `${root}/ui/main.tsx`]);
+  const outcome = await run(root, Deno.execPath(), ["bundle", ...options, `${root}/lib/ui/main.tsx`]);
   if (!outcome.ok) throw new BuildError(`bundling the dashboard failed:\n${outcome.text}`);
   const script = (await Deno.readTextFile(file)).trim().replaceAll("</script", "<\\/script");
   await Deno.remove(file);
   const style = await styleSheet(root);
-  const page = await Deno.readTextFile(`${root}/ui/page.html`);
+  const page = await Deno.readTextFile(`${root}/lib/ui/page.html`);
   return [
     [POLICY, `content="${policyFor(script, style)}"`],
     [STYLE, `<style>${style}</style>`],
@@ -49,7 +49,7 @@ export async function dashboard(root: string, directory: string): Promise<string
 
 async function styleSheet(root: string): Promise<string> {
   const options = { bundle: true, minify: true, write: false } as const;
-  const { outputFiles } = await build({ ...options, entryPoints: [`${root}/ui/style.css`] });
+  const { outputFiles } = await build({ ...options, entryPoints: [`${root}/lib/ui/style.css`] });
   return outputFiles[0]!.text.trim();
 }
 
@@ -72,6 +72,6 @@ function hashOf(text: string): string {
 
 function replaceOnce(text: string, empty: string, filled: string): string {
   const parts = text.split(empty);
-  if (parts.length !== 2) throw new BuildError(`ui/page.html has ${parts.length - 1} times ${empty}`);
+  if (parts.length !== 2) throw new BuildError(`lib/ui/page.html has ${parts.length - 1} times ${empty}`);
   return parts.join(filled);
 }

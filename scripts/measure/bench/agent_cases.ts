@@ -1,5 +1,5 @@
 /** Measures the CPU time of an agent for one ping, and for one RPC request. */
-import { type RunningAgent, sleep } from "../../../lab/agents.ts";
+import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { injectMembers } from "./inject.ts";
 import { cpuPerOperation } from "./measure.ts";
 import { type Effort, type Figure, figure, type Group, type Meter, type OpenedGroup } from "./meter.ts";

@@ -1,5 +1,5 @@
 /** Measures how many user events a second seven agents carry: one sender, and one RPC stream at each agent. */
-import { sleep } from "../../../lab/agents.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
 import { quantile } from "../tables.ts";
 import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
 import { figure, type Group, type Meter, type Side } from "./meter.ts";

@@ -1,7 +1,7 @@
 /** Processes that carry events, with one client at each: a cluster of agents, or a full mesh of NATS servers. */
 import { Buffer } from "node:buffer";
-import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
-import { existing } from "../../../lab/binaries.ts";
+import { eventually, PATIENCE_MS } from "../../../tests/lab/agents.ts";
+import { existing } from "../../../tests/lab/binaries.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import type { StreamConnection } from "../../../lib/platform/platform.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";

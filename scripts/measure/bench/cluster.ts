@@ -1,5 +1,5 @@
 /** Agents of one implementation, ours or HashiCorp's, in one cluster. */
-import { RunningAgent } from "../../../lab/agents.ts";
+import { RunningAgent } from "../../../tests/lab/agents.ts";
 import { cpuMicros } from "./measure.ts";
 import type { Side } from "./meter.ts";
 

@@ -2,7 +2,7 @@
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
 import { BenchCluster, CLUSTER_SIZE } from "./cluster.ts";
-import { eventually, sleep } from "../../../lab/agents.ts";
+import { eventually, sleep } from "../../../tests/lab/agents.ts";
 import { type Effort, figure, type Group, type Meter } from "./meter.ts";
 
 /** Waiting time after the start of a cluster. After this time, the agents' CPU use is steady. */

@@ -1,8 +1,8 @@
 /** Measures user events at several rates: the time until all ten agents have an event, and the CPU use of an agent. */
 import { type Bus, BUS_ROLES, numbered, numberOf, openBus } from "./bus.ts";
 import { CLUSTER_SIZE } from "./cluster.ts";
-import { sleep } from "../../../lab/agents.ts";
-import { THEIRS } from "../../../lab/binaries.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
+import { THEIRS } from "../../../tests/lab/binaries.ts";
 import { median, quantile } from "../tables.ts";
 import { type Effort, type Figure, figure, type Group, type Meter } from "./meter.ts";
 import type { Goal } from "./table.ts";

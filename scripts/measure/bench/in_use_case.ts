@@ -1,5 +1,5 @@
 /** Measures the memory of agents that have run for a while, with what most hosts have: a key, a snapshot and checks. */
-import { sleep } from "../../../lab/agents.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
 import { BenchCluster } from "./cluster.ts";
 import { memoryKib } from "./measure.ts";
 import { figure, type Group } from "./meter.ts";

@@ -1,7 +1,7 @@
 /** Ten agents of one implementation, each on its own host of a network lab. */
-import { eventually } from "../../../lab/agents.ts";
-import { LabAgent } from "../../../lab/network/lab_agent.ts";
-import { NetworkLab } from "../../../lab/network/network_lab.ts";
+import { eventually } from "../../../tests/lab/agents.ts";
+import { LabAgent } from "../../../tests/lab/network/lab_agent.ts";
+import { NetworkLab } from "../../../tests/lab/network/network_lab.ts";
 import { CLUSTER_SIZE } from "./cluster.ts";
 import type { Side } from "./meter.ts";
 

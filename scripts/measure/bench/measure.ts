@@ -1,5 +1,5 @@
 /** Reads the CPU time and the memory of a process from /proc. */
-import { sleep } from "../../../lab/agents.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
 
 /** CPU time of all current threads of a process, in microseconds. */
 export async function cpuMicros(pid: number): Promise<number> {

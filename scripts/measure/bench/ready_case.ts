@@ -1,6 +1,6 @@
 /** Measures how long an agent needs from its start until it answers, and how much CPU time this takes. */
 import { cpuMicros } from "./measure.ts";
-import { eventually } from "../../../lab/agents.ts";
+import { eventually } from "../../../tests/lab/agents.ts";
 import { figure, type Group, type Meter, type Side } from "./meter.ts";
 import { pingBytes } from "./ping_flood.ts";
 import { HANDSHAKE } from "./rpc_rate.ts";

@@ -1,5 +1,5 @@
 /** Measures how soon agents get the user events that a fault of the network has kept from them. */
-import { sleep } from "../../../lab/agents.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
 import { CLUSTER_SIZE } from "./cluster.ts";
 import { LabCluster } from "./lab_cluster.ts";
 import { figure, type Group } from "./meter.ts";

@@ -2,7 +2,7 @@
  * Answers pings in place of members that do not exist. One port receives the pings to every address in 127.0.0.0/8. The
  * answers come from a separate thread, so that the measurement does not delay them.
  */
-import { sleep } from "../../../lab/agents.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
 
 /** Packets and bytes at the port of a {@linkcode Responder}, since its start. */
 export interface AnsweredTraffic {

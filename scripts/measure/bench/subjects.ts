@@ -6,7 +6,7 @@ import { compileExecutable, type Program } from "../../build/executable/compile.
 import { writeDenoWrapper } from "../../build/executable/deno_wrapper.ts";
 import { BuildError, run } from "../../build/executable/run.ts";
 import { isFresh } from "../../build/freshness.ts";
-import { RunningAgent } from "../../../lab/agents.ts";
+import { RunningAgent } from "../../../tests/lab/agents.ts";
 import type { Side } from "./meter.ts";
 
 export const AGENT_NAME = "bench";

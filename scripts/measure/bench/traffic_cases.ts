@@ -1,5 +1,5 @@
 /** Measures the traffic and the CPU use of ten agents at rest, after each of them has sent a user event. */
-import { sleep } from "../../../lab/agents.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
 import { LabCluster } from "./lab_cluster.ts";
 import { cpuMicros } from "./measure.ts";
 import { figure, type Group } from "./meter.ts";

@@ -1,5 +1,5 @@
 /** The measurements with real agents. They are the same for this program and for Consul. */
-import { sleep } from "../../../lab/agents.ts";
+import { sleep } from "../../../tests/lab/agents.ts";
 import { CLUSTER_SIZE, DNS_PORT, type DnsCluster } from "./dns_cluster.ts";
 
 /** How each fault begins and ends at the agent with this index. */

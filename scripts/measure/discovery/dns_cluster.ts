@@ -1,7 +1,7 @@
 /** Ten agents of this program or of Consul, each on its own host of a network lab, and each with a checked service. */
-import { eventually } from "../../../lab/agents.ts";
-import { answersOf, ask, encodeQuery } from "../../../lab/dns_client.ts";
-import type { NetworkLab } from "../../../lab/network/network_lab.ts";
+import { eventually } from "../../../tests/lab/agents.ts";
+import { answersOf, ask, encodeQuery } from "../../../tests/lab/dns_client.ts";
+import type { NetworkLab } from "../../../tests/lab/network/network_lab.ts";
 
 export const CLUSTER_SIZE = 10;
 export const DNS_PORT = 8600;

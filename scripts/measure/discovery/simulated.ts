@@ -1,5 +1,5 @@
 /** How fast a new tag reaches the DNS answers of a large simulated cluster. */
-import { decodeReply, encodeQuery } from "../../../lab/dns_client.ts";
+import { decodeReply, encodeQuery } from "../../../tests/lab/dns_client.ts";
 import { assert } from "../../../lib/base/assert.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { Responder } from "../../../lib/dns/responder.ts";

@@ -3,14 +3,14 @@
  * reports, and measures the time until all members know the truth.
  */
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
-import { Cast } from "../../../lab/stories/cast.ts";
-import { CHANGE_KINDS } from "../../../lab/stories/checker.ts";
-import { ProcessStage } from "../../../lab/stories/process_stage.ts";
-import { SIMULATED_ONLY, STORY_NAMES } from "../../../lab/stories/stories.ts";
-import { Storyteller } from "../../../lab/stories/storyteller.ts";
-import { eventually, sleep } from "../../../lab/agents.ts";
-import { existing, OURS, THEIRS } from "../../../lab/binaries.ts";
-import { ROOT } from "../../../lab/root.ts";
+import { Cast } from "../../../tests/lab/stories/cast.ts";
+import { CHANGE_KINDS } from "../../../tests/lab/stories/checker.ts";
+import { ProcessStage } from "../../../tests/lab/stories/process_stage.ts";
+import { SIMULATED_ONLY, STORY_NAMES } from "../../../tests/lab/stories/stories.ts";
+import { Storyteller } from "../../../tests/lab/stories/storyteller.ts";
+import { eventually, sleep } from "../../../tests/lab/agents.ts";
+import { existing, OURS, THEIRS } from "../../../tests/lab/binaries.ts";
+import { ROOT } from "../../../tests/lab/root.ts";
 import { count, markdownTable, type Progress, quantile } from "../tables.ts";
 
 const SIZE = 10;

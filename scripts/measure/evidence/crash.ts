@@ -3,7 +3,7 @@
  * with `eagerGossip` only, and with both.
  */
 import type { MemberlistOptions } from "../../../lib/memberlist/options.ts";
-import { crashAndDetect } from "../../../lab/paper/detection.ts";
+import { crashAndDetect } from "../../../tests/lab/paper/detection.ts";
 import { memberlistCluster } from "../../../lib/sim/sim_cluster.ts";
 import { count, markdownTable, type Progress, quantile, seconds } from "../tables.ts";
 

@@ -2,7 +2,7 @@
  * Measures the time until gossip has reached 99.99 % of the members, and compares it with times that HashiCorp
  * published.
  */
-import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../../../lab/paper/dissemination.ts";
+import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../../../tests/lab/paper/dissemination.ts";
 import { count, markdownTable, type Progress, quantile, seconds } from "../tables.ts";
 
 const MESSAGES: Readonly<Record<number, number>> = { 30: 500, 1_000: 11, 10_000: 3 };

@@ -1,8 +1,8 @@
 /** Counts the findings of `serf doctor` in simulated clusters with faults: right, missing and false ones. */
-import { KNOWN_FAULTS } from "../../../lab/doctor/plan.ts";
-import type { DoctorOutcome, DoctorTask } from "../../../lab/doctor/run.ts";
+import { KNOWN_FAULTS } from "../../../tests/lab/doctor/plan.ts";
+import type { DoctorOutcome, DoctorTask } from "../../../tests/lab/doctor/run.ts";
 import { count, markdownTable, percent, type Progress } from "../tables.ts";
-import { runInWorkers } from "../../../lab/worker_pool.ts";
+import { runInWorkers } from "../../../tests/lab/worker_pool.ts";
 
 /** Interval between two lines of progress, in runs. */
 const PROGRESS_RUNS = 200;
@@ -29,7 +29,7 @@ export async function measureDoctor(
 ): Promise<DoctorOutcome[]> {
   const outcomes: DoctorOutcome[] = [];
   const tasks = Iterator.from(Array.from({ length: seeds }, (_, i) => ({ ...task, seed: (from + i) >>> 0 })));
-  const url = new URL("../../../lab/doctor/worker.ts", import.meta.url);
+  const url = new URL("../../../tests/lab/doctor/worker.ts", import.meta.url);
   await runInWorkers(url, tasks, workers, (outcome: DoctorOutcome) => {
     outcomes.push(outcome);
     if (outcomes.length % PROGRESS_RUNS === 0) progress(`${outcomes.length} runs`);

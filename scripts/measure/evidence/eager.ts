@@ -1,7 +1,7 @@
 /** Measures how messages spread with and without the option `eagerGossip`: time, missed members and traffic. */
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { reachedMs } from "../../../lib/sim/experiments/arrivals.ts";
-import { GossipCluster, type GossipOutcome } from "../../../lab/paper/gossip_cluster.ts";
+import { GossipCluster, type GossipOutcome } from "../../../tests/lab/paper/gossip_cluster.ts";
 import { count, markdownTable, pair, percent, type Progress, reported } from "../tables.ts";
 
 const SEED = 1;

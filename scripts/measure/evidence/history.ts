@@ -1,6 +1,6 @@
 /** Counts the incidents that `serf history` tells and misses in simulated clusters, and its false sentences. */
-import { type HistoryOutcome, type HistoryTask, INCIDENT_NAMES } from "../../../lab/history/run.ts";
-import { runInWorkers } from "../../../lab/worker_pool.ts";
+import { type HistoryOutcome, type HistoryTask, INCIDENT_NAMES } from "../../../tests/lab/history/run.ts";
+import { runInWorkers } from "../../../tests/lab/worker_pool.ts";
 import { count, markdownTable, percent, type Progress } from "../tables.ts";
 
 /** The interval between two lines of progress, in runs. */
@@ -28,7 +28,7 @@ export async function measureHistory(
 ): Promise<HistoryOutcome[]> {
   const outcomes: HistoryOutcome[] = [];
   const tasks = Iterator.from(Array.from({ length: seeds }, (_, i) => ({ ...task, seed: (from + i) >>> 0 })));
-  const url = new URL("../../../lab/history/worker.ts", import.meta.url);
+  const url = new URL("../../../tests/lab/history/worker.ts", import.meta.url);
   await runInWorkers(url, tasks, workers, (outcome: HistoryOutcome) => {
     outcomes.push(outcome);
     if (outcomes.length % PROGRESS_RUNS === 0) progress(`${outcomes.length} runs`);

@@ -1,6 +1,6 @@
 /** A worker that runs Lifeguard's interval experiment once for each message that it receives. */
-import { type IntervalOutcome, type IntervalRun, runInterval } from "../../../lab/paper/interval.ts";
-import { answerTasks } from "../../../lab/worker_pool.ts";
+import { type IntervalOutcome, type IntervalRun, runInterval } from "../../../tests/lab/paper/interval.ts";
+import { answerTasks } from "../../../tests/lab/worker_pool.ts";
 
 export interface IntervalTask {
   /** The name of the configuration. */

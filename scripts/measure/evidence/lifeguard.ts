@@ -1,9 +1,9 @@
 /**
  * Repeats the measurement of false positives in the Lifeguard paper: arXiv 1707.00788, section V, interval experiment.
  */
-import { CONFIGURATIONS, type IntervalOutcome } from "../../../lab/paper/interval.ts";
+import { CONFIGURATIONS, type IntervalOutcome } from "../../../tests/lab/paper/interval.ts";
 import { count, markdownTable, percent, type Progress } from "../tables.ts";
-import { runInWorkers } from "../../../lab/worker_pool.ts";
+import { runInWorkers } from "../../../tests/lab/worker_pool.ts";
 import type { IntervalResult, IntervalTask } from "./interval_worker.ts";
 
 const MEMBERS = 128;

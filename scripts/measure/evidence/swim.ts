@@ -2,7 +2,7 @@
  * Repeats two measurements of the SWIM paper: the time until the first member detects a crash, and the load of an idle
  * member.
  */
-import { expectedDetectionPeriod, firstDetections, loadAtRest } from "../../../lab/paper/swim.ts";
+import { expectedDetectionPeriod, firstDetections, loadAtRest } from "../../../tests/lab/paper/swim.ts";
 import { count, markdownTable, type Progress, quantile } from "../tables.ts";
 
 const CRASHES = 1_000;

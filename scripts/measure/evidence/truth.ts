@@ -1,10 +1,10 @@
 /** Counts the wrong reports about members, and measures the time until all members have the true state. */
-import { CHANGE_KINDS } from "../../../lab/stories/checker.ts";
-import { HARM_NAMES, HARMS } from "../../../lab/stories/harms.ts";
-import type { TruthOverrides } from "../../../lab/stories/run.ts";
-import { sum, totalOf } from "../../../lab/stories/totals.ts";
-import type { TruthOutcome, TruthTask } from "../../../lab/stories/worker.ts";
-import { runInWorkers } from "../../../lab/worker_pool.ts";
+import { CHANGE_KINDS } from "../../../tests/lab/stories/checker.ts";
+import { HARM_NAMES, HARMS } from "../../../tests/lab/stories/harms.ts";
+import type { TruthOverrides } from "../../../tests/lab/stories/run.ts";
+import { sum, totalOf } from "../../../tests/lab/stories/totals.ts";
+import type { TruthOutcome, TruthTask } from "../../../tests/lab/stories/worker.ts";
+import { runInWorkers } from "../../../tests/lab/worker_pool.ts";
 import { count, markdownTable, type Progress, quantile, seconds } from "../tables.ts";
 
 /** Interval between two lines of progress, in clusters. */
@@ -37,7 +37,7 @@ export async function runClusters(
 ): Promise<readonly TruthOutcome[]> {
   const outcomes: TruthOutcome[] = [];
   const tasks: Iterator<TruthTask> = seeds.values().map((seed) => ({ seed, ...overrides }));
-  const url = new URL("../../../lab/stories/worker.ts", import.meta.url);
+  const url = new URL("../../../tests/lab/stories/worker.ts", import.meta.url);
   await runInWorkers(url, tasks, workers, (outcome: TruthOutcome) => {
     outcomes.push(outcome);
     if (outcomes.length % PROGRESS_CLUSTERS === 0) progress(summary(outcomes));

@@ -3,7 +3,7 @@
  * limits in HashiCorp's tests.
  */
 import { median } from "../tables.ts";
-import { type Errors, seededErrors, TRIALS } from "../../../lab/paper/vivaldi_networks.ts";
+import { type Errors, seededErrors, TRIALS } from "../../../tests/lab/paper/vivaldi_networks.ts";
 import { markdownTable, type Progress } from "../tables.ts";
 
 const SEEDS = Array.from({ length: 201 }, (_, index) => index + 1);

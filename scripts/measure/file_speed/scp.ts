@@ -1,6 +1,6 @@
 /** Copies a file with scp from host 0 to the others. */
-import type { BridgedHosts } from "../../../lab/files/bridged_hosts.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
+import type { BridgedHosts } from "../../../tests/lab/files/bridged_hosts.ts";
+import { eventually, PATIENCE_MS } from "../../../tests/lab/agents.ts";
 import { SSHD } from "../rollout_speed/ansible.ts";
 
 export async function startSshServers(hosts: BridgedHosts): Promise<void> {

@@ -2,7 +2,7 @@
 import { encodeAlive } from "../../../lib/memberlist/messages/messages.ts";
 import { encodeCompound } from "../../../lib/wire/compound.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
-import { type RunningAgent, sleep } from "../../../lab/agents.ts";
+import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { encodeMembers, injectMembers, memberAt } from "../bench/inject.ts";
 import { cpuPerOperation, idleRate, memoryKib } from "../bench/measure.ts";
 import { median } from "../tables.ts";

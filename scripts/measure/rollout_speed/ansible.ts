@@ -1,6 +1,6 @@
 /** Hosts for Ansible. They are loopback addresses of one sshd, which ends with the namespaces of the script. */
 import { equal } from "node:assert/strict";
-import { runCommand } from "../../../lab/agents.ts";
+import { runCommand } from "../../../tests/lab/agents.ts";
 
 export const ANSIBLE_PLAYBOOK = "/usr/bin/ansible-playbook";
 export const SSHD = "/usr/sbin/sshd";

@@ -6,7 +6,7 @@ import {
   type RunningAgent,
   sleep,
   withAgents,
-} from "../../../lab/agents.ts";
+} from "../../../tests/lab/agents.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
 import { cpuMicros, memoryKib } from "../bench/measure.ts";

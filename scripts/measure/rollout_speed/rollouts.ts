@@ -8,7 +8,7 @@ import {
   PATIENCE_MS,
   type RunningAgent,
   withAgents,
-} from "../../../lab/agents.ts";
+} from "../../../tests/lab/agents.ts";
 import { prepareAnsible } from "./ansible.ts";
 import { compare, type Comparison, secondsOf } from "./comparison.ts";
 

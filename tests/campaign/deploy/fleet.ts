@@ -11,7 +11,7 @@ import type { ScriptOptions, ScriptResult } from "../../../lib/platform/platform
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
-import { nextTurn } from "../../../lab/waiting.ts";
+import { nextTurn } from "../../lab/waiting.ts";
 import { FakePlatform, pass } from "../../unit/agent/fake_platform.ts";
 import type { RolloutRequest } from "../../../lib/deploy/model/request.ts";
 import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";

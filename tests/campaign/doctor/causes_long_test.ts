@@ -1,5 +1,5 @@
 /** The rules that choose between the release and the host, for faults that look alike. See causes_test.ts. */
-import { ASSETS, DEPLOY, REBOOT } from "../../../lab/rollouts/world/host_spec.ts";
+import { ASSETS, DEPLOY, REBOOT } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { retain, webHosts } from "../rollouts/fleets.ts";
 import { diagnosis, expectCure, onlyFinding, retainFiles, visit } from "./visits.ts";

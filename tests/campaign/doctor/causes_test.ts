@@ -1,5 +1,5 @@
 /** One fault gets one finding, which names the last change. Each test follows its advice, and the service returns. */
-import { DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { retain, versionsOf, webHosts } from "../rollouts/fleets.ts";
 import { archive, diagnosis, expectCure, onlyFinding, retainFiles, visit } from "./visits.ts";

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../support/assert.ts";
-import { judge, type Truth } from "../../../lab/doctor/judge.ts";
+import { judge, type Truth } from "../../lab/doctor/judge.ts";
 import type { Finding, FindingCode } from "../../../lib/health/finding.ts";
 
 function finding(code: FindingCode, members: readonly string[], text = ""): Finding {

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../support/assert.ts";
-import { LinkEffects } from "../../../lab/doctor/link_effects.ts";
+import { LinkEffects } from "../../lab/doctor/link_effects.ts";
 import { Faults } from "../../../lib/sim/faults.ts";
 
 Deno.test("LinkEffects adds up the effects of several faults, also on the links of later hosts", () => {

@@ -1,9 +1,9 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
-import { doctorPlanOf, type FaultName, HELD_OUT_NAMES, KNOWN_FAULTS } from "../../../lab/doctor/plan.ts";
-import { askDoctor, missedEvents, runDoctor } from "../../../lab/doctor/run.ts";
-import { DoctorWorld } from "../../../lab/doctor/world.ts";
-import { FAULT_LIST } from "../../../lab/doctor/fault_list.ts";
-import { type BeginFault, FAULTS } from "../../../lab/doctor/faults.ts";
+import { doctorPlanOf, type FaultName, HELD_OUT_NAMES, KNOWN_FAULTS } from "../../lab/doctor/plan.ts";
+import { askDoctor, missedEvents, runDoctor } from "../../lab/doctor/run.ts";
+import { DoctorWorld } from "../../lab/doctor/world.ts";
+import { FAULT_LIST } from "../../lab/doctor/fault_list.ts";
+import { type BeginFault, FAULTS } from "../../lab/doctor/faults.ts";
 
 // The faults of services are in service_faults_long_test.ts.
 for (const name of Object.keys(FAULT_LIST) as FaultName[]) {

@@ -1,7 +1,7 @@
 /** Slips that no check notices. Each test follows the doctor's advice, and then looks whether the service has recovered. */
-import { encodeQuery } from "../../../lab/dns_client.ts";
-import { DNS_OPTIONS, keepAsking, reload, rename, rollOut } from "../../../lab/doctor/service_faults.ts";
-import { WEB_CHECK, WEB_FILE, WEB_HANDLER } from "../../../lab/doctor/world.ts";
+import { encodeQuery } from "../../lab/dns_client.ts";
+import { DNS_OPTIONS, keepAsking, reload, rename, rollOut } from "../../lab/doctor/service_faults.ts";
+import { WEB_CHECK, WEB_FILE, WEB_HANDLER } from "../../lab/doctor/world.ts";
 import { HIDDEN } from "../../../lib/base/guest_view.ts";
 import { tellHistory } from "../../../lib/health/history/story.ts";
 import { ownStateOf } from "../../../lib/health/own_state.ts";

@@ -1,6 +1,6 @@
-import type { FaultName } from "../../../lab/doctor/plan.ts";
-import { runDoctor } from "../../../lab/doctor/run.ts";
-import { SERVICE_FAULT_LIST } from "../../../lab/doctor/service_fault_list.ts";
+import type { FaultName } from "../../lab/doctor/plan.ts";
+import { runDoctor } from "../../lab/doctor/run.ts";
+import { SERVICE_FAULT_LIST } from "../../lab/doctor/service_fault_list.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 for (const name of Object.keys(SERVICE_FAULT_LIST) as FaultName[]) {

@@ -1,9 +1,9 @@
 /** A few web hosts with whole agents, and what an operator and a client see of them. */
-import { decodeReply, encodeQuery } from "../../../lab/dns_client.ts";
-import type { Machine } from "../../../lab/doctor/machine.ts";
-import { askDoctor } from "../../../lab/doctor/run.ts";
-import { DNS_OPTIONS, SERVICE_FAULTS } from "../../../lab/doctor/service_faults.ts";
-import { DoctorWorld } from "../../../lab/doctor/world.ts";
+import { decodeReply, encodeQuery } from "../../lab/dns_client.ts";
+import type { Machine } from "../../lab/doctor/machine.ts";
+import { askDoctor } from "../../lab/doctor/run.ts";
+import { DNS_OPTIONS, SERVICE_FAULTS } from "../../lab/doctor/service_faults.ts";
+import { DoctorWorld } from "../../lab/doctor/world.ts";
 import type { Diagnosis } from "../../../lib/health/finding.ts";
 
 export class Site extends DoctorWorld {

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "../../support/assert.ts";
-import type { FaultName } from "../../../lab/doctor/plan.ts";
-import type { DoctorOutcome } from "../../../lab/doctor/run.ts";
+import type { FaultName } from "../../lab/doctor/plan.ts";
+import type { DoctorOutcome } from "../../lab/doctor/run.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
 import { mistakesOf, tablesOf } from "../../../scripts/measure/evidence/doctor.ts";
 

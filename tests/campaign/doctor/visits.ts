@@ -1,5 +1,5 @@
-/** Asks the doctor in the world of lab/rollouts, and follows its advice. */
-import { World } from "../../../lab/rollouts/world/world.ts";
+/** Asks the doctor in the world of tests/lab/rollouts, and follows its advice. */
+import { World } from "../../lab/rollouts/world/world.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
 /** Like `scenario`, but the checker of roll-outs does not judge: these tests break hosts in ways that it does not know. */

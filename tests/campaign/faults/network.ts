@@ -2,7 +2,7 @@
 import { ANY_HOST, CutKind, type LinkConditions, QUIET_LINK } from "../../../lib/sim/faults.ts";
 import type { NetworkCounters } from "../../../lib/sim/network_counters.ts";
 import type { Fault, MakeFault } from "./fault.ts";
-import { drawMs } from "../../../lab/stories/draw.ts";
+import { drawMs } from "../../lab/stories/draw.ts";
 import type { CampaignWorld, Member } from "../world.ts";
 
 /** Average time between two changes of a condition of all links. */

@@ -3,7 +3,7 @@ import { NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import type { Keyring } from "../../../lib/memberlist/network/keyring.ts";
 import type { KeyResult } from "../../../lib/serf/keys/key_manager.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";
-import { drawMs } from "../../../lab/stories/draw.ts";
+import { drawMs } from "../../lab/stories/draw.ts";
 import type { MakeFault } from "./fault.ts";
 import type { CampaignWorld, Member } from "../world.ts";
 

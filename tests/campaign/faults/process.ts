@@ -3,7 +3,7 @@ import type { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import type { SimProcess } from "../../../lib/sim/sim_process.ts";
 import type { MakeFault } from "./fault.ts";
-import { drawMs } from "../../../lab/stories/draw.ts";
+import { drawMs } from "../../lab/stories/draw.ts";
 import type { CampaignWorld, Member } from "../world.ts";
 
 /** Maximum downtime after a crash. */

@@ -1,8 +1,8 @@
 import { deepEqual, ok } from "../../support/assert.ts";
-import { claimOf } from "../../../lab/history/claims.ts";
-import { PAST_INCIDENTS } from "../../../lab/history/incidents.ts";
-import { judge, type Truth } from "../../../lab/history/judge.ts";
-import { type IncidentName, runHistory } from "../../../lab/history/run.ts";
+import { claimOf } from "../../lab/history/claims.ts";
+import { PAST_INCIDENTS } from "../../lab/history/incidents.ts";
+import { judge, type Truth } from "../../lab/history/judge.ts";
+import { type IncidentName, runHistory } from "../../lab/history/run.ts";
 
 const NAMES = [
   ...Object.keys(PAST_INCIDENTS),

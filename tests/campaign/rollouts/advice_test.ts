@@ -1,5 +1,5 @@
 /** After a failed roll-out, `serf rollback` is advised only if it has a way back. Each test follows the advice. */
-import { DEPLOY, REBOOT } from "../../../lab/rollouts/world/host_spec.ts";
+import { DEPLOY, REBOOT } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { CRASHES, retain, scenario, versionsOf, webHosts } from "./fleets.ts";
 

@@ -1,7 +1,7 @@
-/** What the scenarios share. They run real agents and commands in the world of lab/rollouts. */
-import { judge } from "../../../lab/rollouts/judge/judge.ts";
-import { DEPLOY, WEB } from "../../../lab/rollouts/world/host_spec.ts";
-import { World } from "../../../lab/rollouts/world/world.ts";
+/** What the scenarios share. They run real agents and commands in the world of tests/lab/rollouts. */
+import { judge } from "../../lab/rollouts/judge/judge.ts";
+import { DEPLOY, WEB } from "../../lab/rollouts/world/host_spec.ts";
+import { World } from "../../lab/rollouts/world/world.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 /** The check fails 5 s after it has passed. */

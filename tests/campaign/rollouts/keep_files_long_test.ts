@@ -1,5 +1,5 @@
 /** `serf rollout -keep-files`. The leader `lb` has no handler, and so holds no files. */
-import { World } from "../../../lab/rollouts/world/world.ts";
+import { World } from "../../lab/rollouts/world/world.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { untilPrinted, webHosts } from "./fleets.ts";
 import { Fleet, releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";

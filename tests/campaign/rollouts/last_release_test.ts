@@ -1,5 +1,5 @@
 /** Which roll-outs are releases, and which of them a rollback takes back. */
-import { DEPLOY, WORKER } from "../../../lab/rollouts/world/host_spec.ts";
+import { DEPLOY, WORKER } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { untilPrinted, versionsOf, webHosts } from "./fleets.ts";
 import { CATCH_UP_MS, CI_FLAGS, releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";

@@ -1,5 +1,5 @@
 /** A host changes, or ends, after a leader or a record has taken note of it. */
-import { CONDITION, DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { CONDITION, DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, match } from "../../support/assert.ts";
 import { untilPrinted, webHosts, whoRan } from "./fleets.ts";
 import { releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";

@@ -1,5 +1,5 @@
 /** The rules of spare, proof and evidence. */
-import { DEPLOY, WEB, WORKER } from "../../../lab/rollouts/world/host_spec.ts";
+import { DEPLOY, WEB, WORKER } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { CRASHES, scenario, untilPrinted, watchDns, webHosts, whoRan } from "./fleets.ts";
 

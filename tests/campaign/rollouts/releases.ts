@@ -1,5 +1,5 @@
 /** The steps of the scenarios about releases and rollbacks. The host `lb` leads, and the name is always `deploy`. */
-import { DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, ok } from "../../support/assert.ts";
 import { scenario, untilPrinted, webHosts } from "./fleets.ts";
 

@@ -1,5 +1,5 @@
 /** What is retained after a rollback, and so what new and returning hosts install. */
-import { CONDITION, DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { CONDITION, DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { equal } from "../../support/assert.ts";
 import { webHosts } from "./fleets.ts";
 import { releaseScenario, withLateHosts } from "./releases.ts";

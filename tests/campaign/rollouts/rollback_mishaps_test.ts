@@ -1,5 +1,5 @@
 /** Situations in which a rollback could harm a service, or report a success without having helped. */
-import { DEPLOY } from "../../../lab/rollouts/world/host_spec.ts";
+import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { versionsOf, watchDns, webHosts, whoRan } from "./fleets.ts";
 import { CI_FLAGS, releaseScenario, WITH_FILES, withLateHosts } from "./releases.ts";

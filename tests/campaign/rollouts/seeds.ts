@@ -1,5 +1,5 @@
-import { loadRunKind, type RunKind } from "../../../lab/rollouts/run_kinds.ts";
-import { breachLines, totalsOf } from "../../../lab/rollouts/summary.ts";
+import { loadRunKind, type RunKind } from "../../lab/rollouts/run_kinds.ts";
+import { breachLines, totalsOf } from "../../lab/rollouts/summary.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** The rule of turns. */
-import { CONFIGURE, DEPLOY, REBOOT } from "../../../lab/rollouts/world/host_spec.ts";
+import { CONFIGURE, DEPLOY, REBOOT } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { retain, scenario, untilPrinted, versionsOf, watchDns, webHosts, whoRan } from "./fleets.ts";
 

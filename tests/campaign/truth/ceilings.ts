@@ -6,9 +6,9 @@
  * knows how often it fails by chance: with new seeds, or after a change that draws other random numbers.
  */
 import { deepEqual, ok } from "../../support/assert.ts";
-import { type Harm, HARM_NAMES } from "../../../lab/stories/harms.ts";
-import { runTruth } from "../../../lab/stories/run.ts";
-import { sum, totalOf } from "../../../lab/stories/totals.ts";
+import { type Harm, HARM_NAMES } from "../../lab/stories/harms.ts";
+import { runTruth } from "../../lab/stories/run.ts";
+import { sum, totalOf } from "../../lab/stories/totals.ts";
 
 /** Upper estimates of the percentage of clusters that have a wrong report of a kind, from scripts/check/truth.ts. */
 export type Shares = { readonly usual: number } & Readonly<Partial<Record<Harm, number>>>;

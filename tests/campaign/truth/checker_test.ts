@@ -5,9 +5,9 @@
 import { deepEqual } from "../../support/assert.ts";
 import { Address } from "../../../lib/base/address.ts";
 import type { MemberEventType } from "../../../lib/serf/members/member.ts";
-import { CLAIMS, TruthChecker } from "../../../lab/stories/checker.ts";
-import type { MemberList } from "../../../lab/stories/list_audit.ts";
-import { type Claim, type Fate, TruthRecord, UNKNOWN } from "../../../lab/stories/record.ts";
+import { CLAIMS, TruthChecker } from "../../lab/stories/checker.ts";
+import type { MemberList } from "../../lab/stories/list_audit.ts";
+import { type Claim, type Fate, TruthRecord, UNKNOWN } from "../../lab/stories/record.ts";
 
 /** A new state of the member, an event, or a change of the list without an event; and the address of the member. */
 type Line = readonly [atMs: number, what: "is" | "reported by" | "listed as", how: string, ip: string];

@@ -7,7 +7,7 @@ import {
   QUIET_MS,
   RETURN_MS,
   TruthRecord,
-} from "../../../lab/stories/record.ts";
+} from "../../lab/stories/record.ts";
 
 const HOME = Address.fromHost("10.0.0.1", 7946);
 const AWAY = Address.fromHost("10.0.0.2", 7946);

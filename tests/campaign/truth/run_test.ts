@@ -1,6 +1,6 @@
 import { deepEqual, ok } from "../../support/assert.ts";
-import { runTruth } from "../../../lab/stories/run.ts";
-import { STORY_NAMES } from "../../../lab/stories/stories.ts";
+import { runTruth } from "../../lab/stories/run.ts";
+import { STORY_NAMES } from "../../lab/stories/stories.ts";
 
 for (const name of STORY_NAMES) {
   Deno.test(`truth: no report is wrong in the story ${name}`, () => {

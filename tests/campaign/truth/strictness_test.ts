@@ -2,10 +2,10 @@
 import { deepEqual } from "../../support/assert.ts";
 import { Address } from "../../../lib/base/address.ts";
 import type { MemberEventType } from "../../../lib/serf/members/member.ts";
-import { CLAIMS, statementOf, TAG, TruthChecker } from "../../../lab/stories/checker.ts";
-import type { Harm } from "../../../lab/stories/harms.ts";
-import { type Fate, TruthRecord, UNKNOWN } from "../../../lab/stories/record.ts";
-import { totalOf } from "../../../lab/stories/totals.ts";
+import { CLAIMS, statementOf, TAG, TruthChecker } from "../../lab/stories/checker.ts";
+import type { Harm } from "../../lab/stories/harms.ts";
+import { type Fate, TruthRecord, UNKNOWN } from "../../lab/stories/record.ts";
+import { totalOf } from "../../lab/stories/totals.ts";
 
 const HOME = Address.fromHost("10.0.0.1", 7946);
 

@@ -1,8 +1,8 @@
 /** Three hosts with real agents and configuration files, on which a test does what an operator would. */
 import { deepEqual, ok } from "../../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
-import { OURS } from "../../../lab/binaries.ts";
-import { contradictionsOf } from "../../../lab/doctor/contradictions.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { OURS } from "../../lab/binaries.ts";
+import { contradictionsOf } from "../../lab/doctor/contradictions.ts";
 import type { Diagnosis } from "../../../lib/health/finding.ts";
 import { BridgedHosts, quoted } from "../../support/bridged_hosts.ts";
 import type { RunningChild } from "../../support/running_child.ts";

@@ -1,5 +1,5 @@
 /** The DNS server: every query gets a reply that another implementation decodes, within the limits. */
-import { decodeReply, encodeQuery } from "../../../lab/dns_client.ts";
+import { decodeReply, encodeQuery } from "../../lab/dns_client.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { WireError } from "../../../lib/base/errors.ts";
 import { isQuery } from "../../../lib/dns/query.ts";

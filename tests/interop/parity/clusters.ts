@@ -6,7 +6,7 @@ import {
   runCommand,
   type RunningAgent,
   withAgents,
-} from "../../../lab/agents.ts";
+} from "../../lab/agents.ts";
 import { toOurAddresses } from "./command_runner.ts";
 import type { Programs } from "./differences.ts";
 

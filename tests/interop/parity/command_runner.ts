@@ -1,5 +1,5 @@
 /** Runs each command line with both programs in both clusters, and compares the output. */
-import { type CommandResult, runCommand } from "../../../lab/agents.ts";
+import { type CommandResult, runCommand } from "../../lab/agents.ts";
 import { type Programs, undone } from "./differences.ts";
 
 /** One command line and its options. */

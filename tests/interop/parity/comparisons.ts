@@ -1,6 +1,6 @@
 /** Compares our program with another one, which is HashiCorp's or the released version of ours. */
 import { deepEqual, ok } from "../../support/assert.ts";
-import { runCommand, type RunningAgent } from "../../../lab/agents.ts";
+import { runCommand, type RunningAgent } from "../../lab/agents.ts";
 import { type Begin, lists, PATIENT_PROFILE, rttIsKnown, withClusters } from "./clusters.ts";
 import * as lines from "./command_lines.ts";
 import { type CommandLine, CommandParity } from "./command_runner.ts";

@@ -1,7 +1,7 @@
 /** Plays an RPC conversation with a running agent, and records the agent's replies. */
 import { decode, encode } from "@msgpack/msgpack";
 import { FrameDecoder } from "../../../lib/rpc/frame_decoder.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 /** One step of the client. */
 export type Step =

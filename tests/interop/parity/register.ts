@@ -1,4 +1,4 @@
-import { testBoth } from "../../../lab/binaries.ts";
+import { testBoth } from "../../lab/binaries.ts";
 import { HASHICORP, type Programs } from "./differences.ts";
 
 /** Registers a test that compares our program with HashiCorp's. */

@@ -1,12 +1,6 @@
 /** Plays the same RPC conversations with agents of both programs, and compares the replies. */
 import { ok } from "../../support/assert.ts";
-import {
-  type AgentSpec,
-  eventually,
-  PATIENCE_MS,
-  type RunningAgent,
-  withPeers,
-} from "../../../lab/agents.ts";
+import { type AgentSpec, eventually, PATIENCE_MS, type RunningAgent, withPeers } from "../../lab/agents.ts";
 import { type Conversation, play } from "./conversation_player.ts";
 import { KEY, TOKEN } from "./conversations.ts";
 import { type Programs, undone } from "./differences.ts";

@@ -1,5 +1,5 @@
 /** The comparisons whose results depend on the time that the programs take. Only the full tier runs them. */
-import { sleep } from "../../../lab/waiting.ts";
+import { sleep } from "../../lab/waiting.ts";
 import { withAttempts } from "../../support/attempts.ts";
 import { compareStarts, compareTimedQueries } from "./comparisons.ts";
 import { TIMED_CONVERSATIONS } from "./conversations.ts";

@@ -12,7 +12,7 @@ import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { decodeText } from "../../../lib/wire/text.ts";
 import { FakePlatform, type FakeWorld, inTime, pass } from "./fake_platform.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const KEY16 = "AAECAwQFBgcICQoLDA0ODw==";
 const A: CommandLine = { nodeName: "a", bind: "10.1.0.1" };

@@ -1,5 +1,5 @@
 /** The steps of a deployment, with a real socket, disk and shell, but without systemd. */
-import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 import { parseApp } from "../../../lib/app/app.ts";
 import { prepare, switchVersion } from "../../../lib/app/deploy_steps.ts";
 import { chunksOf, readSentFiles } from "../../../lib/app/sent_files.ts";

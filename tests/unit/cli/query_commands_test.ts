@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent } from "./fake_agent.ts";
 import type { FakePlatform } from "./fake_platform.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 interface Outcome {
   code: number;

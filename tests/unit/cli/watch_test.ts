@@ -5,7 +5,7 @@ import { WatchScreen } from "../../../lib/cli/health/watch_screen.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
 import { fakeMemberReport, fakeReport, NOW_MS } from "../health/fake_reports.ts";
 import { FakeAgent } from "./fake_agent.ts";
-import { eventually, nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const FINDING: Finding = {
   code: "udp-inbound-blocked",

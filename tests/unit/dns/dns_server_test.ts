@@ -1,5 +1,5 @@
 /** Who gets an answer from the DNS server, and its limits. The sockets are fakes, so no packet is sent. */
-import { answersOf, decodeReply, encodeQuery } from "../../../lab/dns_client.ts";
+import { answersOf, decodeReply, encodeQuery } from "../../lab/dns_client.ts";
 import { Address } from "../../../lib/base/address.ts";
 import { concatBytes, readUint } from "../../../lib/base/bytes.ts";
 import { NO_METRICS } from "../../../lib/base/metrics.ts";

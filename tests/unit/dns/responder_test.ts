@@ -1,5 +1,5 @@
 /** The answers of the DNS server, as another implementation decodes them. */
-import { answersOf, decodeReply, type DnsReply, encodeQuery } from "../../../lab/dns_client.ts";
+import { answersOf, decodeReply, type DnsReply, encodeQuery } from "../../lab/dns_client.ts";
 import { parseIp, toV4Mapped } from "../../../lib/base/address.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { Responder } from "../../../lib/dns/responder.ts";

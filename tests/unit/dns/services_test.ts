@@ -1,5 +1,5 @@
 /** The names of services: several ports, selection by tags, weights, and the fallback to failing copies. */
-import { answersOf, decodeReply, encodeQuery } from "../../../lab/dns_client.ts";
+import { answersOf, decodeReply, encodeQuery } from "../../lab/dns_client.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import type { CopyState } from "../../../lib/base/service_copy.ts";
 import { Responder } from "../../../lib/dns/responder.ts";

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "../../support/assert.ts";
-import { LinkTable, PERFECT } from "../../../lab/network/link_table.ts";
+import { LinkTable, PERFECT } from "../../lab/network/link_table.ts";
 
 Deno.test("LinkTable stores each direction of each link separately, in shared memory", () => {
   const table = LinkTable.allocate(3);

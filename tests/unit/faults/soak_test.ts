@@ -1,7 +1,7 @@
 import { equal, ok, throws } from "../../support/assert.ts";
-import { NAMES, noFailureReports, noWidespreadReports, others } from "../../../lab/faults/fault_cluster.ts";
-import { slopePerMinute } from "../../../lab/faults/soak.ts";
-import type { Usage } from "../../../lab/faults/usage.ts";
+import { NAMES, noFailureReports, noWidespreadReports, others } from "../../lab/faults/fault_cluster.ts";
+import { slopePerMinute } from "../../lab/faults/soak.ts";
+import type { Usage } from "../../lab/faults/usage.ts";
 import { median } from "../../../scripts/measure/tables.ts";
 
 const usage = (atMs: number, residentKib: number): Usage => {

@@ -1,5 +1,5 @@
 /** The handler's copy is written while the pieces arrive. */
-import { SMALL_PIECE_BYTES as PIECE, Swarm } from "../../../lab/files/swarm.ts";
+import { SMALL_PIECE_BYTES as PIECE, Swarm } from "../../lab/files/swarm.ts";
 import { RESERVE_BYTES, VERIFIED_MS } from "../../../lib/files/piece_store.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 

@@ -1,4 +1,4 @@
-import { SMALL_PIECE_BYTES as PIECE, spread, Swarm } from "../../../lab/files/swarm.ts";
+import { SMALL_PIECE_BYTES as PIECE, spread, Swarm } from "../../lab/files/swarm.ts";
 import { decodeFileList, encodeFileList } from "../../../lib/files/file_list.ts";
 import { faultOfFiles, sizeText } from "../../../lib/files/file_set.ts";
 import { RESERVE_BYTES } from "../../../lib/files/piece_store.ts";

@@ -1,4 +1,4 @@
-import { SMALL_PIECE_BYTES, Swarm } from "../../../lab/files/swarm.ts";
+import { SMALL_PIECE_BYTES, Swarm } from "../../lab/files/swarm.ts";
 import { PieceStore } from "../../../lib/files/piece_store.ts";
 import { ok } from "../../support/assert.ts";
 

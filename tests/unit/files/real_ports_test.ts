@@ -1,5 +1,5 @@
 /** lib/files on real sockets, a real disk and the real cipher. */
-import { IMMEDIATE_CRYPTO } from "../../../lab/files/memory_disk.ts";
+import { IMMEDIATE_CRYPTO } from "../../lab/files/memory_disk.ts";
 import { concatBytes } from "../../../lib/base/bytes.ts";
 import { NO_METRICS } from "../../../lib/base/metrics.ts";
 import { PIECE_BYTES, SET_BYTES_DEFAULT } from "../../../lib/files/file_set.ts";

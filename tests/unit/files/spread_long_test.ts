@@ -1,4 +1,4 @@
-import { spread } from "../../../lab/files/swarm.ts";
+import { spread } from "../../lab/files/swarm.ts";
 import { ok } from "../../support/assert.ts";
 
 Deno.test("files: ten times as many hosts add the same number of rounds, and nothing to the sender's upload", async () => {

@@ -1,5 +1,5 @@
 /** Transfers behind firewalls and on slow links, in virtual time. tests/faults/file_transfer_test.ts has real ones. */
-import { ROUND_MS, SMALL_PIECE_BYTES as PIECE, Swarm } from "../../../lab/files/swarm.ts";
+import { ROUND_MS, SMALL_PIECE_BYTES as PIECE, Swarm } from "../../lab/files/swarm.ts";
 import { equal, match, ok, rejects } from "../../support/assert.ts";
 
 const MINUTE = 60_000;

@@ -1,7 +1,7 @@
 /** What agents refuse on purpose outranks a guess, and no finding contradicts its evidence. */
 import { deepEqual, match } from "../../support/assert.ts";
 import { fc } from "../../support/property.ts";
-import { contradictionsOf } from "../../../lab/doctor/contradictions.ts";
+import { contradictionsOf } from "../../lab/doctor/contradictions.ts";
 import { diagnose, examine } from "../../../lib/health/diagnose.ts";
 import type { Refusal } from "../../../lib/health/report.ts";
 import { factsOf, type Faults, noUdp, NOW_MS, TIMEOUT } from "./fake_network.ts";

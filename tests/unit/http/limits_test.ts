@@ -5,7 +5,7 @@ import { BODY_BYTES_MAX } from "../../../lib/http/request_body.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { FakeClock } from "../rpc/fake_backend.ts";
 import { eventsOf, HOST, send, withServer } from "./http_client.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const JSON_TYPE = { "Content-Type": "application/json" };
 const REQUEST = new TextEncoder().encode(`GET / HTTP/1.1\r\nHost: ${HOST}\r\n\r\n`);

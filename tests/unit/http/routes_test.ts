@@ -2,7 +2,7 @@
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { eventsOf, withServer } from "./http_client.ts";
 import { fakeMemberReport, fakeReport } from "./fake_source.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 async function get(url: string): Promise<{ status: number; body: unknown }> {
   const response = await fetch(url);

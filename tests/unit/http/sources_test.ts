@@ -15,7 +15,7 @@ import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
 import type { ServedCommand } from "../../../lib/rpc/rpc_session.ts";
 import { FakeBackend, fakeMember } from "../rpc/fake_backend.ts";
 import { fakeReport } from "./fake_source.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const HOST = "127.0.33.3";
 const CLOCK = { nowMs: () => 0, wallMs: () => 1_000, arm: (timer: Timer) => timer.onTimer() };

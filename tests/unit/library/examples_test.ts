@@ -1,7 +1,7 @@
 /** Runs the examples in the doc comments of the library, as a user would copy them. */
 import { deepEqual, ok } from "../../support/assert.ts";
-import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
-import { ROOT } from "../../../lab/root.ts";
+import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
+import { ROOT } from "../../lab/root.ts";
 
 /** What a program imports, and the file that it gets. */
 const ENTRIES = { "serf-agent": "mod.ts", "serf-agent/testing": "testing.ts" };

@@ -3,7 +3,7 @@ import { Timer } from "../../../lib/base/timer_heap.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { FaultHook } from "../../../lib/platform/faults.ts";
 import { until } from "./fakes.ts";
-import { nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
 
 /** Runs a script that can import the project's modules. @returns its exit code and output. */
 async function runScript(

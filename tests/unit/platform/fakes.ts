@@ -5,7 +5,7 @@ import type { ExchangeSink, ExchangeStream, FrameReader, TransportSink } from ".
 import { DenoTransport } from "../../../lib/platform/net/deno_transport.ts";
 import { FaultHook } from "../../../lib/platform/faults.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
-import { eventually, nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
+import { eventually, nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
 
 /** Reads messages whose first byte is their length in thousands of bytes. A 0 means one byte. */
 export class ThousandsReader implements FrameReader {

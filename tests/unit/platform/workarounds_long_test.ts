@@ -9,7 +9,7 @@ import { readDocument } from "../../support/documents.ts";
 import { DenoFiles } from "../../../lib/platform/files/deno_files.ts";
 import { systemMonotonicUs } from "../../../lib/platform/process/c_library.ts";
 import { closeAll } from "./fakes.ts";
-import { sleep } from "../../../lab/waiting.ts";
+import { sleep } from "../../lab/waiting.ts";
 
 const HOST = "127.0.10.130";
 const [, OLDEST] = /The code runs on Deno ([\d.]+) to/.exec(await readDocument("CONTRIBUTING.md"))!;

@@ -1,6 +1,6 @@
 import { LIBRARY } from "../../../scripts/build/declarations.ts";
 import { findMissingFunctions } from "../../../scripts/build/npm/node_functions.ts";
-import { ROOT } from "../../../lab/root.ts";
+import { ROOT } from "../../lab/root.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 Deno.test("the library can reach no function that Node.js 20.15 lacks", () => {

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
 import { Arrivals, reachedMs } from "../../../lib/sim/experiments/arrivals.ts";
-import { crashAndDetect, detectionPeriod } from "../../../lab/paper/detection.ts";
+import { crashAndDetect, detectionPeriod } from "../../lab/paper/detection.ts";
 import { type MemberlistLife } from "../../../lib/sim/memberlist_life.ts";
 import { memberlistCluster, type SimCluster } from "../../../lib/sim/sim_cluster.ts";
 

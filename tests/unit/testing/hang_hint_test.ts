@@ -1,7 +1,7 @@
 import { TestNetwork } from "../../../testing.ts";
 import type { Member } from "../../../mod.ts";
 import { deepEqual, equal, rejects } from "../../support/assert.ts";
-import { nextTurn } from "../../../lab/waiting.ts";
+import { nextTurn } from "../../lab/waiting.ts";
 
 type Case = (member: Member, network: TestNetwork) => unknown;
 

@@ -7,9 +7,9 @@ import {
   rememberedActivities,
   withActivity,
   withReceived,
-} from "../../../ui/activity.ts";
-import { historyOf } from "../../../ui/history.ts";
-import { exampleCluster } from "../../../lab/dashboard/example_cluster.ts";
+} from "../../../lib/ui/activity.ts";
+import { historyOf } from "../../../lib/ui/history.ts";
+import { exampleCluster } from "../../lab/dashboard/example_cluster.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
 const NOW_MS = 1e12;

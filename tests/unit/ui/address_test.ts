@@ -1,5 +1,5 @@
 import { mock } from "node:test";
-import { AddressWriter, hashOf, viewOf } from "../../../ui/address.ts";
+import { AddressWriter, hashOf, viewOf } from "../../../lib/ui/address.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
 Deno.test("an address gives the view again from which it was made", () => {

@@ -1,4 +1,4 @@
-import { readEvents } from "../../../ui/event_stream.ts";
+import { readEvents } from "../../../lib/ui/event_stream.ts";
 import { deepEqual } from "../../support/assert.ts";
 
 Deno.test("readEvents() finds events in a stream that is cut anywhere", async () => {

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../support/assert.ts";
-import { faultsOf } from "../../../ui/faults.ts";
+import { faultsOf } from "../../../lib/ui/faults.ts";
 
 const finding = (code: string, members: string[], error: string) => ({
   code,

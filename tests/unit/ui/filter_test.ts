@@ -1,8 +1,8 @@
 import type { MemberReport } from "../../../lib/health/report.ts";
 import { filterMembers } from "../../../lib/health/member_filter.ts";
 import type { Finding } from "../../../lib/health/finding.ts";
-import { problemsOf, type SortKey, sortMembers, tagChoices, toggleTag } from "../../../ui/filter.ts";
-import { exampleCluster } from "../../../lab/dashboard/example_cluster.ts";
+import { problemsOf, type SortKey, sortMembers, tagChoices, toggleTag } from "../../../lib/ui/filter.ts";
+import { exampleCluster } from "../../lab/dashboard/example_cluster.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
 const { members } = exampleCluster(12, 1e12).report;

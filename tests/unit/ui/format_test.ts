@@ -1,4 +1,4 @@
-import { ageText, countText, NONE, roundTripText, shortDuration, shortName } from "../../../ui/format.ts";
+import { ageText, countText, NONE, roundTripText, shortDuration, shortName } from "../../../lib/ui/format.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
 Deno.test("durations and counts are short", () => {

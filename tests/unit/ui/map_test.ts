@@ -1,6 +1,6 @@
-import { distance, project } from "../../../ui/projection.ts";
-import { findSites, mappedMembers, settledCoordinates, siteDistanceMs } from "../../../ui/sites.ts";
-import { exampleCluster } from "../../../lab/dashboard/example_cluster.ts";
+import { distance, project } from "../../../lib/ui/projection.ts";
+import { findSites, mappedMembers, settledCoordinates, siteDistanceMs } from "../../../lib/ui/sites.ts";
+import { exampleCluster } from "../../lab/dashboard/example_cluster.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 
 Deno.test("project() keeps the distances of points that lie in one plane", () => {

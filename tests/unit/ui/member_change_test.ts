@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "../../support/assert.ts";
-import { updatesOf, withActivity } from "../../../ui/activity.ts";
-import { changeText } from "../../../ui/member_change.ts";
+import { updatesOf, withActivity } from "../../../lib/ui/activity.ts";
+import { changeText } from "../../../lib/ui/member_change.ts";
 
 const at = (tags: Record<string, string>, address = "10.0.0.1:7946") => ({ address, tags });
 

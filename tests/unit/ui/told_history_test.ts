@@ -1,6 +1,6 @@
 import type { ClusterHistory, Incident } from "../../../lib/health/history/schema.ts";
-import type { Activity } from "../../../ui/activity.ts";
-import { withHistory } from "../../../ui/told_history.ts";
+import type { Activity } from "../../../lib/ui/activity.ts";
+import { withHistory } from "../../../lib/ui/told_history.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
 const NOW_MS = 1e12;

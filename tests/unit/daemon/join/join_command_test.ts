@@ -5,7 +5,7 @@ import { runScript } from "../../../../lib/platform/process/deno_process.ts";
 import type { ScriptOptions } from "../../../../lib/platform/platform.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
-import { eventually, PATIENCE_MS } from "../../../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
 
 /** Creates a command. Its processes have ended when a promise of `addresses()` settles. */
 function joinCommand(text: string) {

@@ -7,7 +7,7 @@ import { QueuedConnection } from "../../../../lib/platform/net/queued_connection
 import type { StreamConnection } from "../../../../lib/platform/platform.ts";
 import { BlockPool } from "../../../../lib/platform/net/send_queue.ts";
 import { closeAll, fullListener } from "../fakes.ts";
-import { nextTurn, PATIENCE_MS } from "../../../../lab/waiting.ts";
+import { nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 const HOST = "127.0.10.90";
 

@@ -6,7 +6,7 @@ import { FaultHook } from "../../../../lib/platform/faults.ts";
 import { STREAM_LIMITS, StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
 import { closeAll, fullListener, message, Outcome, until } from "../fakes.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { nextTurn } from "../../../../lab/waiting.ts";
+import { nextTurn } from "../../../lab/waiting.ts";
 
 const HOST = "127.0.10.70";
 

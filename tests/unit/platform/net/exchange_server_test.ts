@@ -4,7 +4,7 @@ import { ExchangeServer } from "../../../../lib/platform/net/exchange_server.ts"
 import type { TransportCounters } from "../../../../lib/base/transport_counters.ts";
 import { StreamBudget, type StreamLimits } from "../../../../lib/base/transport_limits.ts";
 import { closeAll, message, readToEnd, until, World } from "../fakes.ts";
-import { nextTurn } from "../../../../lab/waiting.ts";
+import { nextTurn } from "../../../lab/waiting.ts";
 
 const LIMITS: StreamLimits = { openMax: 4, smallBytes: 16_384, largeBytesMax: 65_536, largeWritesMax: 8 };
 

@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import type { ExchangeStream, IdleStream, IdleStreamSink } from "../../../../lib/base/ports.ts";
 import { closeAll, EchoSink, message, Outcome, readToEnd, until, World } from "../fakes.ts";
-import { nextTurn, PATIENCE_MS } from "../../../../lab/waiting.ts";
+import { nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 /** Answers like {@linkcode EchoSink}, and holds every stream. */
 class HoldingSink extends EchoSink implements IdleStreamSink {

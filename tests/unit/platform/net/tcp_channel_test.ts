@@ -2,7 +2,7 @@
 import { Address } from "../../../../lib/base/address.ts";
 import { readU32, writeU32 } from "../../../../lib/base/bytes.ts";
 import { createPlatform } from "../../../../lib/platform/deno_platform.ts";
-import { eventually, PATIENCE_MS } from "../../../../lab/waiting.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 import { deepEqual, equal, ok, rejects } from "../../../support/assert.ts";
 
 const NO_WINDOW = { windowBytes: 0, onBytes: () => Infinity };

@@ -3,7 +3,7 @@ import { equal, ok, rejects } from "../../../support/assert.ts";
 import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
 import { dialFirst } from "../../../../lib/platform/net/dial.ts";
 import { startTls } from "../../../../lib/platform/net/tls_stream.ts";
-import { PATIENCE_MS } from "../../../../lab/waiting.ts";
+import { PATIENCE_MS } from "../../../lab/waiting.ts";
 
 Deno.test({
   name: "startTls(): closing the connection ends a handshake that the server does not answer",

@@ -6,7 +6,7 @@ import { datagramSocket } from "../../../../lib/platform/net/deno_datagrams.ts";
 import type { DatagramSocket } from "../../../../lib/platform/net/sockets.ts";
 import { UdpSocket } from "../../../../lib/platform/net/udp_socket.ts";
 import { until, World } from "../fakes.ts";
-import { nextTurn } from "../../../../lab/waiting.ts";
+import { nextTurn } from "../../../lab/waiting.ts";
 
 /**
  * A socket whose sends settle when the test calls {@linkcode settle}, and whose receives the test defines.

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts";
 import { runScript } from "../../../../lib/platform/process/deno_process.ts";
-import { eventually, PATIENCE_MS } from "../../../../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
 import { decodeText, encodeText } from "../../../../lib/wire/text.ts";
 
 const ON_UNIX = Deno.build.os !== "windows";

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { QueuedOutput } from "../../../../lib/platform/terminal/queued_output.ts";
-import { eventually, nextTurn, PATIENCE_MS } from "../../../../lab/waiting.ts";
+import { eventually, nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
 
 /** A reader that accepts bytes when the test calls {@linkcode take}. */
 class SlowReader {

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { DenoUi } from "../../../../lib/platform/terminal/deno_ui.ts";
 import { type KeyInput, openScreen } from "../../../../lib/platform/terminal/screen.ts";
-import { nextTurn } from "../../../../lab/waiting.ts";
+import { nextTurn } from "../../../lab/waiting.ts";
 
 /** Standard input that gives these texts, and then ends. */
 function keys(isTerminal: boolean, texts: string[], modes: boolean[]): KeyInput {

@@ -1,4 +1,0 @@
-import { dirname } from "node:path";
-
-/** The project's directory, without a slash at the end. */
-export const ROOT: string = dirname(import.meta.dirname!);

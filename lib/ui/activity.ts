@@ -1,0 +1,160 @@
+/**
+ * Creates the entries of the timeline, which shows what happened in the cluster. Similar events within a few seconds
+ * share an entry.
+ */
+import type { MemberReport } from "../health/report.ts";
+import type { SourceEvent } from "../http/cluster_source.ts";
+import { countText } from "./format.ts";
+
+/** A `note` or a `warning` is a sentence from the history of the agents. */
+export type ActivityKind =
+  | "join"
+  | "fail"
+  | "leave"
+  | "update"
+  | "reap"
+  | "event"
+  | "query"
+  | "note"
+  | "warning";
+
+/** One entry of the timeline. */
+export interface Activity {
+  /** Different for each entry on the page. */
+  readonly id: number;
+  readonly kind: ActivityKind;
+  /** The time of the first event in this entry. */
+  readonly atMs: number;
+  /** The number of events in this entry. An event about several members counts once for each member. */
+  readonly count: number;
+  /**
+   * The names of the members, at most {@linkcode NAMES_MAX}. For a user event or a query: the name of the event or
+   * query.
+   */
+  readonly names: readonly string[];
+  /** The payload of a user event or a query, as text, the sentence of a note, or what an update has changed. Otherwise "". */
+  readonly payload: string;
+  /** True for user events that the page has not received itself. The agents remember only their names and number. */
+  readonly isRemembered?: true;
+}
+
+/** The maximum number of entries that the page keeps. */
+export const ACTIVITIES_MAX = 1000;
+/** The maximum number of names that an entry keeps. */
+export const NAMES_MAX = 50;
+/** The time after the first event of an entry in which similar events are added to this entry. */
+export const MERGE_MS = 5000;
+const PAYLOAD_CHARS_MAX = 200;
+
+const KINDS: Readonly<Record<SourceEvent["event"], ActivityKind>> = {
+  "member-join": "join",
+  "member-failed": "fail",
+  "member-leave": "leave",
+  "member-update": "update",
+  "member-reap": "reap",
+  user: "event",
+  query: "query",
+};
+
+/** The kind of the activity after which a member has this status. */
+export const STATUS_KINDS: Readonly<Partial<Record<MemberReport["status"], ActivityKind>>> = {
+  alive: "join",
+  failed: "fail",
+  left: "leave",
+};
+
+/** Creates the timeline entry for an event of the cluster. */
+export function activityOf(event: SourceEvent, id: number): Activity {
+  const names = "members" in event ? event.members.map(({ name }) => name) : [event.name];
+  return {
+    id,
+    kind: KINDS[event.event],
+    atMs: event.atMs,
+    count: names.length,
+    names: names.slice(0, NAMES_MAX),
+    payload: "payload" in event ? payloadText(event.payload) : "",
+  };
+}
+
+/** Creates one entry for the members with the same change. */
+export function updatesOf(
+  changes: readonly { readonly name: string; readonly text: string }[],
+  atMs: number,
+  nextId: () => number,
+): Activity[] {
+  return Array.from(Map.groupBy(changes, ({ text }) => text), ([payload, same]) => {
+    const names = same.slice(0, NAMES_MAX).map(({ name }) => name);
+    return { id: nextId(), kind: "update", atMs, count: same.length, names, payload };
+  });
+}
+
+/** Creates a timeline entry for the last status change of each member, so that the timeline is not empty at first. */
+export function rememberedActivities(members: readonly MemberReport[]): Activity[] {
+  const changes = members.filter(({ status, statusAtMs }) =>
+    statusAtMs > 0 && STATUS_KINDS[status] !== undefined
+  )
+    .sort((a, b) => a.statusAtMs - b.statusAtMs);
+  let list: readonly Activity[] = [];
+  changes.forEach(({ name, status, statusAtMs }, index) => {
+    const kind = STATUS_KINDS[status]!;
+    const next = { id: -1 - index, kind, atMs: statusAtMs, count: 1, names: [name], payload: "" };
+    list = withActivity(list, next);
+  });
+  return [...list];
+}
+
+/** Adds an entry to a list, or merges it with the newest entry. @param list the newest first. */
+export function withActivity(list: readonly Activity[], next: Activity): readonly Activity[] {
+  const last = list[0];
+  if (last === undefined || !canMerge(last, next)) return [next, ...list.slice(0, ACTIVITIES_MAX - 1)];
+  const names = isMessage(next)
+    ? last.names
+    : [...new Set([...last.names, ...next.names])].slice(0, NAMES_MAX);
+  return [{ ...last, names, count: last.count + next.count }, ...list.slice(1)];
+}
+
+/**
+ * Adds an event that the page has just received, unless a history has told of this change already. An agent notes a change
+ * in its history a second before it sends the event.
+ */
+export function withReceived(list: readonly Activity[], next: Activity): readonly Activity[] {
+  const isChange = ({ kind }: Activity) =>
+    kind === "join" || kind === "fail" || kind === "leave" || kind === "reap";
+  const isTold = (name: string) => {
+    const last = list.find((each) => isChange(each) && each.names.includes(name));
+    return last?.kind === next.kind && Math.abs(next.atMs - last.atMs) < MERGE_MS;
+  };
+  return isChange(next) && next.count === next.names.length && next.names.every(isTold)
+    ? list
+    : withActivity(list, next);
+}
+
+/**
+ * The number of members in an entry, such as `2 members`. Beyond the names that an entry keeps, only the events are
+ * counted. Updates of one member can follow each other, so their number is not that of the members.
+ */
+export function membersText({ kind, count, names }: Activity): string {
+  if (names.length < NAMES_MAX || count === names.length) return countText(names.length, "member");
+  return kind === "update" ? `At least ${countText(names.length, "member")}` : countText(count, "member");
+}
+
+export function isMessage({ kind }: Activity): boolean {
+  return kind === "event" || kind === "query";
+}
+
+function canMerge(last: Activity, next: Activity): boolean {
+  return last.kind === next.kind && last.isRemembered === undefined && next.atMs - last.atMs < MERGE_MS &&
+    last.payload === next.payload && (!isMessage(next) || last.names[0] === next.names[0]);
+}
+
+/** Decodes a payload as UTF-8. If the payload is not valid UTF-8, the result is its length, such as `20 bytes`. */
+function payloadText(base64: string): string {
+  if (base64 === "") return "";
+  const bytes = Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
+  try {
+    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    return text.length > PAYLOAD_CHARS_MAX ? `${text.slice(0, PAYLOAD_CHARS_MAX)}\u2026` : text;
+  } catch {
+    return `${bytes.length} bytes`;
+  }
+}

@@ -1,0 +1,80 @@
+/** Stores the selected member and the filters in the page's address, so that a view can be shared and reloaded, and Back works. */
+import { useCallback, useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { STATUS_RANK } from "../health/trouble.ts";
+
+/** What the user has chosen to see. Each field can be "". */
+export interface View {
+  /** The name of the member that the panel shows. */
+  readonly member: string;
+  readonly status: string;
+  readonly search: string;
+}
+
+/** Changes within this time share an entry in the browser's history: typed letters, or an arrow key that is held down. */
+const TOGETHER_MS = 500;
+
+/** Reads the part of an address after `#`. Unknown fields are ignored. */
+export function viewOf(hash: string): View {
+  const fields = new URLSearchParams(hash.replace(/^#/, ""));
+  const status = fields.get("status") ?? "";
+  return {
+    member: fields.get("member") ?? "",
+    status: Object.hasOwn(STATUS_RANK, status) ? status : "",
+    search: fields.get("search") ?? "",
+  };
+}
+
+/** @returns a text such as `#member=web-3&status=failed`; "" if nothing is chosen. */
+export function hashOf(view: View): string {
+  const fields = Object.entries(view).filter(([, value]) => value !== "");
+  return fields.length === 0 ? "" : `#${new URLSearchParams(fields)}`;
+}
+
+/**
+ * Writes views to the address. Of the changes that share an entry in the browser's history, it writes only the first and
+ * the last: Safari and Firefox throw an error after 100 or 200 changes within some seconds.
+ */
+export class AddressWriter {
+  #changedAtMs = -Infinity;
+  #timer: ReturnType<typeof setTimeout> | undefined = undefined;
+
+  write(view: View): void {
+    const isStep = Date.now() - this.#changedAtMs < TOGETHER_MS;
+    const address = hashOf(view) || location.pathname;
+    this.#changedAtMs = Date.now();
+    clearTimeout(this.#timer);
+    if (isStep) this.#timer = setTimeout(() => history.replaceState(null, "", address), TOGETHER_MS);
+    else history.pushState(null, "", address);
+  }
+
+  /** Called when the browser shows another entry of its history. The next change then gets an entry of its own. */
+  onMoved(): void {
+    clearTimeout(this.#timer);
+    this.#changedAtMs = -Infinity;
+  }
+}
+
+/** @returns the view, and a function that changes some of its fields. */
+export function useView(): [View, (change: Partial<View>) => void] {
+  const [view, setView] = useState(() => viewOf(location.hash));
+  /** The newest view. The address can be older. */
+  const current = useRef(view);
+  const writer = useMemo(() => new AddressWriter(), []);
+  useEffect(() => {
+    // The user has pressed Back or Forward, or has edited the address.
+    const onPopState = () => {
+      writer.onMoved();
+      setView(current.current = viewOf(location.hash));
+    };
+    addEventListener("popstate", onPopState);
+    return () => removeEventListener("popstate", onPopState);
+  }, []);
+  const show = useCallback((change: Partial<View>) => {
+    const old = current.current;
+    const next = { ...old, ...change };
+    if (hashOf(next) === hashOf(old)) return;
+    setView(current.current = next);
+    writer.write(next);
+  }, []);
+  return [view, show];
+}

@@ -1,0 +1,322 @@
+/**
+ * Stores the state of the cluster for the page. Each event changes this state. The page also requests regular reports,
+ * because events do not contain everything.
+ */
+import type { Diagnosis, Finding } from "../health/finding.ts";
+import type { ClusterHistory } from "../health/history/schema.ts";
+import type { AgentReport, MemberReport } from "../health/report.ts";
+import type { MemberCoordinate, SourceEvent } from "../http/cluster_source.ts";
+import { type Announced, changeText } from "./member_change.ts";
+import { type Activity, activityOf, rememberedActivities, updatesOf, withReceived } from "./activity.ts";
+import { applyChange, keysOf, membersOf } from "./member_list.ts";
+import { withHistory } from "./told_history.ts";
+import { eventStream, get, hasToken, RequestError, setToken } from "./api.ts";
+
+/** The connection to the agent. `locked`: the agent requires a token. */
+export type Link = "connecting" | "live" | "lost" | "locked";
+
+/** Everything that the page shows. Each change creates a new object. */
+export interface ClusterState {
+  readonly link: Link;
+  /** Why the connection was lost, or why the agent refused the token; else "". */
+  readonly linkError: string;
+  /** When the agent was last heard, if the connection is lost. The page then shows the state of this time. */
+  readonly lostAtMs: number;
+  /** The report of the agent that serves the page; undefined before the first report. */
+  readonly self: AgentReport | undefined;
+  readonly members: ReadonlyMap<string, MemberReport>;
+  readonly coordinates: readonly MemberCoordinate[];
+  /** The newest activity comes first. */
+  readonly activities: readonly Activity[];
+  readonly diagnosis: Diagnosis | undefined;
+  readonly isChecking: boolean;
+  readonly checkError: string;
+}
+
+/** The state of the page until the agent sends its first report. */
+export const INITIAL: ClusterState = {
+  link: "connecting",
+  linkError: "",
+  lostAtMs: 0,
+  self: undefined,
+  members: new Map(),
+  coordinates: [],
+  activities: [],
+  diagnosis: undefined,
+  isChecking: false,
+  checkError: "",
+};
+
+/** Interval at which the page shows new events. */
+const BATCH_MS = 200;
+/**
+ * The interval between two requests for a report. The second value is added for each member in the cluster, because
+ * large reports cost more.
+ */
+const REFRESH_MS = 60_000;
+const REFRESH_MS_PER_MEMBER = 50;
+/**
+ * The time from a join, failure, leave or reap of a member to the next request for a report. The second value is added
+ * for each member in the cluster.
+ */
+const SETTLE_MS = 5000;
+const SETTLE_MS_PER_MEMBER = 5;
+/**
+ * The time until the page requests new findings, if the agent wrote the last ones too early: less than `SETTLE_MS`
+ * after a join, failure, leave or reap of a member. Also the time after a member has lost or gained a tag.
+ */
+const FINDINGS_MS = 10_000;
+/** The time between two regular requests for the history, for which the agent asks 15 others. */
+const HISTORY_MS = 300_000;
+/** The page requests so many changed members at once, in a cluster up to this size. Each costs the agent a report. */
+const RELOADS_MAX = 4;
+const RELOADS_CLUSTER_MAX = 100;
+const RETRY_MS = 2000;
+/** The agent sends something every 15 s. After this silence, it or its host is gone. */
+const SILENCE_MS = 35_000;
+
+/** Keeps the state of the page up to date. */
+export class ClusterFeed {
+  state: ClusterState = INITIAL;
+  readonly #onChange: (state: ClusterState) => void;
+  #events: SourceEvent[] = []; // At most the events of BATCH_MS.
+  #activityId = 0;
+  #batchTimer: ReturnType<typeof setTimeout> | undefined = undefined;
+  #refreshTimer: ReturnType<typeof setTimeout> | undefined = undefined;
+  #refreshAtMs = 0;
+  /** The time of the last join, failure, leave or reap of a member, by the agent's clock. */
+  #changedAtMs = 0;
+  /** When something last arrived from the agent, by the clock of the browser. */
+  #heardAtMs = 0;
+  /** When the last report arrived, by the same clock. */
+  #reportAtMs = 0;
+  #historyAtMs = 0;
+  #isReloading = false;
+  #troubles = "";
+  /** The tags and addresses as the events have told them. A report can be ahead of the events, which are coalesced. */
+  #announced = new Map<string, Announced>();
+  /** Ends the connection that {@linkcode #followOnce} uses. */
+  #connection = new AbortController();
+
+  constructor(onChange: (state: ClusterState) => void) {
+    this.#onChange = onChange;
+  }
+
+  /** Receives events until `signal` is aborted. Connects again when the connection breaks. */
+  async follow(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await this.#followOnce(signal);
+        this.#onLost("the agent has closed the connection");
+      } catch (error) {
+        if (signal.aborted) return;
+        if (error instanceof RequestError && error.status === 401) {
+          return this.#set({ link: "locked", linkError: hasToken() ? "The token is wrong." : "" });
+        }
+        const reason = error instanceof RequestError ? error.message : "the agent does not answer";
+        this.#onLost(reason);
+      }
+      clearTimeout(this.#refreshTimer);
+      this.#refreshAtMs = 0;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
+  }
+
+  /** Receives events until the connection breaks, or until the agent is silent for too long. */
+  async #followOnce(signal: AbortSignal): Promise<void> {
+    const connection = this.#connection = new AbortController();
+    const giveUp = () => connection.abort();
+    let timer = setTimeout(giveUp, SILENCE_MS);
+    const onHeard = () => {
+      this.#heardAtMs = Date.now();
+      clearTimeout(timer);
+      timer = setTimeout(giveUp, SILENCE_MS);
+    };
+    try {
+      const events = await eventStream(AbortSignal.any([signal, connection.signal]), onHeard);
+      // Request the report after the event stream has begun, so that no change is missed.
+      await this.#load();
+      this.#announced = new Map(this.state.members);
+      void this.check();
+      void this.#loadHistory(); // Also has what happened while the page was not connected.
+      for await (const { data } of events) this.#onEvent(JSON.parse(data));
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #onLost(linkError: string): void {
+    // Later attempts can reach the server, but not the agent behind it. They do not make the data newer.
+    const lostAtMs = this.state.link === "lost" ? this.state.lostAtMs : this.#heardAtMs;
+    this.#set({ link: "lost", linkError, lostAtMs });
+  }
+
+  /** Stores the token and connects to the agent again. */
+  unlock(token: string, signal: AbortSignal): Promise<void> {
+    setToken(token);
+    this.#set({ link: "connecting", linkError: "" });
+    return this.follow(signal);
+  }
+
+  /** Requests a diagnosis of the cluster from the agent. */
+  async check(): Promise<void> {
+    if (this.state.isChecking) return;
+    this.#set({ isChecking: true });
+    try {
+      const diagnosis = await get<Diagnosis>("findings");
+      // No event announces a failed reload or a pause. A new finding is the sign that the history has something new.
+      const known = this.state.diagnosis?.findings.map(subjectOf);
+      if (known && diagnosis.findings.some((finding) => !known.includes(subjectOf(finding)))) {
+        void this.#loadHistory();
+      }
+      this.#set({ diagnosis, checkError: "" });
+      const isOutdated = diagnosis.writtenAtMs < this.#changedAtMs + SETTLE_MS;
+      if (isOutdated) this.#refreshAfter(FINDINGS_MS);
+    } catch (error) {
+      this.#set({ checkError: error instanceof RequestError ? error.message : "the agent does not answer" });
+    } finally {
+      this.#set({ isChecking: false });
+    }
+  }
+
+  /** Requests a member's history, which events do not contain. */
+  async reload(name: string): Promise<void> {
+    const member = await get<MemberReport>(`members/${encodeURIComponent(name)}`).catch(() => undefined);
+    if (member !== undefined) this.#set({ members: new Map(this.state.members).set(name, member) });
+  }
+
+  /** Requests the report alone, which costs no traffic between agents. The regular request notices a lost agent. */
+  async reloadReport(): Promise<void> {
+    if (this.#isReloading) return;
+    this.#isReloading = true;
+    const signal = AbortSignal.timeout(SILENCE_MS);
+    const self = await get<AgentReport>("report", signal).catch(() => undefined);
+    this.#isReloading = false;
+    if (self !== undefined) this.#set({ self, members: membersOf(self) });
+  }
+
+  /** Requests new findings if something has broken or recovered. @param troubles describes all that is broken. */
+  onTroubles(troubles: string): void {
+    if (troubles === this.#troubles) return;
+    this.#troubles = troubles;
+    // The first diagnosis is on its way.
+    if (this.state.diagnosis === undefined) return;
+    this.#changedAtMs = Math.max(this.#changedAtMs, this.state.self!.writtenAtMs);
+    if (!document.hidden) void this.check();
+  }
+
+  async #load(): Promise<void> {
+    const [self, { coordinates }] = await Promise.all([
+      get<AgentReport>("report"),
+      get<{ coordinates: MemberCoordinate[] }>("coordinates"),
+    ]);
+    this.#heardAtMs = this.#reportAtMs = Date.now();
+    const isFirst = this.state.self === undefined;
+    this.#set({
+      link: "live",
+      linkError: "",
+      self,
+      members: membersOf(self),
+      coordinates,
+      activities: isFirst ? rememberedActivities(self.members) : this.state.activities,
+    });
+    this.#refreshAfter(REFRESH_MS + REFRESH_MS_PER_MEMBER * self.members.length);
+  }
+
+  async #loadHistory(): Promise<void> {
+    this.#historyAtMs = Date.now();
+    try {
+      const history = await get<ClusterHistory>("history");
+      const { activities, self } = this.state;
+      this.#set({ activities: withHistory(activities, history, self!.name, () => ++this.#activityId) });
+    } catch {
+      // HashiCorp's agents keep no history. Then the timeline has the last change of each member.
+    }
+  }
+
+  /**
+   * Plans a request for a report in `delayMs`. If a request is already planned, only the earlier of the two is sent.
+   */
+  #refreshAfter(delayMs: number): void {
+    const atMs = Date.now() + delayMs;
+    if (this.#refreshAtMs > Date.now() && this.#refreshAtMs <= atMs) return;
+    this.#refreshAtMs = atMs;
+    clearTimeout(this.#refreshTimer);
+    this.#refreshTimer = setTimeout(this.#refresh, delayMs);
+  }
+
+  readonly #refresh = (): void => {
+    if (document.hidden) {
+      // A hidden page requests the report when the user returns to the page.
+      document.addEventListener("visibilitychange", this.#refresh, { once: true });
+      return;
+    }
+    const connection = this.#connection;
+    // `serf ui` keeps the event stream open when the agent behind it is stopped. So a missing report counts too.
+    this.#load().catch(() => {
+      this.#heardAtMs = this.#reportAtMs;
+      connection.abort();
+    });
+    void this.check();
+    if (Date.now() - this.#historyAtMs > HISTORY_MS) void this.#loadHistory();
+  };
+
+  #onEvent(event: SourceEvent): void {
+    this.#events.push(event);
+    this.#batchTimer ??= setTimeout(() => this.#applyEvents(), BATCH_MS);
+  }
+
+  #applyEvents(): void {
+    const members = new Map(this.state.members);
+    let activities = this.state.activities;
+    for (const event of this.#events) {
+      for (const next of this.#activitiesOf(event)) activities = withReceived(activities, next);
+      if (!("members" in event)) continue;
+      for (const member of event.members) {
+        if (event.event === "member-reap") this.#announced.delete(member.name);
+        else this.#announced.set(member.name, member);
+      }
+      // On a member of version 1.2.0, a check that begins to fail or to pass, and a drain, show only as tags that go or come.
+      const hasOtherKeys = event.members.some(({ name, tags }) =>
+        keysOf(members.get(name)?.tags) !== keysOf(tags)
+      );
+      const hasCopies = event.members.some(({ name }) => members.get(name)?.copies?.length);
+      applyChange(members, event);
+      if (event.event !== "member-update" || hasCopies) {
+        this.#changedAtMs = event.atMs;
+        this.#refreshAfter(SETTLE_MS + SETTLE_MS_PER_MEMBER * members.size);
+      } else if (hasOtherKeys) this.#refreshAfter(FINDINGS_MS);
+    }
+    this.#reloadCopies();
+    this.#events = [];
+    this.#batchTimer = undefined;
+    this.#set({ members, activities });
+  }
+
+  #activitiesOf(event: SourceEvent): Activity[] {
+    if (event.event !== "member-update") return [activityOf(event, ++this.#activityId)];
+    const changes = event.members.map((member) => {
+      const services = this.state.members.get(member.name)?.copies?.map(({ service }) => service) ?? [];
+      return { name: member.name, text: changeText(this.#announced.get(member.name), member, services) };
+    });
+    return updatesOf(changes, event.atMs, () => ++this.#activityId);
+  }
+
+  /** Events have tags, but no copies. Until the next report, a member would be shown as drained beside its tag. */
+  #reloadCopies(): void {
+    const { members } = this.state;
+    if (document.hidden || members.size > RELOADS_CLUSTER_MAX) return;
+    const updated = this.#events.flatMap((event) => event.event === "member-update" ? event.members : []);
+    const names = updated.map(({ name }) => name).filter((name) => members.get(name)?.copies?.length);
+    for (const name of [...new Set(names)].slice(0, RELOADS_MAX)) void this.reload(name);
+  }
+
+  #set(change: Partial<ClusterState>): void {
+    this.state = { ...this.state, ...change };
+    this.#onChange(this.state);
+  }
+}
+
+function subjectOf({ code, members }: Finding): string {
+  return JSON.stringify([code, members]);
+}

@@ -1,0 +1,193 @@
+/** Shows the roll-outs, and which version runs where, in the words of `serf deployed`. */
+import type { Deployed, Deployment, FailedRun, LastRelease, RunGroup } from "../deploy/model/inventory.ts";
+import type { RolloutView } from "../deploy/model/progress.ts";
+import { runText, takenBackText, versionText } from "../deploy/model/run_text.ts";
+import type { Finding } from "../health/finding.ts";
+import { isTold } from "./faults.ts";
+import { clockText } from "./format.ts";
+import { Icon } from "./icons.tsx";
+import { MemberLinks, type OnMember } from "./member_links.tsx";
+import { RunOutput } from "./output.tsx";
+import { type IsNew, Rollout } from "./rollout.tsx";
+import type { Survey } from "./use_deployed.ts";
+import { useFirst } from "./use_first.tsx";
+import { Sentence } from "./visible_text.tsx";
+
+/** The number of names that the page shows until the user asks for all. */
+const NAMES_MAX = 3;
+
+interface DeploymentsProps extends OnMember {
+  readonly survey: Survey;
+  /** An error that one of them has is not repeated here. */
+  readonly findings: readonly Finding[];
+  readonly nowMs: number;
+}
+
+export function Deployments(
+  { survey: { deployed, atMs, fault }, findings, nowMs, onMember }: DeploymentsProps,
+) {
+  const rollouts = [
+    ...deployed?.rollouts.filter(({ end }) => end === undefined) ?? [],
+    ...failedRollouts(deployed),
+  ];
+  const isCalm = ({ runs, lastRelease }: Deployment) =>
+    Number(
+      runs.length <= 1 && lastRelease?.failedRun === undefined && runs.every(({ state }) => state === "ok"),
+    );
+  const [names, more] = useFirst(
+    deployed?.deployments.toSorted((a, b) => isCalm(a) - isCalm(b)) ?? [],
+    NAMES_MAX,
+    "name",
+  );
+  const isNew = (failure: string) => !isTold(failure, findings);
+  const isInNoRollout = (failure: string) =>
+    !rollouts.some(({ results }) => results.some((result) => result.failure === failure));
+  return (
+    <section class="deployments" aria-label="Versions">
+      {fault !== "" && (
+        <p class="reason" role="status">
+          <Icon name="warning" /> The versions are {deployed ? `as of ${clockText(atMs, nowMs)}` : "unknown"}:
+          {" "}
+          {fault}
+        </p>
+      )}
+      {deployed && (
+        <div class={fault === "" ? "body" : "body is-stale"}>
+          {rollouts.map((view) => (
+            <Rollout
+              key={view.id}
+              hasBegun={hasBegun(view, deployed)}
+              failedRun={failedRunOf(view, deployed)}
+              {...{ view, isNew, onMember }}
+            />
+          ))}
+          <div class="names">
+            {names.map((each) => (
+              <Versions
+                key={each.name}
+                deployment={each}
+                showsFailedRun={!rollouts.some((view) =>
+                  view.name === each.name && failedRunOf(view, deployed)
+                )}
+                isNew={(failure) => isNew(failure) && isInNoRollout(failure)}
+                onMember={onMember}
+              />
+            ))}
+            {more}
+            <Absent deployed={deployed} onMember={onMember} />
+          </div>
+        </div>
+      )}
+    </section>
+  );
+}
+
+/** The last roll-outs of their names that have failed. */
+export function failedRollouts(deployed: Deployed | undefined): RolloutView[] {
+  return deployed?.rollouts.filter(({ end }) => end?.exitCode === 1) ?? [];
+}
+
+function hasBegun({ name, version }: RolloutView, { deployments }: Deployed): boolean {
+  return deployments.some((each) => each.name === name && each.runs.some((run) => run.version === version));
+}
+
+/** The failed run of a roll-out that was taken back automatically. */
+function failedRunOf(
+  { name, version, autoRollback }: RolloutView,
+  { deployments }: Deployed,
+): FailedRun | undefined {
+  const release = deployments.find((each) => each.name === name)?.lastRelease;
+  return autoRollback !== undefined && release?.version === version ? release.failedRun : undefined;
+}
+
+/** The members whose versions are missing. */
+function Absent({ deployed: { down, silent, older, cut }, onMember }: { deployed: Deployed } & OnMember) {
+  const lists = { "Down": down, "No answer": silent, "Too old": older, "More names than shown": cut };
+  return (
+    <div class="absent quiet">
+      {Object.entries(lists).map(([title, names]) =>
+        names.length > 0 && (
+          <p key={title}>
+            {title}: <MemberLinks names={names} onMember={onMember} />
+          </p>
+        )
+      )}
+    </div>
+  );
+}
+
+interface VersionsProps extends IsNew, OnMember {
+  readonly deployment: Deployment;
+  /** False if a roll-out on the page shows it. */
+  readonly showsFailedRun: boolean;
+}
+
+function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps) {
+  const { name, runs, retained, withoutRun, lastRelease } = deployment;
+  const isUnused = retained !== undefined && !runs.some(({ isRetained }) => isRetained);
+  return (
+    <article class="versions">
+      <h3>
+        <span class="quiet">Versions of</span> <bdi>{name}</bdi>
+      </h3>
+      <ul>
+        {runs.map((run) => (
+          <Run key={`${run.state} ${versionText(run)}`} run={run} isNew={isNew} onMember={onMember} />
+        ))}
+        {showsFailedRun && lastRelease && <TakenBack release={lastRelease} />}
+        {isUnused && (
+          <li>
+            <Icon name="left" />
+            <code>{versionText(retained)}</code>
+            <p class="quiet">Retained</p>
+          </li>
+        )}
+        {withoutRun.length > 0 && (
+          <li>
+            <Icon name="left" />
+            <span class="quiet">no run so far</span>
+            <p>
+              <MemberLinks names={withoutRun} onMember={onMember} />
+            </p>
+          </li>
+        )}
+      </ul>
+    </article>
+  );
+}
+
+/** Tells why the last release was taken back, if one of its runs has failed. */
+function TakenBack({ release }: { release: LastRelease }) {
+  const { failedRun } = release;
+  if (failedRun === undefined) return null;
+  return (
+    <li class="taken-back">
+      <Icon name="failed" />
+      <code>{versionText(release)}</code>
+      <p>
+        <Sentence text={takenBackText({ ...failedRun, failure: "" })} />
+      </p>
+      <p class="cause">
+        <Sentence text={failedRun.failure} />
+      </p>
+      <RunOutput {...failedRun} />
+    </li>
+  );
+}
+
+function Run({ run, isNew, onMember }: { run: RunGroup } & IsNew & OnMember) {
+  const { state, members, isRetained } = run;
+  return (
+    <li>
+      <Icon name={state === "ok" || state === "failed" ? state : "running"} />
+      <code>{versionText(run)}</code>
+      <p>
+        <MemberLinks names={members} onMember={onMember} />
+      </p>
+      <p class="detail quiet">
+        <Sentence text={runText(isNew(run.failure) ? run : { ...run, failure: "" })} />
+        {isRetained && ". Retained"}
+      </p>
+    </li>
+  );
+}

@@ -1,0 +1,42 @@
+/** Tells one fault once. A failed run also makes its handler or its check fail, and the doctor reports each. */
+import type { Finding, FindingCode } from "../health/finding.ts";
+import { type FindingGroup, groupAlike } from "../health/finding_groups.ts";
+
+const ECHO_CODES: readonly FindingCode[] = ["handler-failed", "check-failing", "service-down"];
+
+export interface Faults {
+  /** The findings that do not just repeat the error of a failed run. */
+  readonly findings: readonly Finding[];
+  /** One for each entry of the list. The findings that repeat an error come last in the group of their run. */
+  readonly groups: readonly FindingGroup[];
+}
+
+export function faultsOf(all: readonly Finding[]): Faults {
+  const runs = all.filter(({ code }) => code === "retained-failed");
+  const byRun = Map.groupBy(all, (finding) => echoedRun(finding, runs));
+  const findings = byRun.get(undefined) ?? [];
+  const groups = groupAlike(findings)
+    .map((group): FindingGroup => [...group, ...group.flatMap((run) => byRun.get(run) ?? [])]);
+  return { findings, groups };
+}
+
+/** Splits a text such as `It fails on web1 (10.0.0.1:7946): exit status 3.` before the error. Without one, `cause` is "". */
+export function splitCause(text: string): { readonly headline: string; readonly cause: string } {
+  const at = text.indexOf(": ");
+  return at < 0
+    ? { headline: text, cause: "" }
+    : { headline: text.slice(0, at + 2), cause: text.slice(at + 2) };
+}
+
+/** True if one of the findings has this error, so that other parts of the page need not repeat it. */
+export function isTold(failure: string, findings: readonly Finding[]): boolean {
+  return failure !== "" && findings.some(({ text }) => text.includes(failure.replace(/\.$/, "")));
+}
+
+/** @returns the first of the failed runs, if each member of the finding has one with the same error. */
+function echoedRun({ code, members, text }: Finding, runs: readonly Finding[]): Finding | undefined {
+  if (!ECHO_CODES.includes(code)) return undefined;
+  const same = runs.filter((run) => isTold(splitCause(text).cause, [run]));
+  const own = members.map((member) => same.find((run) => run.members.includes(member)));
+  return own.includes(undefined) ? undefined : own[0];
+}

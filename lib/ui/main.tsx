@@ -1,0 +1,188 @@
+/// <reference lib="dom" />
+/// <reference lib="dom.iterable" />
+/** The dashboard: one page that an operator leaves open. scripts/build/executable/dashboard.ts builds it as one HTML file. */
+import { render } from "preact";
+import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
+import { printableLine } from "../base/printable.ts";
+import { filterMembers } from "../health/member_filter.ts";
+import { stateOf } from "../health/service_state.ts";
+import { clusterServices } from "../health/services.ts";
+import { useView } from "./address.ts";
+import { ClusterFeed, type ClusterState, INITIAL } from "./cluster.ts";
+import { Deployments, failedRollouts } from "./deployments.tsx";
+import { faultsOf } from "./faults.ts";
+import { problemsOf } from "./filter.ts";
+import { Findings } from "./findings.tsx";
+import { Header } from "./header.tsx";
+import { hostVersionsOf } from "./host_versions.tsx";
+import { Login } from "./login.tsx";
+import { ClusterMap } from "./map.tsx";
+import { Member } from "./member.tsx";
+import { Members } from "./members.tsx";
+import { Services } from "./services.tsx";
+import { Timeline } from "./timeline.tsx";
+import { hasDeployments, type Survey, useDeployed } from "./use_deployed.ts";
+import { escapeAllText } from "./visible_text.tsx";
+
+/** The interval at which the page updates durations such as `12 min`. */
+const TICK_MS = 10_000;
+/** A member must be selected for this time before the page requests the member's history. */
+const SELECTION_MS = 150;
+/** After this time, a failed roll-out counts as a problem only through what it has left broken. */
+const FAILURE_MS = 600_000;
+/** The lower parts of the page. A narrow screen shows one at a time. */
+const PANES = ["Members", "Timeline", "Map"] as const;
+/** A table of up to this many members takes only the room that it needs. */
+const SMALL_CLUSTER_MAX = 12;
+
+function App() {
+  const [state, setState] = useState(INITIAL);
+  const cluster = useMemo(() => new ClusterFeed(setState), []);
+  const signal = useMemo(() => new AbortController().signal, []);
+  useEffect(() => void cluster.follow(signal), []);
+  const now = useNow(state);
+  const isOld = state.link === "lost";
+  if (state.link === "locked") {
+    return <Login error={state.linkError} onToken={(token) => void cluster.unlock(token, signal)} />;
+  }
+  if (state.self === undefined) return <Header state={state} />;
+  return <Dashboard cluster={cluster} state={state} isOld={isOld} nowMs={isOld ? state.lostAtMs : now} />;
+}
+
+interface DashboardProps {
+  readonly cluster: ClusterFeed;
+  readonly state: ClusterState;
+  /** True if the connection to the agent is lost. */
+  readonly isOld: boolean;
+  /** The time at which the state was current. Durations such as `12 min` are measured up to this time. */
+  readonly nowMs: number;
+}
+
+function Dashboard({ cluster, state, isOld, nowMs }: DashboardProps) {
+  const [pane, setPane] = useState<typeof PANES[number]>("Members");
+  const [{ member: selected, status, search }, show] = useView();
+  const select = useCallback((member: string) => show({ member }), []);
+  const onSearch = (search: string) => show({ search });
+  const members = useMemo(() => [...state.members.values()], [state.members]);
+  const matching = useMemo(() => {
+    return new Set(filterMembers(members, search, status).map(({ name }) => name));
+  }, [members, search, status]);
+  const survey = useDeployed(state.link === "live", members.length);
+  const versions = useMemo(() => hostVersionsOf(survey.deployed), [survey.deployed]);
+  const { services, troubles } = useServices(cluster, state, survey);
+  const findings = state.diagnosis?.findings ?? [];
+  const faults = useMemo(() => faultsOf(findings), [state.diagnosis]);
+  const problems = useMemo(() => problemsOf(findings), [state.diagnosis]);
+  const isSmall = members.length <= SMALL_CLUSTER_MAX;
+  useSelection(cluster, selected, select);
+  useTitle(state, isOld, faults.findings.length || troubles.length);
+  return (
+    <div class={isOld ? "page is-old" : "page"} data-pane={pane}>
+      <Header state={state} />
+      <Services {...{ services, search, onSearch }} />
+      {hasDeployments(survey, state.self) && (
+        <Deployments {...{ survey, findings, nowMs }} onMember={select} />
+      )}
+      <Findings
+        {...{ faults, troubles, isSmall, nowMs }}
+        cluster={state}
+        onCheck={() => void cluster.check()}
+        onMember={select}
+      />
+      <nav>
+        {PANES.map((each) => (
+          <button
+            type="button"
+            key={each}
+            aria-pressed={pane === each}
+            onClick={() => setPane(each)}
+          >
+            {each}
+          </button>
+        ))}
+      </nav>
+      <main class={isSmall ? "is-small" : ""}>
+        <Members
+          {...{ members, problems, versions, nowMs, search, status, selected, onSearch }}
+          onStatus={(status) => show({ status })}
+          onSelect={select}
+        />
+        {selected !== "" && (
+          <Member
+            name={selected}
+            member={state.members.get(selected)}
+            versions={versions.get(selected)}
+            findings={findings}
+            activities={state.activities}
+            nowMs={nowMs}
+            onClose={() => select("")}
+          />
+        )}
+        <Timeline activities={state.activities} nowMs={nowMs} onMember={select} />
+        <ClusterMap
+          coordinates={state.coordinates}
+          members={state.members}
+          matching={matching}
+          self={state.self?.name ?? ""}
+          onMember={select}
+        />
+      </main>
+    </div>
+  );
+}
+
+/**
+ * Follows the state of the services. No event announces it unless a tag changes, so it is requested with each survey.
+ * @returns also `troubles`, the sentences about what is broken. The page knows them before a diagnosis finds the causes.
+ */
+function useServices(cluster: ClusterFeed, { self, members }: ClusterState, survey: Survey) {
+  const { services, problems } = useMemo(
+    () => stateOf(clusterServices({ ...self!, members: [...members.values()] })),
+    [self, members],
+  );
+  const failed = failedRollouts(survey.deployed).filter(({ ageMs }) => ageMs < FAILURE_MS).map((
+    { name, autoRollback },
+  ) =>
+    `The roll-out of ${name} has failed${autoRollback?.end?.exitCode === 0 ? ", and was taken back" : ""}.`
+  );
+  const troubles = [...problems, ...failed];
+  useEffect(() => {
+    if (survey.atMs > 0 && (services.length > 0 || hasDeployments(survey, self))) void cluster.reloadReport();
+  }, [survey.atMs]);
+  useEffect(() => cluster.onTroubles(troubles.join()), [troubles.join()]);
+  return { services, troubles };
+}
+
+/** Loads the history of the selected member. Escape ends the selection. */
+function useSelection(cluster: ClusterFeed, selected: string, select: (member: string) => void): void {
+  useEffect(() => {
+    if (selected === "") return;
+    // Wait before the request, because an arrow key that is held down selects many members in a second.
+    const timer = setTimeout(() => void cluster.reload(selected), SELECTION_MS);
+    return () => clearTimeout(timer);
+  }, [selected]);
+  useEffect(() => {
+    const onKeyDown = (event: KeyboardEvent) => event.key === "Escape" && select("");
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
+  }, []);
+}
+
+function useTitle({ self }: ClusterState, isOld: boolean, problemCount: number): void {
+  const prefix = isOld ? "Disconnected: " : problemCount > 0 ? `(${problemCount}) ` : "";
+  const title = printableLine(`${prefix}${self?.name ?? ""} - Serf ${self?.cluster ?? ""}`.trim());
+  useEffect(() => void (document.title = title), [title]);
+}
+
+/** The current time. It is updated when `state` changes, and every {@linkcode TICK_MS}. */
+function useNow(state: unknown): number {
+  const [tick, setTick] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || setTick(Date.now()), TICK_MS);
+    return () => clearInterval(timer);
+  }, []);
+  return useMemo(() => Date.now(), [state, tick]);
+}
+
+escapeAllText();
+render(<App />, document.body);

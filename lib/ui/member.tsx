@@ -1,0 +1,134 @@
+/** The panel with the problems and the history of one member. */
+import { useEffect, useRef } from "preact/hooks";
+import type { Finding } from "../health/finding.ts";
+import type { MemberReport } from "../health/report.ts";
+import type { Activity } from "./activity.ts";
+import { faultsOf } from "./faults.ts";
+import { FindingEntry } from "./findings.tsx";
+import { ageText, countText, roundTripText } from "./format.ts";
+import { historyOf } from "./history.ts";
+import { type HostVersion, versionsText } from "./host_versions.tsx";
+import { Icon } from "./icons.tsx";
+import { LogEntry } from "./log_entry.tsx";
+import { STATUS_TEXT } from "./member_row.tsx";
+import { MissingCopies } from "./services.tsx";
+import { Sentence } from "./visible_text.tsx";
+
+interface MemberProps {
+  readonly name: string;
+  /** Undefined if the member was removed from the list. */
+  readonly member: MemberReport | undefined;
+  readonly versions: readonly HostVersion[] | undefined;
+  /** The findings of the whole cluster. */
+  readonly findings: readonly Finding[];
+  readonly activities: readonly Activity[];
+  readonly nowMs: number;
+  readonly onClose: () => void;
+}
+
+/**
+ * Shows one member in a panel beside the table, or below it. On a narrow screen the panel covers the
+ * page.
+ */
+export function Member({ name, member, versions, findings, activities, nowMs, onClose }: MemberProps) {
+  const panel = useRef<HTMLElement>(null);
+  useEffect(() => {
+    panel.current!.scrollTo(0, 0);
+    // A long list of findings can push the panel out of the window.
+    panel.current!.scrollIntoView({ block: "nearest" });
+  }, [name]);
+  const own = faultsOf(findings.filter(({ members }) => members.includes(name))).groups;
+  return (
+    <aside class="member" aria-label={`Member ${name}`} ref={panel}>
+      <header>
+        <h2>{name}</h2>
+        <button type="button" class="plain" aria-label="Close" title="Close (Esc)" onClick={onClose}>
+          <Icon name="close" />
+        </button>
+      </header>
+      {own.length > 0 && (
+        <ul class="problems" aria-label="Problems">
+          {own.map((group) => <FindingEntry key={`${group[0].code} ${group[0].text}`} group={group} />)}
+        </ul>
+      )}
+      {member === undefined ? <p class="empty">This member is not in the list.</p> : (
+        <div class="parts">
+          <Facts member={member} deployed={versionsText(versions)} nowMs={nowMs} />
+          <History member={member} activities={activities} nowMs={nowMs} />
+        </div>
+      )}
+    </aside>
+  );
+}
+
+function Facts({ member, deployed, nowMs }: { member: MemberReport; deployed: string; nowMs: number }) {
+  const { status, statusAtMs, reason, tags } = member;
+  const facts: readonly (readonly [title: string, value: string])[] = [
+    ["Deployed", deployed],
+    ["Address", member.address],
+    ["Seen from", member.seenFrom],
+    ["Round trip", roundTripsOf(member)],
+    ["Serf version", member.version || "unknown"],
+    ["Protocol", String(member.protocol)],
+    ["Failed", countText(member.failures, "time")],
+    ["Came back", countText(member.returns, "time")],
+    ["Refuted", countText(member.refutations, "suspicion")],
+    [
+      "Last ping",
+      member.heardAtMs === 0 ? "none has reached this agent" : `${ageText(member.heardAtMs, nowMs)} ago`,
+    ],
+  ];
+  return (
+    <div>
+      <p class={`state is-${status}`}>
+        <Icon name={status} /> {STATUS_TEXT[status]}
+        {statusAtMs > 0 && <span class="quiet">for {ageText(statusAtMs, nowMs)}</span>}
+      </p>
+      {reason !== undefined && (
+        <p class="reason">
+          <Sentence text={`Reason: ${reason}.`} />
+        </p>
+      )}
+      <dl>
+        {facts.filter(([, value]) => value !== "").map(([title, value]) => (
+          <div key={title}>
+            <dt>{title}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+      <h3>Tags</h3>
+      <p class="tags">
+        <MissingCopies member={member} />
+        {Object.entries(tags).map(([key, value]) => <span class="tag" key={key}>{key}={value}</span>)}
+        {Object.keys(tags).length === 0 && !member.copies?.length && <span class="quiet">None</span>}
+      </p>
+    </div>
+  );
+}
+
+function roundTripsOf({ roundTripMs, roundTripMaxMs }: MemberReport): string {
+  const longest = roundTripMaxMs === undefined ? "" : `, at most ${roundTripText(roundTripMaxMs)}`;
+  return roundTripText(roundTripMs) + longest;
+}
+
+interface HistoryProps {
+  readonly member: MemberReport;
+  readonly activities: readonly Activity[];
+  readonly nowMs: number;
+}
+
+function History({ member, activities, nowMs }: HistoryProps) {
+  const entries = historyOf(member, activities);
+  return (
+    <div>
+      <h3>History</h3>
+      {entries.length === 0 && <p class="quiet">This agent knows of no changes.</p>}
+      <ol class="log">
+        {entries.map(({ atMs, kind, text }) => (
+          <LogEntry key={`${atMs} ${text}`} atMs={atMs} nowMs={nowMs} icon={kind}>{text}</LogEntry>
+        ))}
+      </ol>
+    </div>
+  );
+}

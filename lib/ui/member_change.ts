@@ -1,0 +1,32 @@
+/** Says what the event `member-update` has changed. The event has only the new tags and address. */
+import type { MemberReport } from "../health/report.ts";
+import { listNames } from "../health/text.ts";
+
+export type Announced = Pick<MemberReport, "address" | "tags">;
+
+/**
+ * @param services the tags of the member that belong to checks.
+ * @returns words that follow one name or several, such as `stopped serving web`.
+ */
+export function changeText(
+  before: Announced | undefined,
+  after: Announced,
+  services: readonly string[],
+): string {
+  if (before === undefined) return "announced new tags or a new address";
+  const old = new Map(Object.entries(before.tags));
+  const now = new Map(Object.entries(after.tags));
+  const lost = [...old.keys()].filter((key) => !now.has(key));
+  const set = [...now.keys()].filter((key) => old.get(key) !== now.get(key));
+  const isService = (key: string) => services.includes(key);
+  const begun = set.filter((key) => isService(key) && !old.has(key));
+  const changes: readonly (readonly [verb: string, objects: readonly string[]])[] = [
+    ["moved to", before.address === after.address ? [] : [after.address]],
+    ["stopped serving", lost.filter(isService)],
+    ["began to serve", begun],
+    ["removed the tag", lost.filter((key) => !isService(key))],
+    ["set", set.filter((key) => !begun.includes(key)).map((key) => `${key}=${now.get(key)}`)],
+  ];
+  return changes.flatMap(([verb, objects]) => objects.length === 0 ? [] : `${verb} ${listNames(objects)}`)
+    .join(", ") || "announced the same tags again";
+}

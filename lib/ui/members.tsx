@@ -1,0 +1,98 @@
+/** The part of the page with the filters and the table of members. */
+import { useMemo, useState } from "preact/hooks";
+import { filterMembers } from "../health/member_filter.ts";
+import type { MemberReport } from "../health/report.ts";
+import { columnsFor } from "./columns.ts";
+import { type Problems, type Sort, sortMembers, tagChoices, toggleTag } from "./filter.ts";
+import { numberText } from "./format.ts";
+import { type HostVersions, versionsText } from "./host_versions.tsx";
+import { Icon } from "./icons.tsx";
+import { STATUS_TEXT } from "./member_row.tsx";
+import { MemberTable, type Selection } from "./member_table.tsx";
+
+const STATUSES = ["alive", "failed", "leaving", "left", "none"] as const;
+
+interface MembersProps extends Selection {
+  readonly members: readonly MemberReport[];
+  readonly problems: Problems;
+  readonly versions: HostVersions;
+  readonly onStatus: (status: string) => void;
+}
+
+/** Shows the filters, and a table of the members that match them. */
+export function Members(props: MembersProps) {
+  const { members, problems, versions, search, status } = props;
+  const [sort, setSort] = useState<Sort>({ key: "status", isDescending: false });
+  const searched = useMemo(() => filterMembers(members, search, ""), [members, search]);
+  const rows = useMemo(
+    () =>
+      sortMembers(
+        filterMembers(searched, "", status),
+        sort,
+        problems,
+        (name) => versionsText(versions.get(name)),
+      ),
+    [
+      searched,
+      problems,
+      versions,
+      status,
+      sort,
+    ],
+  );
+  const columns = useMemo(() => columnsFor(members, versions), [members, versions]);
+  return (
+    <section class="pane members" aria-label="Members">
+      <Filters {...props} searched={searched} />
+      <MemberTable {...props} rows={rows} columns={columns} sort={sort} onSort={setSort} />
+    </section>
+  );
+}
+
+function Filters(props: MembersProps & { searched: readonly MemberReport[] }) {
+  const { members, searched, search, onSearch, status, onStatus } = props;
+  const choices = useMemo(() => tagChoices(members), [members]);
+  const count = (wanted: string) => filterMembers(searched, "", wanted).length;
+  const shown = STATUSES.filter((each) => each === "alive" || each === status || count(each) > 0);
+  return (
+    <div class="filters">
+      <label class="search">
+        <Icon name="search" />
+        <input
+          type="search"
+          value={search}
+          placeholder="Name, address or tag=value"
+          aria-label="Search members"
+          spellcheck={false}
+          onInput={(event) => onSearch(event.currentTarget.value)}
+        />
+      </label>
+      <select
+        aria-label="Filter by tag"
+        value=""
+        onChange={(event) => onSearch(toggleTag(search, event.currentTarget.value))}
+      >
+        <option value="">Tag</option>
+        {[...choices].map(([key, tags]) => (
+          <optgroup key={key} label={key}>
+            {tags.map(({ tag, count }) => <option key={tag} value={tag}>{tag} ({numberText(count)})</option>)}
+          </optgroup>
+        ))}
+      </select>
+      <div class="statuses" role="group" aria-label="Filter by status">
+        {["", ...shown].map((each) => (
+          <button
+            type="button"
+            key={each}
+            aria-pressed={status === each}
+            onClick={() => onStatus(each)}
+          >
+            {each !== "" && <Icon name={each as MemberReport["status"]} />}
+            {each === "" ? "All" : STATUS_TEXT[each as MemberReport["status"]]}{" "}
+            <b>{numberText(count(each))}</b>
+          </button>
+        ))}
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,16 @@
+import { printableLine } from "../base/printable.ts";
+
+/** The number of characters at the end of a long name that are always shown. */
+const END_CHARS = 12;
+
+/** A member's name. If it is too long, its middle is left out, because names that are alike differ at their end. */
+export function Name({ name }: { name: string }) {
+  const chars = [...printableLine(name)];
+  if (chars.length <= 2 * END_CHARS) return <bdi>{name}</bdi>;
+  return (
+    <span class="long-name">
+      <span>{chars.slice(0, -END_CHARS).join("")}</span>
+      <span>{chars.slice(-END_CHARS).join("")}</span>
+    </span>
+  );
+}

@@ -1,0 +1,40 @@
+import { useState } from "preact/hooks";
+import type { FailedRun } from "../deploy/model/inventory.ts";
+import { excerptOf } from "../deploy/model/log_lines.ts";
+
+const EXCERPT_LINES = 5;
+
+/** Shows the lines of a command that most likely have the cause of a failure, and the rest on request. */
+export function Output({ lines }: { lines: readonly string[] }) {
+  const [isExpanded, setExpanded] = useState(false);
+  if (lines.length === 0) return null;
+  const shown = isExpanded ? lines : excerptOf(lines, EXCERPT_LINES);
+  return (
+    <div class="output">
+      <pre>{shown.map((line, index) => <samp key={index}>{line}</samp>)}</pre>
+      {lines.length > EXCERPT_LINES && (
+        <button
+          type="button"
+          class="plain"
+          aria-expanded={isExpanded}
+          onClick={() => setExpanded(!isExpanded)}
+        >
+          {isExpanded ? "Show fewer lines" : `Show all ${lines.length} lines`}
+        </button>
+      )}
+    </div>
+  );
+}
+
+/** Shows what the handlers of a failed run have printed, unless its failure says it all, and what its check explains. */
+export function RunOutput(
+  { failure, output, explanation }: Pick<FailedRun, "failure" | "output" | "explanation">,
+) {
+  const isTold = output.length === 1 && failure.endsWith(output[0]!);
+  return (
+    <>
+      <Output lines={isTold ? [] : output} />
+      <Output lines={explanation} />
+    </>
+  );
+}

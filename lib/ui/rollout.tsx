@@ -1,0 +1,193 @@
+/** A roll-out that runs or has failed: each host's step, its time and its last line. */
+import { useState } from "preact/hooks";
+import type { FailedRun } from "../deploy/model/inventory.ts";
+import type { HostResult, RolloutView, RunningHost } from "../deploy/model/progress.ts";
+import { requesterText, versionText } from "../deploy/model/run_text.ts";
+import { filesText } from "../files/file_set.ts";
+import { rollbackCommand } from "../health/deployments.ts";
+import { countText, numberText, shortDuration } from "./format.ts";
+import { Icon, type IconName } from "./icons.tsx";
+import { MemberLink, type OnMember } from "./member_links.tsx";
+import { RunOutput } from "./output.tsx";
+import { Sentence } from "./visible_text.tsx";
+
+/** The number of hosts that the list shows until the user asks for more. */
+const ROWS_MAX = 4;
+const RESULT_ICONS = { ok: "ok", failed: "failed", unknown: "warning" } as const;
+
+interface HostRow extends Partial<RunningHost> {
+  readonly member: string;
+  readonly icon: IconName;
+  /** In place of `lastLine`. */
+  readonly output?: readonly string[];
+}
+
+export interface IsNew {
+  /** False for an error that another part of the page tells. */
+  readonly isNew: (failure: string) => boolean;
+}
+
+interface RolloutProps extends IsNew, OnMember {
+  readonly view: RolloutView;
+  /** True if a host has its version. Otherwise a rollback would take back an earlier one. */
+  readonly hasBegun: boolean;
+  /** What a host has recorded of its failure, which is more than the view has. */
+  readonly failedRun: FailedRun | undefined;
+}
+
+export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutProps) {
+  const { name, version, label, total, done, waiting, end } = view;
+  const sending = view.sending?.isOver === false ? view.sending : undefined;
+  const reason = end?.fault ??
+    (sending ? `Sending ${filesText(sending)} to ${countText(sending.hosts, "host")}` : waiting);
+  // Without its leader, neither the size nor the age of a roll-out is known.
+  const isKnown = total > 0 || end !== undefined;
+  const rows = rowsOf(view).map((row) => {
+    if (row.member === failedRun?.member) return { ...row, ...failedRun, lastLine: "" };
+    return isNew(row.failure ?? "") ? row : { ...row, failure: "", lastLine: "", explanation: [] };
+  });
+  const age = shortDuration(view.ageMs);
+  return (
+    <article class={end && view.autoRollback?.end?.exitCode !== 0 ? "rollout has-failed" : "rollout"}>
+      <h3>
+        <Icon name={end ? "error" : "running"} /> {titleOf(view)} <bdi>{name}</bdi> {view.rollback && "to "}
+        <bdi>{label ?? version}</bdi>
+      </h3>
+      <p class="quiet">
+        {isKnown &&
+          (end ? `${age} ago, ` : `${numberText(done)} of ${numberText(total)} done after ${age}, `)}
+        <Sentence text={requesterText(view)} />
+      </p>
+      {end
+        ? (
+          <p>
+            <Sentence text={end.summary} />
+          </p>
+        )
+        : sending
+        ? <progress max={1} value={sending.share} aria-label="Files that have arrived" />
+        : isKnown && <progress max={total} value={done} aria-label="Hosts that are done" />}
+      {reason !== "" && (
+        <p class="reason">
+          <Sentence text={reason} />
+        </p>
+      )}
+      <AutoRollback view={view} />
+      <Hosts
+        rows={rows}
+        total={end ? 0 : total}
+        onMember={onMember}
+      />
+      <Advice view={view} hasBegun={hasBegun} />
+    </article>
+  );
+}
+
+function titleOf({ rollback, end }: RolloutView): string {
+  if (rollback !== undefined) return end ? "Failed rollback of" : "Rolling back";
+  return end ? "Failed roll-out of" : "Rolling out";
+}
+
+function AutoRollback({ view: { autoRollback } }: Pick<RolloutProps, "view">) {
+  if (autoRollback?.end === undefined) return null;
+  const { summary, fault, exitCode } = autoRollback.end;
+  return (
+    <p class="auto-rollback">
+      <Icon name={exitCode === 1 ? "error" : "ok"} /> Automatic rollback to{" "}
+      <code>{versionText(autoRollback)}</code>.{" "}
+      <Sentence text={[summary, fault].filter(Boolean).join(". ")} />
+    </p>
+  );
+}
+
+/** Advises a rollback if one is left to do. There is none after a first deployment or a repair. */
+function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
+  const { name, end, rollback, autoRollback } = view;
+  const command = <code>{rollbackCommand(name)}</code>;
+  if (autoRollback !== undefined) {
+    if (autoRollback.end?.exitCode !== 1) return null;
+    return <p class="advice">To finish the rollback, repair the hosts and run {command}</p>;
+  }
+  if (end === undefined || end.isFirst || end.isRepair || !hasBegun) return null;
+  // The rollback can have had a selection or a version, which the view does not tell.
+  if (rollback !== undefined) {
+    return <p class="advice">To finish, repair the hosts and repeat the rollback</p>;
+  }
+  return <p class="advice">To go back, run {command}</p>;
+}
+
+/** The agent cuts its lists, and leaves out skipped hosts. So there can be fewer rows than `total`. */
+function Hosts({ rows, total, onMember }: { rows: readonly HostRow[]; total: number } & OnMember) {
+  const [isExpanded, setExpanded] = useState(false);
+  const shown = isExpanded ? rows : rows.slice(0, ROWS_MAX);
+  return (
+    <>
+      <ul>{shown.map((row) => <Host key={row.member} row={row} onMember={onMember} />)}</ul>
+      {shown.length === rows.length && total > rows.length && (
+        <p class="quiet">and {countText(total - rows.length, "other host")}</p>
+      )}
+      {rows.length > ROWS_MAX && (
+        <button
+          type="button"
+          class="plain"
+          aria-expanded={isExpanded}
+          onClick={() => setExpanded(!isExpanded)}
+        >
+          {isExpanded ? "Show fewer hosts" : "Show more hosts"}
+        </button>
+      )}
+    </>
+  );
+}
+
+function Host({ row, onMember }: { row: HostRow } & OnMember) {
+  const { member, icon, step, durationMs, failure = "", lastLine = "", output = [], explanation = [] } = row;
+  return (
+    <li class={`is-${icon}`}>
+      <Icon name={icon} />
+      <MemberLink name={member} onMember={onMember} />
+      <span class="step">{step}</span>
+      <span class="time">{durationMs !== undefined && `${Math.round(durationMs / 1000)} s`}</span>
+      {!failure.endsWith(lastLine) && <samp title={lastLine}>{lastLine}</samp>}
+      {failure !== "" && (
+        <p>
+          <Sentence text={failure} />
+        </p>
+      )}
+      <RunOutput {...{ failure, output, explanation }} />
+    </li>
+  );
+}
+
+/** Failed hosts come first. Until the end, those at work follow, the newest successes, and the next hosts. */
+function rowsOf({ results, running, pending, sending, end }: RolloutView): HostRow[] {
+  const fetching = sending?.isOver === false ? sending.lacking : [];
+  const idle = pending.filter((name) => !fetching.some(({ member }) => member === name));
+  const ended = results.map(resultRow).reverse();
+  const failed = ended.filter(({ step }) => step !== "ok");
+  return end ? failed : [
+    ...failed,
+    ...running.map((host): HostRow => ({ ...host, icon: "running" })),
+    ...ended.filter(({ step }) => step === "ok"),
+    ...fetching.map(({ member, share, failure }): HostRow => ({
+      member,
+      icon: failure === "" ? "running" : "warning",
+      step: "fetching",
+      lastLine: `${Math.floor(100 * share)} %`,
+      failure,
+    })),
+    ...idle.map((member): HostRow => ({ member, icon: "left", step: "not started" })),
+  ];
+}
+
+function resultRow({ member, status, durationMs, failure, output, explanation = [] }: HostResult): HostRow {
+  return {
+    member,
+    icon: RESULT_ICONS[status],
+    step: status,
+    durationMs,
+    failure,
+    explanation,
+    lastLine: output.at(-1) ?? "",
+  };
+}

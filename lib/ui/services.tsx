@@ -1,0 +1,127 @@
+/** The services of the cluster, and the copies of a member that have no tag. */
+import { SERVICE_TERM, termsOf } from "../health/member_filter.ts";
+import type { MemberReport } from "../health/report.ts";
+import { type Level, levelOf, LEVELS, type ServiceState } from "../health/service_state.ts";
+import { toggleTag } from "./filter.ts";
+import { numberText } from "./format.ts";
+import { Icon, type IconName } from "./icons.tsx";
+import { useFirst } from "./use_first.tsx";
+import { Sentence } from "./visible_text.tsx";
+
+/** The number of services that the page shows until the user asks for all. */
+const SHOWN_MAX = 8;
+/** The bar of a service with up to this many copies has a piece for each. */
+const PIECES_MAX = 24;
+
+const ICONS: Readonly<Record<Level, IconName>> = {
+  down: "error",
+  failing: "warning",
+  reduced: "leave",
+  ok: "ok",
+};
+
+const COPY_TEXT = {
+  failing: "fails",
+  drained: "drained",
+  unknown: "no result",
+  standby: "stands by",
+} as const;
+
+interface ServicesProps {
+  readonly services: readonly ServiceState[];
+  readonly search: string;
+  readonly onSearch: (search: string) => void;
+}
+
+/** One button for each service, the worst first. A click shows only its members. */
+export function Services({ services, search, onSearch }: ServicesProps) {
+  const sorted = services.toSorted((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+  const [shown, more] = useFirst(sorted, SHOWN_MAX, "service");
+  if (services.length === 0) return null;
+  return (
+    <section class="services" aria-label="Services">
+      <div class="list">
+        {shown.map((service) => (
+          <button
+            type="button"
+            key={service.name}
+            class={`service is-${service.level}`}
+            aria-pressed={termsOf(search).includes(SERVICE_TERM + service.name)}
+            onClick={() => onSearch(toggleTag(search, SERVICE_TERM + service.name))}
+          >
+            <span class="head">
+              <Icon name={iconOf(service)} /> <bdi>{service.name}</bdi>{" "}
+              <b>{numberText(service.passing)} of {numberText(service.total)}</b>
+            </span>
+            <Bar service={service} />
+            <span class="trouble">
+              <Sentence text={troubleOf(service)} />
+            </span>
+          </button>
+        ))}
+      </div>
+      {more}
+    </section>
+  );
+}
+
+function iconOf({ level, parts }: ServiceState): IconName {
+  const isAtWork = parts.some(({ condition }) => condition === "deploying" || condition === "restarting");
+  return level === "reduced" && isAtWork ? "running" : ICONS[level];
+}
+
+function troubleOf({ level, trouble }: ServiceState): string {
+  return level === "down" ? `No copy passes: ${trouble}` : trouble || "All copies pass";
+}
+
+/** The text beside it says the same. */
+function Bar({ service: { parts } }: { service: ServiceState }) {
+  const kinds = parts.map((part) =>
+    part.condition === "passing" ? "passing" : levelOf(part) === "failing" ? "failing" : "away"
+  );
+  const pieces = ["passing", "away", "failing"].flatMap((kind) => {
+    const { length } = kinds.filter((each) => each === kind);
+    if (parts.length <= PIECES_MAX) return Array.from({ length }, () => ({ kind, size: 1 }));
+    return length === 0 ? [] : [{ kind, size: length }];
+  });
+  return (
+    <span class="bar" aria-hidden="true">
+      {pieces.map(({ kind, size }, index) => (
+        <i
+          key={index}
+          class={`is-${kind}`}
+          style={{ flexGrow: size }}
+        />
+      ))}
+    </span>
+  );
+}
+
+/** The copies that do not pass. They have no tag, so nothing else would show them. */
+export function MissingCopies({ member: { copies = [], status } }: { member: MemberReport }) {
+  const counts = Map.groupBy(copies, ({ service }) => service);
+  return (
+    <>
+      {status === "alive" && copies.map(({ service, value, state, isAtWork }) =>
+        state !== "passing" && (
+          <span class={`tag is-${isAtWork ? "drained" : state}`} key={`${service}=${value}`}>
+            <bdi>{counts.get(service)!.length > 1 ? `${service}=${value}` : service}</bdi>{" "}
+            {isAtWork ? "deploys" : COPY_TEXT[state]}
+          </span>
+        )
+      )}
+    </>
+  );
+}
+
+/** True if the member is alive, and an operator has drained all its services. */
+export function isDrained({ copies = [], status }: MemberReport): boolean {
+  return status === "alive" && copies.length > 0 &&
+    copies.every(({ state, isAtWork }) => state === "drained" && !isAtWork);
+}
+
+/** True if gossip says that a copy or a run fails on this member, which a diagnosis finds only later. */
+export function isBroken({ copies = [], failedRuns = [], status }: MemberReport): boolean {
+  const fails = copies.some(({ state, isAtWork }) => state === "failing" && !isAtWork);
+  return status === "alive" && (fails || failedRuns.length > 0);
+}

@@ -1,0 +1,87 @@
+/** Polls the versions and roll-outs. No event announces them, and each request makes the agent call all members. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Deployed } from "../deploy/model/inventory.ts";
+import type { AgentReport } from "../health/report.ts";
+import { get, RequestError } from "./api.ts";
+
+/** The shortest pause between two requests during a roll-out. */
+const PAUSE_MS = 1000;
+/** With this, a page causes at most 100 calls a second. */
+const PAUSE_MS_PER_MEMBER = 10;
+/** Without a roll-out, the pause is so many times as long. */
+const REST_FACTOR = 5;
+/** The agent needs at most 7 s, also if members are silent. */
+const ANSWER_MS = 10_000;
+const AGENT_TOO_OLD = 501;
+
+/** The last answer of the agent. */
+export interface Survey {
+  readonly deployed: Deployed | undefined;
+  /** When it arrived, by the clock of the browser. */
+  readonly atMs: number;
+  /** Why there is no newer answer although one is due; else "". */
+  readonly fault: string;
+}
+
+const NO_SURVEY: Survey = { deployed: undefined, atMs: 0, fault: "" };
+
+/** @param isLive each new connection starts anew, because the agent may have been upgraded. */
+export function useDeployed(isLive: boolean, memberCount: number): Survey {
+  const [survey, setSurvey] = useState(NO_SURVEY);
+  const size = useRef(0);
+  size.current = memberCount;
+  useEffect(() => {
+    if (!isLive) return;
+    const polling = new AbortController();
+    const change = (part: Partial<Survey>) => setSurvey((old) => ({ ...old, ...part }));
+    void poll(() => size.current, change, polling.signal);
+    return () => {
+      polling.abort();
+      change({ fault: "the connection was lost" });
+    };
+  }, [isLive]);
+  return survey;
+}
+
+/** Without an answer, only the agent's own runs tell that the user misses something. */
+export function hasDeployments({ deployed, fault }: Survey, self: AgentReport | undefined): boolean {
+  if (deployed === undefined) return fault !== "" && (self?.deployed ?? []).length > 0;
+  return deployed.deployments.length + deployed.rollouts.length > 0;
+}
+
+async function poll(
+  memberCount: () => number,
+  change: (part: Partial<Survey>) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    if (document.hidden) {
+      change({ fault: "the page was hidden" });
+      await new Promise((resolve) =>
+        document.addEventListener("visibilitychange", resolve, { once: true, signal })
+      );
+      continue;
+    }
+    const answer = await ask(signal);
+    if (signal.aborted) return;
+    change(answer ?? NO_SURVEY);
+    if (answer === undefined) return;
+    const isRolling = answer.deployed?.rollouts.some(({ end }) => end === undefined);
+    const pauseMs = Math.max(PAUSE_MS, PAUSE_MS_PER_MEMBER * memberCount());
+    await new Promise((resolve) => setTimeout(resolve, isRolling ? pauseMs : REST_FACTOR * pauseMs));
+  }
+}
+
+/** @returns undefined if the agent is too old. */
+async function ask(signal: AbortSignal): Promise<Partial<Survey> | undefined> {
+  try {
+    const deployed = await get<Deployed>(
+      "deployed",
+      AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]),
+    );
+    return { deployed, atMs: Date.now(), fault: "" };
+  } catch (error) {
+    if (!(error instanceof RequestError)) return { fault: "the agent does not answer" };
+    return error.status === AGENT_TOO_OLD ? undefined : { fault: error.message };
+  }
+}

@@ -1,0 +1,46 @@
+/** Shows text from members as text: a name cannot hide characters, or reorder the words around it. */
+import { type ComponentChildren, options } from "preact";
+import { printableLine } from "../base/printable.ts";
+
+/** The attributes whose values a user sees or hears. */
+const SHOWN_ATTRIBUTES = ["title", "label", "aria-label"];
+
+/** Matches a word in the blocks of Unicode that are written from right to left, such as Hebrew and Arabic. */
+const RIGHT_TO_LEFT = /([\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+)/u;
+
+/** Matches whole words between backticks. A backtick inside a name stays. */
+const QUOTED = /(?<![^\s(])`([^`]+)`(?![^\s.,:;)])/;
+
+/**
+ * Escapes control characters and direction marks in all text of the page, as the commands do in a terminal. This happens
+ * when an element is created, so no component can forget it. Values and keys stay as they are.
+ */
+export function escapeAllText(): void {
+  const next = options.vnode;
+  options.vnode = (vnode) => {
+    const props = vnode.props as Record<string, unknown>;
+    // The node of a text has no type, and no props.
+    if (vnode.type !== null) {
+      for (const key of ["children", ...SHOWN_ATTRIBUTES]) if (key in props) props[key] = escaped(props[key]);
+    }
+    next?.(vnode);
+  };
+}
+
+function escaped(value: unknown): unknown {
+  return typeof value === "string" ? printableLine(value) : Array.isArray(value) ? value.map(escaped) : value;
+}
+
+/** A sentence with names in it. The names of checks, services and events are between backticks, and are shown as code. */
+export function Sentence({ text }: { text: string }): ComponentChildren {
+  return printableLine(text).split(QUOTED).map((part, index) =>
+    index % 2 === 0 ? isolated(part) : <code key={index}>{isolated(part)}</code>
+  );
+}
+
+/** A name that is written from right to left does not change places with its neighbours. */
+function isolated(text: string): ComponentChildren {
+  return text.split(RIGHT_TO_LEFT).map((part, index) =>
+    index % 2 === 0 ? part : <bdi key={index}>{part}</bdi>
+  );
+}

@@ -1,0 +1,25 @@
+/** A disk for the files of roll-outs that can be slow, so that other things can happen while files travel. */
+import type { FileDisk } from "../../../../lib/platform/platform.ts";
+import { MemoryFilePorts } from "../../files/memory_disk.ts";
+import type { Stage } from "./stage.ts";
+
+export class SlowFilePorts extends MemoryFilePorts {
+  /** The speed at which it writes a piece. */
+  bytesPerSecond = Infinity;
+  readonly #stage: Stage;
+
+  constructor(stage: Stage, onOpened: (path: string) => void) {
+    super(onOpened);
+    this.#stage = stage;
+  }
+
+  override openDisk(path: string | undefined): FileDisk {
+    const disk = super.openDisk(path);
+    const write: FileDisk["write"] = async (name, bytes) => {
+      const delayMs = 1_000 * bytes.length / this.bytesPerSecond;
+      if (delayMs > 0) await new Promise<void>((resolve) => this.#stage.after(delayMs, resolve));
+      return disk.write(name, bytes);
+    };
+    return { ...disk, write };
+  }
+}
