@@ -21,7 +21,7 @@ import type { Serf } from "../serf/serf.ts";
 import type { HostServices } from "../services/host_services.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
 import type { CommandUpload } from "./files/command_upload.ts";
-import { HostFiles } from "./files/host_files.ts";
+import { SetKeeper } from "./files/set_keeper.ts";
 import type { FileSupport } from "./files/open_store.ts";
 import { Deployer } from "./host/deployer.ts";
 import type { Host } from "./host/host.ts";
@@ -70,7 +70,7 @@ export interface DeploymentsOptions {
 
 export class Deployments implements RunAdmitter {
   readonly retained: RetainedValues;
-  readonly files: HostFiles;
+  readonly files: SetKeeper;
   /** Asks the other members. It is loaded on demand. */
   readonly survey: () => Promise<Survey>;
   readonly #options: DeploymentsOptions;
@@ -236,9 +236,9 @@ export class Deployments implements RunAdmitter {
     );
   }
 
-  #openFiles(): HostFiles {
+  #openFiles(): SetKeeper {
     const { serf, extras, fileSupport } = this.#options;
-    return new HostFiles({
+    return new SetKeeper({
       cluster: this.#cluster,
       support: fileSupport,
       serf,

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { HandlerFiles } from "../files/handler_files.ts";
+import { HandlerCopyProvider } from "../files/handler_copy_provider.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
 import { PHASES, type Result, type RunPhase } from "../model/phases.ts";
 import type { RunRequest } from "../model/run_request.ts";
@@ -37,7 +37,7 @@ interface HandlerTask {
 export class Run {
   readonly request: RunRequest;
   readonly output = new RunOutput();
-  readonly files: HandlerFiles;
+  readonly files: HandlerCopyProvider;
   readonly #host: Host;
   readonly #owner: RunOwner;
   readonly #record: RunRecord;
@@ -63,7 +63,7 @@ export class Run {
     this.#host = host;
     this.#owner = owner;
     this.request = request;
-    this.files = new HandlerFiles(host.files, request, () => host.handlers.startAll());
+    this.files = new HandlerCopyProvider(host.files, request, () => host.handlers.startAll());
     this.#record = new RunRecord(host, owner.installs, request, recorded);
     this.#phase = recorded === undefined ? "starting" : "restarting";
     this.#restart = recorded?.restart;
@@ -316,7 +316,7 @@ export class Run {
   }
 
   /** The copy of the files that the handler's `prepare` has had, or else a new one. */
-  #takeCopy({ script }: EventHandler): ReturnType<HandlerFiles["take"]> {
+  #takeCopy({ script }: EventHandler): ReturnType<HandlerCopyProvider["take"]> {
     const index = this.#prepared.findIndex((copy) => copy.script === script);
     return index < 0 ? this.files.take() : this.#prepared.splice(index, 1)[0]!;
   }

@@ -21,13 +21,13 @@ import { takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts"
 import { checkFiles, checkFilesExist, chooseFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
-import { KeptFiles } from "./kept_files.ts";
+import { BaseVersionChooser } from "./base_version_chooser.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
 import { askForRollback, rollbackSettings } from "./rollback_plan.ts";
 import { RolloutController } from "./rollout_controller.ts";
-import { RolloutFiles } from "./rollout_files.ts";
+import { RolloutSetSender } from "./rollout_set_sender.ts";
 import { RolloutState } from "./rollout_state.ts";
 import { readRollout, type SavedRollout, saveRollout, withoutOutput } from "./saved_rollout.ts";
 import { TargetTracker, type TrackedRollout } from "./target_tracker.ts";
@@ -54,7 +54,7 @@ export class Rollout {
   readonly #leases: HeldLeases;
   readonly #controller: RolloutController;
   readonly #recorder: ReleaseRecorder;
-  readonly #files: RolloutFiles;
+  readonly #files: RolloutSetSender;
   /** What is saved for the next process. It is undefined until the leader starts a run that may restart itself. */
   #saved: SavedRollout | undefined = undefined;
   /** When the roll-out was planned or, once it is over, when it ended. The age in its view counts from then. */
@@ -79,7 +79,7 @@ export class Rollout {
   ): Promise<Rollout> {
     const { dryRun = false } = request;
     const requested = settingsOf(request);
-    const keptFiles = requested.keepFiles ? new KeptFiles(leader, upload!) : undefined;
+    const keptFiles = requested.keepFiles ? new BaseVersionChooser(leader, upload!) : undefined;
     const settings = await keptFiles?.atStart(requested, dryRun) ?? requested;
     const rollout = await Rollout.#plan(leader, listener, settings, undefined, dryRun);
     rollout.#files.kept = keptFiles;
@@ -189,7 +189,7 @@ export class Rollout {
     this.#state = state;
     this.#leases = leases;
     this.#recorder = recorder;
-    this.#files = new RolloutFiles(leader, state, fleet);
+    this.#files = new RolloutSetSender(leader, state, fleet);
     this.#controller = new RolloutController(leader, {
       lease: leases.lease,
       batchLease: leases.batchLease,

@@ -14,7 +14,7 @@ import { canStart, type LeaderStep, nextStep } from "./next_step.ts";
 import { planRollout } from "./planner.ts";
 import type { ReleaseRecorder } from "./release_recorder.ts";
 import { prepareRetention } from "./retention.ts";
-import type { RolloutFiles } from "./rollout_files.ts";
+import type { RolloutSetSender } from "./rollout_set_sender.ts";
 import type { RolloutState } from "./rollout_state.ts";
 import type { SavedRollout } from "./saved_rollout.ts";
 import { lastHostText, WaitDeadline } from "./wait_deadline.ts";
@@ -33,7 +33,7 @@ export interface RolloutContext {
   readonly lease: RolloutLease;
   readonly batchLease: BatchLease;
   readonly recorder: ReleaseRecorder;
-  readonly files: RolloutFiles;
+  readonly files: RolloutSetSender;
   isStopped(): boolean;
   /** Starts no further host. */
   stop(why: string): void;

@@ -3,7 +3,7 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";
-import type { RunFiles } from "./run_files.ts";
+import type { RunSetFetcher } from "./run_set_fetcher.ts";
 
 /** The pause after a failed attempt doubles within these limits. */
 const RETRY_MS_MIN = 1_000;
@@ -11,22 +11,22 @@ const RETRY_MS_MAX = 10_000;
 /** After this time without its files, a host that has served before returns to DNS with the version that it has. */
 const OVERDUE_MS = 60_000;
 
-export interface AwaitedFilesListener {
+export interface PrefetchListener {
   /** Called when the files have become ready, or overdue. */
   onChanged(): void;
   /** Called when an attempt fails for a new reason. */
   onFailure(failure: string): void;
 }
 
-export class AwaitedFiles {
-  readonly files: RunFiles;
+export class CatchUpPrefetcher {
+  readonly files: RunSetFetcher;
   readonly sinceWallMs: number;
   isReady = false;
   isOverdue = false;
   #isClosed = false;
 
   /** @param count the number of handlers with `files`. */
-  constructor(clock: Clock, files: RunFiles, count: number, listener: AwaitedFilesListener) {
+  constructor(clock: Clock, files: RunSetFetcher, count: number, listener: PrefetchListener) {
     this.files = files;
     this.sinceWallMs = clock.wallMs();
     void this.#keepTrying(clock, count, listener);
@@ -45,7 +45,7 @@ export class AwaitedFiles {
   async #keepTrying(
     clock: Clock,
     count: number,
-    { onChanged, onFailure }: AwaitedFilesListener,
+    { onChanged, onFailure }: PrefetchListener,
   ): Promise<void> {
     const overdueAtMs = clock.nowMs() + OVERDUE_MS;
     let last = "";

@@ -1,21 +1,21 @@
 /** Gives each handler of a run its copy of the files. A run whose handlers take no files costs nothing here. */
 import type { FileSet } from "../../files/file_set.ts";
 import type { RunRequest } from "../model/run_request.ts";
-import type { RunFiles } from "./run_files.ts";
+import type { RunSetFetcher } from "./run_set_fetcher.ts";
 
 export interface FileSource {
   /** Nothing is fetched before the run asks for copies. */
-  forRun(request: RunRequest): RunFiles;
-  onRunEnded(files: RunFiles): void;
+  forRun(request: RunRequest): RunSetFetcher;
+  onRunEnded(files: RunSetFetcher): void;
 }
 
-export class HandlerFiles {
+export class HandlerCopyProvider {
   /** Why a handler has not got its files when it was next in its queue; "" if that has not happened. */
   failure = "";
   readonly #source: FileSource;
   readonly #wakeQueues: () => void;
   readonly #request: RunRequest;
-  #files: RunFiles | undefined = undefined;
+  #files: RunSetFetcher | undefined = undefined;
   #isPreparing = false;
 
   /** @param wakeQueues lets the queues of the handlers ask again whether they may start. */

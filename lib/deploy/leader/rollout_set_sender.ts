@@ -4,13 +4,13 @@ import type { TransferView } from "../model/transfer_view.ts";
 import { newId } from "../peers/cluster.ts";
 import { receiversOf } from "./file_plan.ts";
 import type { Fleet } from "./fleet.ts";
-import type { KeptFiles } from "./kept_files.ts";
+import type { BaseVersionChooser } from "./base_version_chooser.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import type { RolloutState } from "./rollout_state.ts";
 
-export class RolloutFiles {
+export class RolloutSetSender {
   /** Only with `-keep-files`. */
-  kept: KeptFiles | undefined = undefined;
+  kept: BaseVersionChooser | undefined = undefined;
   readonly #leader: LeaderContext;
   readonly #state: RolloutState;
   readonly #fleet: Fleet;
@@ -40,7 +40,7 @@ export class RolloutFiles {
     );
   }
 
-  /** See {@linkcode KeptFiles.atTurn}. @returns true if the settings have changed. */
+  /** See {@linkcode BaseVersionChooser.atTurn}. @returns true if the settings have changed. */
   async updateBase(): Promise<boolean> {
     const { settings, plan } = this.#state;
     this.#state.settings = await this.kept?.atTurn(settings, this.#fleet, plan.targets) ?? settings;

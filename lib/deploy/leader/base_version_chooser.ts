@@ -14,7 +14,7 @@ import { findMembers } from "./member_selection.ts";
 /** An error lists at most this many versions. */
 const LISTED_MAX = 8;
 
-export class KeptFiles {
+export class BaseVersionChooser {
   readonly #leader: LeaderContext;
   readonly #upload: CommandUpload;
   /** True if the payload has named the base at the start. The command then changes only files, such as a secret. */

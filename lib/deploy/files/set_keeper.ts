@@ -22,7 +22,7 @@ import type { VersionIdentity } from "../model/version_identity.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
-import { AwaitedFiles } from "./awaited_files.ts";
+import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
 import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { CommandUpload } from "./command_upload.ts";
 import { EMPTY_SET, isEmptySet, unlessEmpty } from "./empty_set.ts";
@@ -30,7 +30,7 @@ import { FileClaims } from "./file_claims.ts";
 import { FileDistribution } from "./file_distribution.ts";
 import { Offers } from "./offers.ts";
 import { type FileSupport, openSets } from "./open_store.ts";
-import { RunFiles } from "./run_files.ts";
+import { RunSetFetcher } from "./run_set_fetcher.ts";
 import { firstOfEachSet, usesOf } from "./set_policy.ts";
 import { SetRetention } from "./set_retention.ts";
 import { SetSearch } from "./set_search.ts";
@@ -39,7 +39,7 @@ import { ValueSets } from "./value_sets.ts";
 /** A reply about one version has at most this many sets. */
 const KNOWN_MAX = 8;
 
-export interface HostFilesOptions {
+export interface SetKeeperOptions {
   readonly cluster: Cluster;
   readonly support: FileSupport;
   readonly serf: Serf;
@@ -54,17 +54,17 @@ export interface HostFilesOptions {
   onChanged(): void;
 }
 
-export class HostFiles {
+export class SetKeeper {
   readonly search: SetSearch;
-  readonly #options: HostFilesOptions;
+  readonly #options: SetKeeperOptions;
   readonly #claims: FileClaims;
   readonly #retention: SetRetention;
   readonly #offers: Offers;
   readonly #valueSets: ValueSets;
   /** The files of each retained value with which a catch-up is due. */
-  readonly #awaited = new Map<RetainedEntry, AwaitedFiles>();
+  readonly #awaited = new Map<RetainedEntry, CatchUpPrefetcher>();
 
-  constructor(options: HostFilesOptions) {
+  constructor(options: SetKeeperOptions) {
     const { cluster, support, serf, extras, logger } = options;
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
@@ -150,14 +150,14 @@ export class HostFiles {
   }
 
   /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
-  forRun(request: RunRequest): RunFiles {
+  forRun(request: RunRequest): RunSetFetcher {
     const [, awaited] = [...this.#awaited].find(([{ place }]) => isSameRevision(place, request.revision)) ??
       [];
     return request.trigger === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(request);
   }
 
   /** Call it at the end of a run. The files of a catch-up stay for its next attempt, if no handler has got them. */
-  onRunEnded(files: RunFiles): void {
+  onRunEnded(files: RunSetFetcher): void {
     const [value] = [...this.#awaited].find(([, awaited]) => awaited.files === files) ?? [];
     if (value !== undefined && !files.isUsed && files.fault === "") return;
     this.#awaited.delete(value!);
@@ -165,14 +165,14 @@ export class HostFiles {
   }
 
   /** Begins to get the files for a catch-up, unless it has begun. @returns undefined if these handlers take none. */
-  prepare(value: RetainedEntry, handlers: readonly EventHandler[]): AwaitedFiles | undefined {
+  prepare(value: RetainedEntry, handlers: readonly EventHandler[]): CatchUpPrefetcher | undefined {
     const { cluster: { clock }, onChanged } = this.#options;
     const count = handlers.filter(({ files }) => files).length;
     if (count === 0 || this.#awaited.has(value)) return count === 0 ? undefined : this.#awaited.get(value);
     const subject = deploymentText(value.name, versionIn(value).version);
     const onFailure = (failure: string) =>
       this.#warn(`Catching up with ${subject} waits for its files: ${failure}`);
-    const awaited = new AwaitedFiles(
+    const awaited = new CatchUpPrefetcher(
       clock,
       this.#newFiles(catchUpWith(value)),
       count,
@@ -233,7 +233,7 @@ export class HostFiles {
     for (const awaited of this.#awaited.values()) awaited.stop();
   }
 
-  #newFiles(request: RunRequest): RunFiles {
+  #newFiles(request: RunRequest): RunSetFetcher {
     const claim = async () => {
       const set = await this.#resolve(request);
       if (set === undefined) return undefined;
@@ -243,7 +243,7 @@ export class HostFiles {
     const advice = request.trigger === "rollout" && request.intent !== "rollback"
       ? "Roll out with -file, or start a host that has them"
       : `Start a host that has them, or roll out with ${flags}`;
-    return new RunFiles(this.#options.cluster.clock, claim, advice);
+    return new RunSetFetcher(this.#options.cluster.clock, claim, advice);
   }
 
   /**
