@@ -32,14 +32,6 @@ const UNREACHABLE_MS = 10_000;
 /** A peer whose probe has no answer after this time is probably behind a firewall. */
 const BLOCKED_MS = 1_000;
 
-/** The owner of a download. */
-export interface Receiver {
-  /** True if the download may end as soon as it has the list. */
-  isListEnough(): boolean;
-  /** Gets each verified piece. It must not use the content after the promise has resolved. Never rejects. */
-  onPiece(index: number, content: Uint8Array): Promise<void>;
-}
-
 export class Download {
   /** Resolves with "" when the set is whole, and otherwise with the reason of the end. */
   readonly ended: Promise<string>;
@@ -48,7 +40,7 @@ export class Download {
   readonly #context: TransferContext;
   readonly #stored: StoredSet;
   readonly #window: ReceiveWindow;
-  readonly #receiver: Receiver;
+  readonly #isListEnough: () => boolean;
   readonly #client: PieceClient;
   /** A request stays here until its piece is stored. */
   readonly #open = new Set<PendingRequest>();
@@ -62,15 +54,23 @@ export class Download {
   #isSearching = false;
   #isOver = false;
 
-  /** @param window is shared by all downloads of this member, as their link is. */
-  constructor(context: TransferContext, stored: StoredSet, window: ReceiveWindow, receiver: Receiver) {
+  /**
+   * @param window is shared by all downloads of this member, as their link is.
+   * @param isListEnough true if the download may end as soon as it has the list.
+   */
+  constructor(
+    context: TransferContext,
+    stored: StoredSet,
+    window: ReceiveWindow,
+    isListEnough: () => boolean,
+  ) {
     const { promise, resolve } = Promise.withResolvers<string>();
     this.ended = promise;
     this.#resolve = resolve;
     this.#context = context;
     this.#stored = stored;
     this.#window = window;
-    this.#receiver = receiver;
+    this.#isListEnough = isListEnough;
     this.#client = new PieceClient(context, stored.set.digest, window);
     this.progressAtMs = context.clock.nowMs();
     this.#searchAtMs = this.progressAtMs;
@@ -114,7 +114,7 @@ export class Download {
 
   /** A set is of no use without room for a handler's copy. */
   #checkRoom(): Promise<void> {
-    if (this.#receiver.isListEnough()) return Promise.resolve();
+    if (this.#isListEnough()) return Promise.resolve();
     return this.#context.store.checkRoom(2 * totalBytes(this.#stored.set) - this.#stored.presentBytes);
   }
 
@@ -133,7 +133,7 @@ export class Download {
   #advance(): void {
     if (this.#isOver) return;
     if (this.#stored.isWhole) return this.end("");
-    if (this.#receiver.isListEnough() && this.#stored.firstMissing(1) !== undefined) return this.end("");
+    if (this.#isListEnough() && this.#stored.firstMissing(1) !== undefined) return this.end("");
     const { clock } = this.#context;
     const nowMs = clock.nowMs();
     if (nowMs >= this.#searchAtMs && !this.#isSearching) void this.#step(() => this.#search());
@@ -261,7 +261,6 @@ export class Download {
       this.#stored.setList(content);
       await this.#checkRoom();
     }
-    if (request.kind === "piece") await this.#receiver.onPiece(reply.index, content);
     if (!store.has(hash)) await store.write(hash, content);
     store.syncInBackground(hash);
     return true;

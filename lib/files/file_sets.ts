@@ -7,7 +7,6 @@ import type { MetricsSink } from "../base/metrics.ts";
 import type { Clock, Logger, Random } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platform.ts";
-import { CopyDraft } from "./copy_draft.ts";
 import { Download } from "./download.ts";
 import { chooseEvicted } from "./eviction.ts";
 import { changedNames, type FileList } from "./file_list.ts";
@@ -15,7 +14,7 @@ import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.
 import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
 import { PieceStore } from "./piece_store.ts";
-import type { PrivateCopy } from "./private_copy.ts";
+import { makeCopy, type PrivateCopy } from "./private_copy.ts";
 import { ReceiveWindow } from "./receive_window.ts";
 import { type FileCounters, Reporter } from "./reporter.ts";
 import type { SharedPort } from "./shared_port.ts";
@@ -101,8 +100,6 @@ interface Entry {
   readonly claims: Map<Claim, boolean>;
   isKept: boolean;
   download: Download | undefined;
-  /** The copy into which the downloads write. The next call of {@linkcode Claim.copy} finishes it. */
-  draft: CopyDraft | undefined;
   failure: string;
 }
 
@@ -134,7 +131,6 @@ export class FileSets {
     this.#store = new PieceStore(options.disk, crypto, clock, reporter, {
       onChanged: (hash) => this.#entries.forEach(({ stored }) => stored.onStoreChanged(hash)),
       onDamaged: (hash) => this.#onDamaged(hash),
-      discardDrafts: () => this.#discardDrafts(),
       makeRoom: (bytes) => this.#makeRoom(bytes),
     });
     this.#context = { clock, random, transport, members: options, codec, store: this.#store, reporter };
@@ -208,7 +204,6 @@ export class FileSets {
         released.resolve(RELEASED_TEXT);
         if (isOrigin) entry.stored.isOrigin = false;
         if (entry.claims.size === 0) entry.download?.end(RELEASED_TEXT);
-        if (!needsPieces(entry)) void takeDraft(entry)?.discard();
         void this.#sweep();
       },
     };
@@ -233,7 +228,6 @@ export class FileSets {
     this.#isClosed = true;
     this.#port.files = undefined;
     for (const { download } of this.#entries.values()) download?.end(STOPPED_TEXT);
-    void this.#discardDrafts();
     this.#store.disk.close();
   }
 
@@ -243,7 +237,6 @@ export class FileSets {
       claims: new Map(),
       isKept: false,
       download: undefined,
-      draft: undefined,
       failure: "",
     };
     this.#entries.set(set.digest, entry);
@@ -267,10 +260,8 @@ export class FileSets {
     if (entry.download?.isOver === false) return await entry.download.ended;
     entry.failure = this.#isClosed ? STOPPED_TEXT : this.#refusal(stored);
     if (entry.failure !== "") return entry.failure;
-    const download = new Download(this.#context, stored, this.#window, {
-      isListEnough: () => entry.claims.size > 0 && !needsPieces(entry),
-      onPiece: (index, content) => this.#addToDraft(entry, index, content),
-    });
+    const isListEnough = () => entry.claims.size > 0 && entry.claims.values().every(Boolean);
+    const download = new Download(this.#context, stored, this.#window, isListEnough);
     entry.download = download;
     const failure = await download.ended;
     if (entry.download === download) entry.failure = failure;
@@ -298,22 +289,15 @@ export class FileSets {
         ? await Promise.race([this.#fetch(entry), released])
         : RELEASED_TEXT;
       if (failure !== "") throw new Error(failure);
-      const draft = takeDraft(entry) ?? new CopyDraft(this.#context, entry.stored.list!);
-      const [copy] = await Promise.all([draft.finish(isWanted), this.#store.sync(entry.stored.hashes)]);
+      // The name is random, because a copy that could not be deleted must not be used again.
+      const directory = newCopyName(this.#context.random);
+      const [copy] = await Promise.all([
+        makeCopy(this.#store, entry.stored.list!, directory, isWanted),
+        this.#store.sync(entry.stored.hashes),
+      ]);
       if (copy !== undefined) return copy;
     }
     throw new Error("its disk damages the files again and again. Check the disk");
-  }
-
-  async #addToDraft(entry: Entry, index: number, content: Uint8Array): Promise<void> {
-    if (!needsPieces(entry)) return;
-    entry.draft ??= new CopyDraft(this.#context, entry.stored.list!);
-    await entry.draft.add(index, content);
-  }
-
-  /** A discarded draft stays in its entry, so that its download begins no new one. */
-  async #discardDrafts(): Promise<void> {
-    await Promise.all(this.#entries.values().map(({ draft }) => draft?.discard()));
   }
 
   #onDamaged(hash: string): void {
@@ -322,8 +306,6 @@ export class FileSets {
       this.#context.reporter.warn(
         `The kept files ${entry.stored.set.id} are damaged, and are fetched again. Check the disk`,
       );
-      // The next copy then reads every piece, and so finds all further damage.
-      void entry.draft?.discard();
       void this.#fetch(entry);
     }
   }
@@ -367,16 +349,4 @@ export class FileSets {
     }
     return isComplete;
   }
-}
-
-/** True if some claim needs more than the list. */
-function needsPieces({ claims }: Entry): boolean {
-  return claims.values().some((isListOnly) => !isListOnly);
-}
-
-/** @returns undefined if the entry has no draft that is still of use. */
-function takeDraft(entry: Entry): CopyDraft | undefined {
-  const { draft } = entry;
-  entry.draft = undefined;
-  return draft?.isDiscarded ? undefined : draft;
 }

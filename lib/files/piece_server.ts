@@ -19,7 +19,6 @@ import {
   type PieceRequest,
   REQUEST_BYTES_MAX,
 } from "./messages.ts";
-import { VERIFIED_MS } from "./piece_store.ts";
 import type { FileRequestSink } from "./shared_port.ts";
 import type { StoredSet } from "./stored_set.ts";
 import { freeSlots, OVERDUE_MS, STREAMS_MAX } from "./stream_slots.ts";
@@ -30,6 +29,9 @@ const REQUESTS_BURST = 2_000;
 const REQUESTS_PER_SECOND = 1_000;
 /** The maximum number of requests that wait for their decryption, or for the disk. */
 const ANSWERING_MAX = 256;
+
+/** A piece that was verified within this time is not hashed again before it is sent. Its receiver verifies it anyway. */
+const VERIFIED_MS = 30_000;
 
 type Content = Omit<PieceReply, "peers">;
 const NO_CONTENT: Content = { index: NO_PIECE_INDEX, content: NO_BYTES, isBusy: false, obeysWindow: true };
@@ -132,7 +134,6 @@ export class PieceServer implements FileRequestSink {
     const index = stored.picker.pick(candidates, stored.isOrigin && !isIsolated, clock.nowMs());
     if (index === undefined) return NO_CONTENT;
     const { hash, bytes } = stored.pieces[index]!;
-    // A recent verification is enough, because the receiver verifies the piece too.
     return contentOf(index, await store.read(hash, bytes, VERIFIED_MS));
   }
 

@@ -12,11 +12,8 @@ import { roleOf } from "./store_layout.ts";
 
 /** This much of the disk stays free for the snapshot, the records and the service itself. */
 export const RESERVE_BYTES = 32_000_000;
-/** The free room is checked each time so many bytes of pieces were written. */
+/** The free room is checked each time this much was written. */
 const UNCHECKED_BYTES_MAX = RESERVE_BYTES / 8;
-
-/** A piece that was verified within this time is not hashed again before it is sent, nor in a draft of a copy. */
-export const VERIFIED_MS = 30_000;
 
 /** So many pieces are read, hashed or synced at a time, because other threads do that work. */
 export const DISK_CONCURRENCY = 4;
@@ -26,9 +23,7 @@ export interface StoreObserver {
   onChanged(hash: string): void;
   /** This piece was missing or changed when it was read. */
   onDamaged(hash: string): void;
-  /** The disk lacks room. Resolves when the copies that no run has asked for yet are deleted. */
-  discardDrafts(): Promise<void>;
-  /** The disk still lacks so many bytes. Resolves when the sets that can be spared are deleted. */
+  /** The disk lacks so many bytes. Resolves when the sets that can be spared are deleted. */
   makeRoom(bytes: number): Promise<void>;
 }
 
@@ -141,7 +136,6 @@ export class PieceStore {
   async checkRoom(bytes: number): Promise<void> {
     const needed = bytes + RESERVE_BYTES;
     if (await this.disk.freeBytes() >= needed) return;
-    await this.#observer.discardDrafts();
     await this.#sweep;
     await this.#observer.makeRoom(needed - await this.disk.freeBytes());
     const free = await this.disk.freeBytes();

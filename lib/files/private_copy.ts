@@ -1,7 +1,8 @@
-/** The directory with the files of a set for one handler, which may change or move them. copy_draft.ts fills it. */
-import type { GrowingFile } from "../platform/platform.ts";
+/** Puts the files of a set together for a handler, which may then change or move them. */
+import { freeBuffer } from "./free_buffer.ts";
 import type { FileList, Piece } from "./file_list.ts";
-import type { PieceStore } from "./piece_store.ts";
+import { totalBytes } from "./file_set.ts";
+import { DISK_CONCURRENCY, type PieceStore } from "./piece_store.ts";
 
 export interface PrivateCopy {
   /** The absolute path of the directory with the files. */
@@ -10,80 +11,73 @@ export interface PrivateCopy {
   remove(): Promise<void>;
 }
 
-/** A piece, and where it belongs. */
-export interface Place extends Piece {
-  /** The index of its file. */
-  readonly file: number;
-  readonly offset: number;
+/**
+ * Verifies each piece.
+ * @param directory the name of a new entry of the store's directory.
+ * @returns undefined if a piece is damaged, or the copy is no longer wanted. Nothing is left on the disk then.
+ */
+export async function makeCopy(
+  store: PieceStore,
+  list: FileList,
+  directory: string,
+  isWanted: () => boolean,
+): Promise<PrivateCopy | undefined> {
+  const remove = () => store.removeEntry(directory);
+  let path: string | undefined;
+  try {
+    await store.checkRoom(totalBytes(list));
+    path = await writeFiles(store, list, directory, isWanted);
+    return path === undefined ? undefined : { path, remove };
+  } finally {
+    if (path === undefined) await remove();
+  }
 }
 
-/** In the order of the pieces. */
-export function placesOf({ files, pieceBytes }: FileList): Place[] {
-  return files.flatMap(({ pieces }, file) =>
-    pieces.map((piece, index) => ({ ...piece, file, offset: index * pieceBytes }))
-  );
-}
-
-/** The open files of a copy. The first operation creates them. Operations take turns, and all fail after one has. */
-export class CopyFiles {
-  readonly #store: PieceStore;
-  readonly #list: FileList;
-  readonly #directory: string;
-  readonly #files: GrowingFile[] = [];
-  #lastOperation: Promise<unknown> | undefined = undefined;
-  #removal: Promise<void> | undefined = undefined;
-
-  /** @param directory the name of a new entry of the store's directory. */
-  constructor(store: PieceStore, list: FileList, directory: string) {
-    this.#store = store;
-    this.#list = list;
-    this.#directory = directory;
-  }
-
-  get isRemoved(): boolean {
-    return this.#removal !== undefined;
-  }
-
-  write({ file, offset }: Place, content: Uint8Array): Promise<void> {
-    return this.#inTurn(() => this.#files[file]!.write(offset, content));
-  }
-
-  read({ file, offset, bytes }: Place): Promise<Uint8Array> {
-    return this.#inTurn(() => this.#files[file]!.read(offset, bytes));
-  }
-
-  /** @returns undefined if a file is missing or has the wrong size, as after an operator has cleaned up. */
-  async close(): Promise<PrivateCopy | undefined> {
-    const sizes = await this.#inTurn(() => Promise.all(this.#files.map((file) => file.sizeAtPath())));
-    this.#closeFiles();
-    if (this.#list.files.some(({ bytes }, at) => sizes[at] !== bytes)) return undefined;
-    return { path: this.#files[0]!.directory, remove: () => this.remove() };
-  }
-
-  /** Idempotent, and never rejects. No other operation may follow. */
-  remove(): Promise<void> {
-    return this.#removal ??= this.#closeAndDelete();
-  }
-
-  #inTurn<T>(operation: () => Promise<T>): Promise<T> {
-    const result = (this.#lastOperation ?? this.#createFiles()).then(operation);
-    this.#lastOperation = result;
-    return result;
-  }
-
-  async #createFiles(): Promise<void> {
-    for (const { name } of this.#list.files) {
-      this.#files.push(await this.#store.disk.create(this.#directory, name));
+/** After a damaged piece, it still reads the others. So one further download gets all that are damaged. */
+async function writeFiles(
+  store: PieceStore,
+  { files }: FileList,
+  directory: string,
+  isWanted: () => boolean,
+): Promise<string | undefined> {
+  let path = "";
+  let isIntact = true;
+  for (const { name, pieces } of files) {
+    const file = await store.disk.create(directory, name);
+    path = file.directory;
+    try {
+      for await (const content of readAhead(store, pieces)) {
+        if (!isWanted()) return undefined;
+        if (content === undefined) isIntact = false;
+        else if (isIntact) await file.append(content);
+        if (content !== undefined) freeBuffer(content);
+      }
+    } finally {
+      file.close();
     }
   }
+  return isIntact ? path : undefined;
+}
 
-  #closeFiles(): void {
-    for (const file of this.#files) file.close();
+/** Reads the next pieces while the caller writes one. */
+async function* readAhead(
+  store: PieceStore,
+  pieces: readonly Piece[],
+): AsyncGenerator<Uint8Array | undefined> {
+  const reads: Promise<Uint8Array | undefined>[] = [];
+  for (const piece of pieces) {
+    const read = readExactly(store, piece);
+    // The caller gets the error when it reaches this piece. If it stops earlier, the error must not be unhandled.
+    read.catch(() => {});
+    if (reads.push(read) === DISK_CONCURRENCY) yield reads.shift();
   }
+  yield* reads;
+}
 
-  async #closeAndDelete(): Promise<void> {
-    await this.#lastOperation?.catch(() => {});
-    this.#closeFiles();
-    await this.#store.removeEntry(this.#directory);
+async function readExactly(store: PieceStore, { hash, bytes }: Piece): Promise<Uint8Array | undefined> {
+  const content = await store.read(hash, bytes);
+  if (content !== undefined && content.length !== bytes) {
+    throw new Error("the list of the files has a wrong size");
   }
+  return content;
 }

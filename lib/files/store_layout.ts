@@ -4,7 +4,7 @@
  * ```
  * HASH           a piece or a list, named by its SHA-256 in hexadecimal
  * HASH.part      the same while it is written
- * copy-ID/       the files of one handler, or a draft of them
+ * copy-ID/       the files of one handler
  * ```
  */
 import type { Random } from "../base/ports.ts";

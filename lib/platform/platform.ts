@@ -12,15 +12,7 @@ import type { ChannelTransport } from "./net/channel.ts";
 import type { ClientStream, TlsOptions } from "./net/client_stream.ts";
 import type { Ui } from "./terminal/ui.ts";
 
-export type {
-  DiskEntry,
-  DiskRoom,
-  FileCrypto,
-  FileDisk,
-  FileInput,
-  FilePorts,
-  GrowingFile,
-} from "./files/file_ports.ts";
+export type { DiskEntry, DiskRoom, FileCrypto, FileDisk, FileInput, FilePorts } from "./files/file_ports.ts";
 export type { FileFacts, Files, NewFile, StorageOptions } from "./files/files.ts";
 export type { Channel, ChannelTransport, FlowControl } from "./net/channel.ts";
 export type { ClientStream } from "./net/client_stream.ts";

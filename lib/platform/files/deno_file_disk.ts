@@ -1,8 +1,7 @@
 /** The directory of lib/files on a real disk. */
 import { statfs, type StatsFs } from "node:fs";
 import { systemErrorText } from "../go_errors.ts";
-import { fill } from "./deno_input.ts";
-import type { DiskEntry, DiskRoom, FileDisk, GrowingFile } from "./file_ports.ts";
+import type { DiskEntry, DiskRoom, FileDisk, NewFile } from "./file_ports.ts";
 import { lstatOrUndefined, writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
 import {
@@ -101,13 +100,21 @@ export class DenoFileDisk implements FileDisk {
     return path;
   }
 
-  async create(directory: string, name: string): Promise<GrowingFile> {
+  async create(directory: string, name: string): Promise<NewFile> {
     if (Deno.build.os === "windows" && SPECIAL_ON_WINDOWS.test(name)) {
       throw new Error(
         `Windows allows no file with the name '${name}'. Write -file=NAME=PATH with another name`,
       );
     }
-    return await createFile(await this.makeSubdirectory(directory), name);
+    const path = await this.makeSubdirectory(directory);
+    const explain = (error: unknown) => Promise.reject(pathError("write", `${path}/${name}`, error));
+    const options = { write: true, create: true, truncate: true, mode: FILE_MODE };
+    const file = await Deno.open(`${path}/${name}`, options).catch(explain);
+    return {
+      directory: path,
+      append: (bytes) => writeAll(file, bytes).catch(explain),
+      close: () => file.close(),
+    };
   }
 
   async remove(name: string): Promise<void> {
@@ -180,33 +187,6 @@ async function readEntries(directory: string): Promise<DiskEntry[]> {
     entries.push({ name, type, bytes: info?.size ?? 0 });
   }
   return entries;
-}
-
-async function createFile(directory: string, name: string): Promise<GrowingFile> {
-  const path = `${directory}/${name}`;
-  const explain = (operation: string) => (error: unknown) =>
-    Promise.reject(pathError(operation, path, error));
-  const options = { read: true, write: true, create: true, truncate: true, mode: FILE_MODE };
-  const file = await Deno.open(path, options).catch(explain("write"));
-  return {
-    directory,
-    write: (offset, bytes) => writeAt(file, offset, bytes).catch(explain("write")),
-    read: (offset, count) => readAt(file, offset, count).catch(explain("read")),
-    sizeAtPath: async () => (await lstatOrUndefined(Deno, path))?.size,
-    close: () => file[Symbol.dispose](),
-  };
-}
-
-async function writeAt(file: Deno.FsFile, offset: number, bytes: Uint8Array): Promise<void> {
-  // This only sets a number, and does not wait for the disk.
-  file.seekSync(offset, Deno.SeekMode.Start);
-  await writeAll(file, bytes);
-}
-
-async function readAt(file: Deno.FsFile, offset: number, count: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(count);
-  file.seekSync(offset, Deno.SeekMode.Start);
-  return bytes.subarray(0, await fill(file, bytes));
 }
 
 async function replacePiece(path: string, bytes: Uint8Array): Promise<void> {

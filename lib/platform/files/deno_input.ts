@@ -31,7 +31,7 @@ function isWrittenBetween(before: Deno.FileInfo, after: Deno.FileInfo): boolean 
 }
 
 /** Reads until `buffer` is full, or the file has ended. @returns the number of bytes. */
-export async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array): Promise<number> {
+async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array): Promise<number> {
   let length = 0;
   while (length < buffer.length) {
     const count = await file.read(buffer.subarray(length));

@@ -53,7 +53,7 @@ export interface FileDisk {
   /** Creates a subdirectory, unless it exists. @returns its absolute path. */
   makeSubdirectory(name: string): Promise<string>;
   /** Begins a file in a subdirectory, and creates that if necessary. */
-  create(directory: string, name: string): Promise<GrowingFile>;
+  create(directory: string, name: string): Promise<NewFile>;
   /** Removes a file, or a subdirectory with its content. A missing one is no error. */
   remove(name: string): Promise<void>;
   /** Infinity if the system does not tell it. */
@@ -69,16 +69,11 @@ export interface DiskEntry {
   readonly bytes: number;
 }
 
-/** A new file, which is written in any order. Call one method at a time. */
-export interface GrowingFile {
+/** A file that is written once, from its beginning. */
+export interface NewFile {
   /** The absolute path of its directory. */
   readonly directory: string;
-  write(offset: number, bytes: Uint8Array): Promise<void>;
-  /** The result is shorter at the end of the file. */
-  read(offset: number, count: number): Promise<Uint8Array>;
-  /** Undefined if the file was deleted or moved. */
-  sizeAtPath(): Promise<number | undefined>;
-  /** Idempotent. */
+  append(bytes: Uint8Array): Promise<void>;
   close(): void;
 }
 

@@ -73,16 +73,8 @@ export async function send(fleet: Fleet, leader: FleetHost, payload: string, let
 }
 
 /** The letters of the files that a host keeps. No private copy may be left. */
-export function keptBy(host: FleetHost): string {
-  const { disk } = host.largeFiles;
+export function keptBy({ largeFiles: { disk } }: FleetHost): string {
   deepEqual([...disk.files.keys()], disk.pieces);
-  return fetchedBy(host);
-}
-
-/** Like {@linkcode keptBy}, for a host that waits for its turn, and so can have the draft of a copy. */
-export function fetchedBy({ largeFiles: { disk } }: FleetHost): string {
-  const full = disk.pieces.map((name) => disk.files.get(name)!).filter(({ length }) =>
-    length === PIECE_BYTES
-  );
+  const full = [...disk.files.values()].filter(({ length }) => length === PIECE_BYTES);
   return [...new Set(full.map((bytes) => String.fromCharCode(bytes[1])))].sort().join("");
 }

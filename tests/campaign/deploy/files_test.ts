@@ -2,16 +2,7 @@
 import { deployedLines } from "../../../lib/cli/deploy/deployed_text.ts";
 import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
-import {
-  fetchedBy,
-  FILE_HANDLER,
-  keptBy,
-  LITTLE_ROOM,
-  planWith,
-  seen,
-  send,
-  startWithFiles,
-} from "./file_fleet.ts";
+import { FILE_HANDLER, keptBy, LITTLE_ROOM, planWith, seen, send, startWithFiles } from "./file_fleet.ts";
 import { bytesOf, HANDLER } from "./fleet.ts";
 
 const RETAIN = { retain: true };
@@ -32,7 +23,7 @@ Deno.test("files: all targets fetch before the first drain, others get the paylo
   ]);
   rollout.start();
   await fleet.reach(() => !a.isInDns);
-  equal(fetchedBy(b), "A");
+  equal(keptBy(b), "A");
   deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 ok", "h3 ok"]);
   deepEqual(lastOf(a, b, plain), ["v1 A", "v1 A", "v1 -"]);
   const { sending } = rollout.view();

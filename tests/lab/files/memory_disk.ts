@@ -38,8 +38,6 @@ export class MemoryDisk {
   capacityBytes = Infinity;
   /** If it is not "", each read fails with this text. */
   readFault = "";
-  /** If it is not "", each write into a handler's copy fails with this text. */
-  copyFault = "";
   /** The sync of each of these files fails. */
   syncFaults: readonly string[] = [];
   readonly #unsynced = new Set<string>();
@@ -105,9 +103,7 @@ export class MemoryDisk {
           this.#put(path, NO_BYTES);
           return {
             directory: `${this.path}/${directory}`,
-            write: (offset, bytes) => act(() => this.#writeAt(path, offset, bytes)),
-            read: (offset, count) => act(() => this.#read(path)?.slice(offset, offset + count) ?? NO_BYTES),
-            sizeAtPath: () => act(() => this.files.get(path)?.length),
+            append: (bytes) => act(() => this.#append(path, bytes)),
             close() {},
           };
         }),
@@ -147,14 +143,9 @@ export class MemoryDisk {
   }
 
   /** As on a real disk, a file that was deleted while it is open does not come back. */
-  #writeAt(name: string, offset: number, bytes: Uint8Array): void {
-    if (this.copyFault !== "") throw new Error(`write ${this.path}/${name}: ${this.copyFault}`);
+  #append(name: string, bytes: Uint8Array): void {
     const earlier = this.files.get(name);
-    if (earlier === undefined) return;
-    const content = new Uint8Array(Math.max(earlier.length, offset + bytes.length));
-    content.set(earlier);
-    content.set(bytes, offset);
-    this.#put(name, content);
+    if (earlier !== undefined) this.#put(name, concatBytes([earlier, bytes]));
   }
 
   #remove(name: string): void {

@@ -118,6 +118,17 @@ Deno.test("files: a damaged kept copy is noticed by its own copy, or by a reques
   equal(first.sets.counters.damagedPieces, 0);
 });
 
+Deno.test("files: a bit that flips anywhere on the disk between the transfer and the run reaches no handler", async () => {
+  const { swarm, hosts: [, host], receive, set } = await begin(2);
+  const claim = host.sets.claim(set);
+  for (const isHit of [(path) => path.includes("/"), (path) => !path.includes("/")]) {
+    await swarm.time.until(() => claim.progress.isWhole, MINUTE);
+    await swarm.time.run(10_000);
+    for (const [path, bytes] of host.disk.files) if (isHit(path)) bytes[0] ^= 1;
+    await receive(host, claim);
+  }
+});
+
 Deno.test("files: a set that a handler has got survives a power failure, whether it was uploaded or fetched", async () => {
   const { swarm, hosts, receive, set } = await begin(2);
   for (const host of hosts.toReversed()) await receive(host);

@@ -101,20 +101,6 @@ Deno.test("files: the real cipher agrees with that of gossip, and an error of th
   await Deno.remove(directory, { recursive: true });
 });
 
-Deno.test("files: a real file of a copy is written in any order, and tells when it was deleted", async () => {
-  const directory = await Deno.makeTempDir();
-  const file = await ports.openDisk(directory).create("copy", "app");
-  await file.write(3, Uint8Array.of(4, 5));
-  await file.write(0, Uint8Array.of(1, 2, 3));
-  deepEqual(await Deno.readFile(`${file.directory}/app`), Uint8Array.of(1, 2, 3, 4, 5));
-  deepEqual([await file.read(1, 2), await file.read(4, 2)], [Uint8Array.of(2, 3), Uint8Array.of(5)]);
-  equal(await file.sizeAtPath(), 5);
-  await Deno.remove(directory, { recursive: true });
-  equal(await file.sizeAtPath(), undefined);
-  file.close();
-  file.close();
-});
-
 Deno.test("files: an input notices that its file was written, but not that another one has taken its name", async () => {
   const directory = await Deno.makeTempDir();
   const path = `${directory}/app`;
