@@ -52,6 +52,10 @@ export class Host implements Computer {
   hadWrongClock: boolean;
   /** What `only_if` answers. */
   needs = (_payload: string): boolean => true;
+  /** Whether `prepare` succeeds. */
+  canPrepare = (): boolean => true;
+  /** Is called when a handler begins. It can still set `handlerFault` for this run. */
+  beforeRun = (_payload: string): void => {};
   bootedMs = -3_600_000;
   /** The times at which the host was built. */
   readonly buildsMs = [0];

@@ -4,6 +4,8 @@ import type { CopySpec } from "./application.ts";
 export const CHECK_INTERVAL_MS = 2_000;
 /** The command for `only_if`. Its answer is that of `Host.needs`. */
 export const CONDITION = "is-needed";
+/** The command for `prepare`. It fails unless `Host.canPrepare` is true. */
+export const PREPARATION = "build";
 
 /**
  * A handler as in the configuration. The first word of its command says what it does: `deploy` installs a version,
@@ -13,6 +15,7 @@ export interface HandlerSpec {
   readonly command: string;
   readonly events: readonly string[];
   readonly only_if?: typeof CONDITION;
+  readonly prepare?: typeof PREPARATION;
   readonly drain?: string;
   readonly services?: readonly string[];
   readonly retained?: boolean;
@@ -50,6 +53,9 @@ export interface HostSpec {
   readonly skewMs?: number;
   /** True if the agent has no snapshot, and so forgets its runs when it ends. Its handlers cannot be retained. */
   readonly isForgetful?: boolean;
+  /** Further keys for the configuration, and for each check in it. */
+  readonly options?: Readonly<Record<string, unknown>>;
+  readonly checkOptions?: Readonly<Record<string, unknown>>;
 }
 
 export function configOf(spec: HostSpec, ip: string, others: string[]): string {
@@ -59,6 +65,7 @@ export function configOf(spec: HostSpec, ip: string, others: string[]): string {
     command: `check ${port}`,
     interval: `${CHECK_INTERVAL_MS}ms`,
     may_fail: mayFail !== undefined,
+    ...spec.checkOptions,
   }));
   return JSON.stringify({
     node_name: name,
@@ -71,6 +78,7 @@ export function configOf(spec: HostSpec, ip: string, others: string[]): string {
     retry_interval: "2s",
     enable_compression: false,
     dns_addr: "127.0.0.1:8600",
+    ...spec.options,
   });
 }
 

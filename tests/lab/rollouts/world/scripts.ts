@@ -1,7 +1,7 @@
 /** The scripts that the agent of a simulated host runs: its handlers, their conditions, and its checks. */
 import type { ScriptOptions, ScriptResult } from "../../../../lib/platform/platform.ts";
 import type { Application, Release } from "./application.ts";
-import { CONDITION, type HandlerSpec, type HostSpec, kindOf, servicesOf } from "./host_spec.ts";
+import { CONDITION, type HandlerSpec, type HostSpec, kindOf, PREPARATION, servicesOf } from "./host_spec.ts";
 import type { Program } from "./program.ts";
 import type { SlowFilePorts } from "./slow_disk.ts";
 import type { Spans } from "./spans.ts";
@@ -49,6 +49,8 @@ interface Machine<Host> {
   readonly runs: RunOn<Host>[];
   readonly skips: { readonly payload: string; readonly atMs: number }[];
   needs(payload: string): boolean;
+  canPrepare(): boolean;
+  beforeRun(payload: string): void;
   releaseOf(version: string): Release;
   look(): void;
 }
@@ -80,6 +82,7 @@ export class Scripts<Host extends Machine<Host>> {
       return this.#handle(handler, options);
     }
     if (script === CONDITION) return Promise.resolve(this.#testCondition(payloadOf(options)));
+    if (script === PREPARATION) return Promise.resolve(resultOf(this.#host.canPrepare() ? 0 : 1));
     if (script.includes("boot_id")) print(options, `${this.boots}`.padStart(36, "0"));
     const fails = script.startsWith("check ") && !this.#host.application.answers(Number(script.slice(6)));
     return Promise.resolve(resultOf(fails ? 1 : 0));
@@ -103,6 +106,7 @@ export class Scripts<Host extends Machine<Host>> {
   }
 
   #handle(handler: HandlerSpec, options: ScriptOptions): Promise<ScriptResult> {
+    this.#host.beforeRun(payloadOf(options));
     const run = this.#newRun(handler, options);
     const { runMs, handler: plan } = run.release;
     const { promise, resolve } = Promise.withResolvers<ScriptResult>();

@@ -46,12 +46,12 @@ export class World extends Stage {
     this.tell("build", `${version} ${JSON.stringify(differences)}`);
   }
 
-  async start(): Promise<this> {
+  async start(startMs = START_MS): Promise<this> {
     for (const host of this.hosts.filter(({ spec }) => !spec.isLate)) {
       host.start();
       await this.pass(STEP_MS);
     }
-    await this.pass(START_MS);
+    await this.pass(startMs);
     return this;
   }
 

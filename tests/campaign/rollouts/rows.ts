@@ -1,0 +1,94 @@
+/**
+ * Sequences of commands, and where they must end. tests/lab/rollouts/sequences/notation.ts explains the words.
+ *
+ * The columns are the hosts, the commands, and the end: the version that each live host has begun last, in the order of
+ * their joins, the retained value, and the exit code of the last command. `v2(2,e1)` is the payload v2 with two files.
+ */
+import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
+import { parseSequence } from "../../lab/rollouts/sequences/notation.ts";
+import { Player } from "../../lab/rollouts/sequences/player.ts";
+import { deepEqual } from "../../support/assert.ts";
+
+export const ROWS = `
+a b | v1 R; bad R; rb; v2 R; bad R; rb | v2 v2, retained v2
+a b | v1 R; v2 R; v3 R; rb v1; v2 R fail=a; rb | v1 v1, retained v1
+a b | v1 R; v2 @a; v1.1 R; v2 R; rb | v1.1 v1.1, retained v1.1
+a b | v1 R; v2 R; break v1; v1 R; rb | v2 v2, retained v2
+a b | v1 R; v2 R; break v1; v1 R; rb v2 | v2 v2, retained v2
+a b c | v1 S R A; v2 S R A; sick c; v2 S R A | v2 v2 v2, retained v2
+a b c | v1; v2; sick c; v2 S A | v2 v2 v2, nothing retained
+a b c | v1 R; down c; v2 R; full c; up c; v2 S R A | v2 v2 v2, retained v2
+a b c | v1; v2; rb @a; v3; rb | v1 v2 v2, nothing retained
+a b c | v1 R; v2 R; rb @a | v1 v2 v2, retained v2, exit 0
+a b | v1 R; v2 R; v3 R upto=0; rb; rb | v2 v2, retained v2
+a b | v1 R; v2 R; join c; rb | v1 v1 v1, retained v1
+a b | v1 R; v2 R; join c; join d; rb; down a; down b; forget; rb | v1 v1, retained v1
+a b | v1 R; v2 R; join c; down c; rb; up c; down a; down b; forget; rb | v1, retained v1
+a b | v1 R; v2 R; rb; v1 R x22; rb | v1 v1, retained v1
+a b | v0 R; v1 R; v2 R; rb; v1 R x22; rb | v1 v1, retained v1
+a b | v1 R; v2 R x22; rb | v1 v1, retained v1
+a b s | v1; v2; v3 @s; v3 @a,b upto=1; rb @s | v3 v2 v2, nothing retained
+a b c | only c v1; v1 R; v2 R; v3 R; rb; rb; join d | v2 v2 v1 v2, retained v2
+a b c | v1 R; full b; v2 R; rb | v1 v1 v1, retained v1
+a b c | v1 R; v2 R die=a; rb; up a | v1 v1 v1, retained v1
+a b c | v1 R; v2 R; sick c; rb; join d | v1 v1 v1 v1, retained v1
+a b c | v1 R; v2 R; full c; v1 S R max=1; rb v1; join d | v1 v1 v1 v1, retained v1
+a b c | v1 R; v2 R fail=b; v1 @b; rb | v1 v1 v1, retained v1
+a b c | v1 R; v2 R fail=b; v1 @b; rb v1 | v1 v1 v1, retained v1
+a b | v1 R; v2; crash a; v3 R fail=a; rb | v1 v2, retained v1
+a b | v0 R; v1 R; v2 R; rb; rb; join c | v1 v1 v1, retained v1
+a b | v1 R; bad R A fail=a | v1 v1, retained v1
+a | p1; f fail=a; rb; p2; f fail=a; rb | p2, nothing retained
+a b s | v1 R; v2 @s; rb @s | v1 v1 v1, retained v1, exit 0
+a b c | v1 R; v2 @a; v2 S R A fail=c | v1 v1 v1, retained v1
+a b | v1 R; v2 R; rb; v2 R; v3 R; rb | v2 v2, retained v2
+a b | v1 R; v2 R upto=1; v3 R upto=0; rb | v1 v1, retained v1
+a b | v1 R; v2; v3 R; rb; join c | v2 v2 v2, retained v2
+a b | v1; v2 @a; v3; rb v2 | v2 v2, nothing retained
+a s | v0; v1 @s; v2 @s; rb v1 | v0 v1, nothing retained
+a b | v1 R; v2; v1 A fail=a | v2 v2
+a | v1; crash a; v1; sick a; fix a; v2 A fail=a | v1, nothing retained
+s a | v1 @a; v2 @s; join b; down a; up a; v3 @s,b; rb | v2 v1 v3, nothing retained, exit 1
+a b | v0 R; v1 R; down b; v2 R; up b; rb @b | v2 v1, retained v2
+a b | v1 R; v2 R; down b; rb; v1 R; up b; rb | v1 v1, retained v1
+a b | ev v1 R; ev v2 R; rb; rb; join c | v1 v1 v1, retained v1
+a b | v1 R app=1 env=e1; v2 R K app=2 fail=a; v2 R K env=e2 | v2(2,e2) v2(2,e2), retained v2, exit 0
+a b | v1 R app=1 env=e1; v1 app=1 env=stage @a; v2 K app=2 @a; v2 R S K | v2(2,stage) v1(1,e1), retained v1, exit 1
+a b | v1 R app=1 env=e1; v2 R K app=2; rb nobuild; v2 R K env=e2 | v2(2,e2) v2(2,e2), retained v2, exit 0
+a b | v1 app=1 env=e1; v2 K app=2 nobuild; v2 K env=e2 | v1(1,e1) v1(1,e1), nothing retained, exit 1
+a b | v1 app=1 env=e1; v2 K app=2; v1 K env=e2 | v2(2,e1) v2(2,e1), nothing retained, exit 1
+a b | v1 app=1 env=e1; v2 K app=2 A fail=a; v1 K env=e2; v2 K app=2 | v2(2,e2) v2(2,e2), nothing retained, exit 0
+a b | v1; v2; join c; v2 S A fail=c | v2 v2 v2, nothing retained, exit 1
+a b | v1 R; v2 R; break v1; rb; v2 @a; v3 R A fail=a | v2 v2, retained v2, exit 1
+a b | v1 R; v2 R; rb fail=a; v3 R fail=b; v4 R A fail=a | v3 v1, retained v2, exit 1
+a b | v1 R; bad R; fix R nobuild; rb | bad bad, retained bad, exit 1
+a b | v1 R; bad R; fix R A nobuild; rb | bad bad, retained bad, exit 1
+a b | v1 R; bad R; fix R nobuild; rb; rb v1 | v1 v1, retained v1, exit 0
+a b | v1; bad; down b; rb; up b; v2; rb | v2 v2, nothing retained, exit 1
+a b | v1; bad; down b; rb; up b; v2; rb; rb v1 | v1 v1, nothing retained, exit 0
+a b | v1 R; bad R; rb; rb bad; rb | bad bad, retained bad, exit 1
+a b | v1; bad fail=b; v2; rb | v2 v2, nothing retained, exit 1
+a b | v1; v2 fail=b; v2; v3; rb | v2 v2, nothing retained, exit 0
+a b | v1 app=1 env=e1 fail=a; v1 K env=e2 | v1(1,e2) v1(1,e2), nothing retained, exit 0
+a b s | v1 app=1 env=e1; v2 app=2 env=stage @s; v2 K app=2 @a,b | v2(2,e1) v2(2,e1) v2(2,stage), nothing retained, exit 0
+a b | v1; v2 tag=v1 A fail=a | v1 v1, nothing retained, exit 1
+a b | v1 R; v2 tag=v1 A fail=b | v1 v1, retained v1, exit 1
+`.trim().split("\n");
+
+/** Longer than a host needs to begin a catch-up. */
+const REST_MS = 20_000;
+
+export function testRow(row: string): void {
+  const [hosts, sequence, expected] = row.split(" | ");
+  Deno.test(`${sequence} ends on ${expected}`, async () => {
+    const steps = parseSequence(sequence);
+    const player = await new Player(hosts.split(" "), steps).start();
+    for (const step of steps) await player.play(step);
+    const last = await player.rest(REST_MS);
+    // A row can leave out the exit code, and also the retained value.
+    const end = `${endText(last)}, exit ${last.exitCode}`.split(", ").slice(0, expected.split(", ").length);
+    const story = [`It has ended on ${end.join(", ")}`, ...player.acts.map(actText)].join("\n");
+    deepEqual(end.join(", "), expected, story);
+    deepEqual(player.world.crashes, []);
+  });
+}

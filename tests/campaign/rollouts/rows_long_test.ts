@@ -1,0 +1,3 @@
+import { ROWS, testRow } from "./rows.ts";
+
+ROWS.forEach(testRow);

@@ -1,0 +1,85 @@
+/** What a step of a sequence has truly done. The judge sees nothing else. */
+import type { Step } from "./notation.ts";
+
+/** What a handler has received. */
+export interface Version {
+  readonly payload: string;
+  readonly app: string | undefined;
+  readonly env: string | undefined;
+  /** Such as `v2`, or `v2(2,e1)` with files. Equal versions have equal texts. */
+  readonly text: string;
+}
+
+export interface Run {
+  readonly host: string;
+  readonly version: Version;
+  readonly hasSucceeded: boolean;
+}
+
+export interface HostState {
+  readonly isUp: boolean;
+  /** The version that it has begun last. */
+  readonly version: Version | undefined;
+  /** True if its last run has succeeded, and its service answers. */
+  readonly isWorking: boolean;
+}
+
+/** The hosts that have joined, in the order of their joins. */
+export type FleetState = ReadonlyMap<string, HostState>;
+
+export interface Act {
+  /** For `paste`, this is the pasted command. */
+  readonly step: Step;
+  readonly isPasted: boolean;
+  /** The hosts that the command has selected, also those that are down. */
+  readonly selected: readonly string[];
+  /** Undefined if the step is no command, or is still open. */
+  readonly exitCode: number | undefined;
+  readonly output: readonly string[];
+  /** The runs that have begun during the step, in their order. */
+  readonly runs: readonly Run[];
+  /** True if a host has run `prepare`. */
+  readonly hasPrepared: boolean;
+  /** True if an earlier roll-out was open when the step began. */
+  readonly metOpenRollout: boolean;
+  readonly before: FleetState;
+  readonly after: FleetState;
+  /** The payload that a new host would get after the step. */
+  readonly retained: string | undefined;
+}
+
+/** True if the command has failed before it asked anything of a host. */
+export function isRefused({ exitCode, runs, hasPrepared }: Act): boolean {
+  return exitCode === 1 && runs.length === 0 && !hasPrepared;
+}
+
+/** The words after `serf rollback`, if the last line of the output is such a command. */
+export function adviceOf({ output }: Act): string[] | undefined {
+  const words = /^\s*serf rollback (.*)$/.exec(output.at(-1) ?? "")?.[1];
+  return words?.split(" ").map((word) => word.replaceAll("'", ""));
+}
+
+/** Such as `v2 v1, retained v2`: the version that each live host has begun last. */
+export function endText({ after, retained }: Act): string {
+  const live = [...after.values()].filter(({ isUp }) => isUp);
+  const versions = live.map(({ version }) => version?.text ?? "none").join(" ");
+  return `${versions}, ${retained === undefined ? "nothing retained" : `retained ${retained}`}`;
+}
+
+/** The step, the output of its command, its runs, and the state after it. */
+export function actText(act: Act): string {
+  const { step, output, runs, exitCode, after } = act;
+  const runTexts = runs.map(({ host, version, hasSucceeded }) =>
+    `${host} ${version.text}${hasSucceeded ? "" : " (failed)"}`
+  );
+  const hostTexts = [...after].map(([name, { isUp, version, isWorking }]) =>
+    `${name} ${version?.text ?? "none"}${!isUp ? " (down)" : isWorking ? "" : " (broken)"}`
+  );
+  return [
+    `$ ${step.text}${act.isPasted ? " (pasted)" : ""}`,
+    ...output.map((line) => `  | ${line}`),
+    ...exitCode === undefined ? [] : [`  exit ${exitCode}`],
+    ...runs.length === 0 ? [] : [`  ran: ${runTexts.join(", ")}`],
+    `  now: ${hostTexts.join(", ")}; retained: ${act.retained ?? "nothing"}`,
+  ].join("\n");
+}

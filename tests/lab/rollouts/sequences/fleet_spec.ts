@@ -1,0 +1,40 @@
+/** The hosts for a sequence. Their handlers get only the keys that the sequence needs. */
+import { CONDITION, type HandlerSpec, type HostSpec, PREPARATION, WEB, WORKER } from "../world/host_spec.ts";
+import { isOrder, type Step } from "./notation.ts";
+
+export const NAME = "deploy";
+/** It has no handler. */
+export const LEADER = "lb";
+/** It has a service of its own. */
+const STAGING = "s";
+
+/** Thousands of sequences run, so the agents do little besides their deployments. */
+const QUIET = { probe_interval: "10s", log_level: "warn", dns_addr: undefined, retry_interval: "1s" };
+const QUICK_CHECK = { interval: "1s", threshold: 1 };
+
+export function takesFiles(steps: readonly Step[]): boolean {
+  return steps.filter(isOrder).some(({ app, env, upto }) => (app ?? env) !== undefined || upto === "0");
+}
+
+/** @returns the leader, these hosts, and those that join later. */
+export function specsFor(names: readonly string[], steps: readonly Step[]): HostSpec[] {
+  const late = steps.flatMap((step) => step.kind === "join" ? step.words : []);
+  const handler: HandlerSpec = {
+    command: "deploy",
+    events: [`user:${NAME}`],
+    retained: true,
+    check_timeout: "2s",
+    files: takesFiles(steps),
+    ...steps.some(({ kind }) => kind === "only") && { only_if: CONDITION },
+    ...steps.filter(isOrder).some(({ cannotBuild }) => cannotBuild) && { prepare: PREPARATION },
+  };
+  const hosts = [...names, ...late].map((name) => ({
+    name,
+    copies: [name === STAGING ? WORKER : WEB],
+    handlers: [handler],
+    isLate: late.includes(name),
+    options: QUIET,
+    checkOptions: QUICK_CHECK,
+  }));
+  return [{ name: LEADER, copies: [], handlers: [], options: QUIET }, ...hosts];
+}

@@ -1,0 +1,91 @@
+/**
+ * A short notation for sequences of commands with one name, such as `v1 R; v2 R fail=b; rb`.
+ *
+ * | step | meaning |
+ * |---|---|
+ * | `v2` | `serf rollout NAME v2` |
+ * | `rb`, `rb v1` | `serf rollback NAME`, also with a version |
+ * | `ev v2` | `serf event NAME v2` |
+ * | `paste` | the rollback with which the output of the last command ends |
+ * | `join c`, `down c`, `up c` | a new host joins; a host leaves; it returns |
+ * | `break v1` | from now on, each run of v1 fails |
+ * | `full a`, `fix a`, `sick a` | each run on `a` fails; no longer; each run fails, and its check fails now |
+ * | `crash a` | the version on `a` fails while the roll-out before this step observes its last host |
+ * | `only c v1` | `only_if` skips `c` for all versions but v1 |
+ * | `forget` | no live member remembers the roll-outs that it has only heard of |
+ *
+ * | word in a command | meaning |
+ * |---|---|
+ * | `R`, `S`, `A`, `K` | `-retain`, `-skip-current`, `-auto-rollback`, `-keep-files` |
+ * | `@a,b`, `max=1` | `-node`, `-max-failures` |
+ * | `tag=v1` | `-tag 'version=^v1$'`. Each handler of the sequence then begins by setting that tag |
+ * | `app=2`, `env=e2` | `-file=app` and `-file=env` with this content: the code and the secret |
+ * | `x22` | so many times |
+ * | `fail=a` | the command's first run on `a` fails, and the check of `a` fails until a run succeeds |
+ * | `die=a` | `a` dies after it has begun the version |
+ * | `nobuild` | during the command, `prepare` fails on each host |
+ * | `upto=1`, `upto=0` | the roll-out stays open: it observes its first host; it sends files, or waits |
+ */
+
+const FLAGS = { R: "-retain", S: "-skip-current", A: "-auto-rollback", K: "-keep-files" } as const;
+const SETTINGS = ["max", "tag", "app", "env", "fail", "die", "upto", "crash"] as const;
+const INCIDENTS = ["join", "down", "up", "break", "full", "fix", "sick", "only", "forget", "paste"] as const;
+
+export type Flag = typeof FLAGS[keyof typeof FLAGS];
+
+export interface Order extends Readonly<Partial<Record<typeof SETTINGS[number], string>>> {
+  readonly kind: "rollout" | "rollback" | "event";
+  readonly text: string;
+  /** Undefined for a rollback without a version. */
+  readonly payload: string | undefined;
+  readonly flags: readonly Flag[];
+  /** Empty without `-node`. */
+  readonly nodes: readonly string[];
+  readonly cannotBuild: boolean;
+}
+
+export interface Incident {
+  readonly kind: typeof INCIDENTS[number];
+  readonly text: string;
+  readonly words: readonly string[];
+}
+
+export type Step = Order | Incident;
+
+export function isOrder(step: Step): step is Order {
+  return "flags" in step;
+}
+
+/** @throws {Error} for a word that the notation lacks. */
+export function parseSequence(sequence: string): Step[] {
+  const texts = sequence.replace(/\s*;\s*crash /g, " crash=").split(";").map((text) => text.trim());
+  return texts.flatMap((text) => {
+    const [, once = text, count = 1] = /^(.*) x(\d+)$/.exec(text) ?? [];
+    return Array<Step>(Number(count)).fill(parseStep(once));
+  });
+}
+
+export function parseStep(text: string): Step {
+  const [first = "", ...words] = text.split(/\s+/);
+  const kind = INCIDENTS.find((each) => each === first);
+  // A version can be called `fix` too.
+  const hasFlags = words.some((word) => word === "nobuild" || /^[A-Z]$|[=@]/.test(word));
+  if (kind !== undefined && !hasFlags) return { kind, text, words };
+  if (first === "ev") return orderOf("event", text, words[0], words.slice(1));
+  if (first !== "rb") return orderOf("rollout", text, first, words);
+  const hasVersion = /^[a-z0-9][^=]*$/.test(words[0] ?? "") && words[0] !== "nobuild";
+  return orderOf("rollback", text, hasVersion ? words.shift() : undefined, words);
+}
+
+function orderOf(kind: Order["kind"], text: string, payload: string | undefined, words: string[]): Order {
+  const order = { kind, text, payload, flags: [] as Flag[], nodes: [] as string[], cannotBuild: false };
+  for (const word of words) {
+    const [key, value] = word.split("=");
+    if (Object.hasOwn(FLAGS, word)) order.flags.push(FLAGS[word as keyof typeof FLAGS]);
+    else if (word.startsWith("@")) order.nodes = word.slice(1).split(",");
+    else if (word === "nobuild") order.cannotBuild = true;
+    else if (SETTINGS.some((each) => each === key) && value) Object.assign(order, { [key!]: value });
+    else throw new Error(`Unknown word '${word}' in '${text}'`);
+  }
+  return order;
+}

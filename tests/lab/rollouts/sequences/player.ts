@@ -1,0 +1,262 @@
+/** Plays a sequence on simulated agents, and records what each step has truly done. */
+import { GOOD } from "../world/application.ts";
+import type { Host, Run as HostRun } from "../world/host.ts";
+import { Program } from "../world/program.ts";
+import { World } from "../world/world.ts";
+import { type Act, adviceOf, type FleetState, type Run, type Version } from "./act.ts";
+import { LEADER, NAME, specsFor, takesFiles } from "./fleet_spec.ts";
+import { type Incident, isOrder, type Order, parseStep, type Step } from "./notation.ts";
+
+const QUICK_RELEASE = { ...GOOD, runMs: 100, startMs: 0 };
+/** The times after which the members have heard of a command's result, and of a host's start or end. */
+const SETTLE_MS = 600;
+const JOIN_MS = 2_000;
+/** A host catches up with a value 5 s after it has learned of it. */
+const CATCH_UP_MS = 5_500;
+/** A file of this size needs 30 s at this speed. */
+const SLOW_FILE = { bytes: 60_000, bytesPerSecond: 2_000 };
+
+/** A process of the command line. */
+interface Typed {
+  readonly output: string[];
+  exitCode: number | undefined;
+}
+
+export class Player {
+  readonly world: World;
+  readonly acts: Act[] = [];
+  readonly #steps: readonly Step[];
+  readonly #leader: Host;
+  /** The hosts that have joined, in this order. */
+  readonly #hosts: Host[];
+  readonly #commands: Typed[] = [];
+  /** The hosts on which each run fails. */
+  readonly #full = new Set<string>();
+  /** The command that runs now. */
+  #order: Order | undefined;
+  /** The hosts that have begun a run during this step. */
+  readonly #begun = new Set<Host>();
+  #hasPrepared = false;
+  #hasBooted = false;
+  /** The last time at which a host can have learned of a retained value. */
+  #newsMs = 0;
+
+  /** @param steps all that may be played. They decide how the hosts are set up. */
+  constructor(names: readonly string[], steps: readonly Step[], seed = 1) {
+    this.world = new World(specsFor(names, steps), seed);
+    this.#steps = steps;
+    this.#leader = this.world.host(LEADER);
+    this.#hosts = names.map((name) => this.world.host(name));
+    for (const { payload } of steps.filter(isOrder)) this.world.releases.set(payload ?? "", QUICK_RELEASE);
+    for (const host of this.world.hosts) {
+      host.beforeRun = (payload) => this.#beforeRun(host, payload);
+      host.canPrepare = () => {
+        this.#hasPrepared = true;
+        return !this.#order?.cannotBuild;
+      };
+    }
+  }
+
+  async start(): Promise<this> {
+    await this.world.start(JOIN_MS);
+    return this;
+  }
+
+  async play(written: Step): Promise<Act> {
+    const isPasted = written.kind === "paste";
+    const step = isPasted ? this.#advised() : written;
+    const before = this.#state();
+    const selected = isOrder(step) ? this.#selection(step) : [];
+    const runCount = this.world.runs.length;
+    const metOpenRollout = this.#commands.some(({ exitCode }) => exitCode === undefined);
+    this.#begun.clear();
+    this.#hasPrepared = this.#hasBooted = false;
+    const typed = isOrder(step) ? await this.#obey(step, metOpenRollout) : await this.#suffer(step);
+    const retained = await this.#settle();
+    const act: Act = {
+      step,
+      isPasted,
+      selected,
+      exitCode: typed?.exitCode,
+      output: typed?.output ?? [],
+      runs: this.world.runs.slice(runCount).map(runOf),
+      hasPrepared: this.#hasPrepared,
+      metOpenRollout,
+      before,
+      after: this.#state(),
+      retained,
+    };
+    this.acts.push(act);
+    return act;
+  }
+
+  /** Lets time pass, so that a late catch-up would show. */
+  async rest(durationMs: number): Promise<Act> {
+    await this.world.pass(durationMs);
+    return { ...this.acts.at(-1)!, after: this.#state(), retained: await this.#retained() };
+  }
+
+  #advised(): Order {
+    const words = adviceOf(this.acts.findLast(({ step }) => isOrder(step))!);
+    if (words === undefined) throw new Error("The last command has not ended with a rollback to paste");
+    const nodes = words.filter((word) => word.startsWith("-node=")).map((word) => word.slice(6));
+    const version = words.slice(words.indexOf(NAME) + 1);
+    return parseStep(["rb", ...version, ...nodes.length > 0 ? [`@${nodes}`] : []].join(" ")) as Order;
+  }
+
+  #selection({ nodes, tag }: Order): string[] {
+    const matches = ({ name, payloads }: Host) =>
+      (nodes.length === 0 || nodes.includes(name)) && (tag === undefined || payloads.at(-1) === tag);
+    return this.#hosts.filter(matches).map(({ name }) => name);
+  }
+
+  #state(): FleetState {
+    return new Map(this.#hosts.map(({ name, isUp, runs, application }) => {
+      const run = runs.at(-1);
+      const isWorking = (run?.outcome ?? "ok") === "ok" && application.copies[0]!.answers;
+      return [name, { isUp, version: run && versionOf(run), isWorking }];
+    }));
+  }
+
+  async #retained(): Promise<string | undefined> {
+    const typed = await this.#finish(this.#type(this.#leader, ["retained", NAME]));
+    return typed.exitCode === 0 ? typed.output[0] : undefined;
+  }
+
+  /** Waits until the hosts have caught up, if they do. @returns the retained payload. */
+  async #settle(): Promise<string | undefined> {
+    const { world } = this;
+    const retained = await this.#retained();
+    const mayCatchUp = ({ isUp, runs, payloads }: Host) =>
+      isUp && (payloads.at(-1) !== retained || runs.at(-1)?.outcome !== "ok" || this.#hasBooted);
+    const mustWait = retained !== undefined && this.#hosts.some(mayCatchUp);
+    let quietMs = Math.max(world.nowMs + SETTLE_MS, mustWait ? this.#newsMs + CATCH_UP_MS : 0);
+    await world.reach(() => {
+      if (this.#hosts.some(({ isBusy }) => isBusy)) quietMs = world.nowMs + JOIN_MS;
+      return world.nowMs >= quietMs;
+    });
+    return retained;
+  }
+
+  async #obey(order: Order, mustWait: boolean): Promise<Typed> {
+    const { world } = this;
+    const isSlow = order.upto === "0" && !mustWait;
+    for (const host of this.#hosts) {
+      host.largeFiles.bytesPerSecond = isSlow ? SLOW_FILE.bytesPerSecond : Infinity;
+    }
+    this.#order = order;
+    const typed = this.#type(this.#leader, [...wordsOf(order), ...this.#fileFlags(order), ...namesOf(order)]);
+    const observed = () => typed.output.filter((line) => /: observing/.test(line)).length;
+    this.#commands.push(typed);
+    if (order.crash !== undefined) {
+      await world.reach(() => observed() === this.#hosts.length);
+      world.host(order.crash).application.stop();
+    }
+    if (order.upto === undefined) await this.#finish(typed);
+    else if (order.upto === "0") await world.pass(3_000);
+    else await world.reach(() => observed() === Number(order.upto));
+    if (order.kind === "event") await world.pass(5_000);
+    this.#order = undefined;
+    this.#newsMs = world.nowMs;
+    return typed;
+  }
+
+  #fileFlags({ kind, payload, app, env, flags, upto }: Order): string[] {
+    if (kind !== "rollout" || !takesFiles(this.#steps)) return [];
+    const hasNone = (app ?? env) === undefined && !flags.includes("-keep-files");
+    const filler = hasNone ? payload!.padEnd(upto === "0" ? SLOW_FILE.bytes : 0) : undefined;
+    return Object.entries({ app, env, filler }).flatMap(([name, content]) => {
+      if (content === undefined) return [];
+      const path = `${this.acts.length}/${name}`;
+      this.#leader.largeFiles.inputs.set(path, new TextEncoder().encode(content));
+      return `-file=${path}`;
+    });
+  }
+
+  #beforeRun(host: Host, payload: string): void {
+    const isFirst = !this.#begun.has(host);
+    const mustFail = isFirst && this.#order?.fail === host.name;
+    this.#begun.add(host);
+    host.handlerFault = mustFail || this.#full.has(host.name) ? "fails" : undefined;
+    if (mustFail) host.application.stop();
+    if (isFirst && this.#order?.die === host.name) this.world.after(50, () => host.killAgent());
+    if (this.#steps.some((step) => isOrder(step) && step.tag !== undefined)) {
+      this.#type(host, ["tags", `-set=version=${payload}`]);
+    }
+  }
+
+  async #suffer({ kind, words: [subject = "", version] }: Incident): Promise<undefined> {
+    const { world } = this;
+    const host = world.host(subject);
+    if (kind === "join") this.#hosts.push(host);
+    if (kind === "join" || kind === "up") await this.#boot(host);
+    if (kind === "break") world.releases.set(subject, { ...QUICK_RELEASE, handler: "fails" });
+    if (kind === "only") host.needs = (payload) => payload === version;
+    if (kind === "full" || kind === "sick") this.#full.add(subject);
+    if (kind === "fix") this.#full.delete(subject);
+    if (kind === "sick") {
+      host.application.stop();
+      await world.pass(JOIN_MS);
+    }
+    if (kind === "down") {
+      host.leave();
+      await world.reach(() => !host.isUp);
+    }
+    if (kind === "forget") {
+      const live = this.#hosts.filter(({ isUp }) => isUp);
+      this.#leader.rebuild();
+      for (const each of live) each.killAgent();
+      await this.#boot(this.#leader, ...live);
+    }
+  }
+
+  async #boot(...hosts: Host[]): Promise<void> {
+    for (const host of hosts) host.start();
+    this.#hasBooted = true;
+    this.#newsMs = this.world.nowMs;
+    await this.world.pass(JOIN_MS);
+  }
+
+  #type(host: Host, args: readonly string[]): Typed {
+    const typed: Typed = { output: [], exitCode: undefined };
+    const program = new Program(host, args, (line) => typed.output.push(line));
+    void program.ended.then((code) => {
+      if (program.crash !== undefined) this.world.crashes.push(Deno.inspect(program.crash));
+      typed.exitCode = code ?? -1;
+    });
+    return typed;
+  }
+
+  async #finish(typed: Typed): Promise<Typed> {
+    await this.world.reach(() => typed.exitCode !== undefined, "the end of a command");
+    return typed;
+  }
+}
+
+function wordsOf({ kind, flags, nodes, max, tag, upto, crash }: Order): string[] {
+  if (kind === "event") return [kind, ...flags];
+  return [
+    kind,
+    `-observe=${upto === "1" ? "5m" : crash === undefined ? "0s" : "10s"}`,
+    ...flags,
+    ...nodes.map((node) => `-node=${node}`),
+    ...max === undefined ? [] : [`-max-failures=${max}`],
+    ...tag === undefined ? [] : [`-tag=version=^${tag}$`],
+  ];
+}
+
+function namesOf({ payload }: Order): string[] {
+  return payload === undefined ? [NAME] : [NAME, payload];
+}
+
+function runOf(run: HostRun): Run {
+  return { host: run.host.name, version: versionOf(run), hasSucceeded: run.outcome === "ok" };
+}
+
+function versionOf({ payload, files }: HostRun): Version {
+  const [app, env] = ["app", "env"].map((name) => files?.get(name)).map((bytes) =>
+    bytes && new TextDecoder().decode(bytes)
+  );
+  const text = (app ?? env) === undefined ? payload : `${payload}(${app ?? ""},${env ?? ""})`;
+  return { payload, app, env, text };
+}
