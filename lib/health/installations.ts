@@ -9,13 +9,17 @@ const RUN_FAILURE = objectOf({
   failure: FAILURE,
   isRollout: described(FLAG, "False for a catch-up or an event."),
   hasNotBegun: described(FLAG, "True if no handler has started, so that the host has kept its version."),
+  isRefused: described(
+    FLAG,
+    "True if a command 'prepare' has failed. Otherwise, and before version 1.7.0, missing.",
+  ),
   followsFailure: described(FLAG, "True if the last run that began before it has failed too."),
   hasSucceededBefore: described(FLAG, "True if an earlier run of this version has succeeded here."),
   passedAtMs: described(
     NUMBER,
     "Only if its checks have not passed in time, but pass now: since when they do.",
   ),
-}, ["passedAtMs"]);
+}, ["isRefused", "passedAtMs"]);
 export type RunFailure = Of<typeof RUN_FAILURE>;
 
 /** A name that has run on a host. */

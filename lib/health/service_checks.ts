@@ -4,11 +4,18 @@ import { COPY_STATES } from "../base/service_copy.ts";
 import { durationText } from "./text.ts";
 import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
 
+/** The three in the middle say how it has ended by itself, within the last minute or for good. */
+export const PROCESS_STATES = ["stopped", "exited", "killed", "out-of-memory", "running"] as const;
+export type ProcessState = typeof PROCESS_STATES[number];
+/** How the line of an explanation begins that tells the state of the process. */
+export const PROCESS_LINE_START = "serf: the process ";
+
 /** What the command `explain` of a check has printed. */
 export const EXPLANATION = objectOf({
   atMs: described(NUMBER, "When the command has ended, in milliseconds since the Unix epoch."),
   lines: described(OUTPUT_LINES, "The last 20 lines of its output."),
-});
+  process: described(oneOf(...PROCESS_STATES), "The state of an application's process. Otherwise missing."),
+}, ["process"]);
 export type Explanation = Of<typeof EXPLANATION>;
 
 export const SERVICE_CHECK = objectOf({
@@ -24,14 +31,15 @@ export const SERVICE_CHECK = objectOf({
   failures: described(NUMBER, "How many runs have failed."),
   isExcused: described(
     FLAG,
-    "True if it may fail: it has 'may_fail', or its tags are drained. Otherwise missing.",
+    "True if it may fail: it has 'may_fail', its tags are drained, or its process starts. Otherwise missing.",
   ),
   falls: described(
     NUMBER,
     "If it flaps: how often it has begun to fail within ten minutes. Otherwise missing.",
   ),
-  explanation: described(EXPLANATION, "The output of its command 'explain'. Only while the check fails."),
-}, ["isExcused", "falls", "explanation"]);
+  isStarting: described(FLAG, "True if it fails because its process is starting. Otherwise missing."),
+  explanation: described(EXPLANATION, "The output of its command 'explain'. Only while it fails or flaps."),
+}, ["isExcused", "isStarting", "falls", "explanation"]);
 
 /** A copy that accepts the connections of its check, but not those of its clients. */
 export const CLOSED_COPY = objectOf({

@@ -1,16 +1,21 @@
-/** Runs the command `explain` of a failing check, and keeps the end of its output. */
+/** Runs the command `explain` of a failing check, again and again, and keeps the end of its output. */
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
 import { Timer } from "../base/timer_heap.ts";
-import type { Explanation } from "../health/service_checks.ts";
+import { type Explanation, PROCESS_LINE_START } from "../health/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
 import { readableOutput } from "../support/last_line.ts";
 import { OutputTail } from "../support/output_tail.ts";
+import { decodeProcessLine } from "./process_line.ts";
 
 const TIMEOUT_MS = 5_000;
 /** The shortest time from the start of one run to the start of the next. A check can fail five times a second. */
 const THROTTLE_MS = 3_000;
+/** The time between two runs while a failure is new, and later. */
+const EARLY_INTERVAL_MS = 10_000;
+const LATE_INTERVAL_MS = 60_000;
+const NEW_FAILURE_MS = 120_000;
 const OUTPUT_BYTES_MAX = 4_096;
 const LINES_MAX = 20;
 const LINE_LENGTH_MAX = 300;
@@ -21,25 +26,39 @@ type ExplainerPlatform = Pick<Platform, "clock" | "runScript">;
 export class Explainer {
   /** The result of the last run. */
   newest: Explanation | undefined = undefined;
+  /** When the process was started, by the monotonic clock. Undefined unless the last run has said that it runs. */
+  processStartedMs: number | undefined = undefined;
   readonly #command: string;
+  readonly #onResult: () => void;
   readonly #platform: ExplainerPlatform;
-  readonly #throttle = new Timer(() => this.#beginIfDue());
+  readonly #due = new Timer(() => this.#beginIfDue());
   readonly #timeout = new Timer(() => this.#end(`has not ended within ${formatGoDuration(TIMEOUT_MS)}`));
   /** The run that has no result yet. */
   #run: { readonly abort: AbortController; readonly output: OutputTail } | undefined = undefined;
   #beganMs = -Infinity;
   #hasProcess = false;
   #isRequested = false;
+  /** Undefined while the explanation needs no renewal. */
+  #failingSinceMs: number | undefined = undefined;
 
   /** @param command "" if the check has none. Nothing runs then. */
-  constructor(command: string, platform: ExplainerPlatform) {
+  constructor(command: string, platform: ExplainerPlatform, onResult: () => void) {
+    this.#onResult = onResult;
     this.#command = command;
     this.#platform = platform;
   }
 
-  /** True if no run has been asked for since the start, or since {@linkcode clear}. */
-  get isIdle(): boolean {
-    return this.newest === undefined && this.#run === undefined && !this.#isRequested;
+  /** Explains the failure that has begun at this time of the monotonic clock, and renews the explanation. */
+  follow(failingSinceMs: number): void {
+    this.#failingSinceMs = failingSinceMs;
+    const isExplained = this.#beganMs >= failingSinceMs && (this.newest ?? this.#run) !== undefined;
+    if (isExplained) this.#beginIfDue();
+    else this.request();
+  }
+
+  /** Ends the renewals, and keeps the result. */
+  pause(): void {
+    this.#failingSinceMs = undefined;
   }
 
   /** Asks for a run that begins now or later. */
@@ -50,20 +69,30 @@ export class Explainer {
 
   /** Ends the command, and forgets the result and the request. */
   clear(): void {
-    this.#platform.clock.disarm(this.#throttle);
+    this.#platform.clock.disarm(this.#due);
     this.#platform.clock.disarm(this.#timeout);
     this.#run?.abort.abort();
     this.#run = undefined;
     this.#isRequested = false;
+    this.#failingSinceMs = undefined;
     this.newest = undefined;
+    this.processStartedMs = undefined;
   }
 
   #beginIfDue(): void {
-    if (!this.#isRequested || this.#hasProcess) return;
+    const intervalMs = this.#intervalMs();
+    if (intervalMs === undefined || this.#hasProcess) return;
     const { clock } = this.#platform;
-    const waitMs = this.#beganMs + THROTTLE_MS - clock.nowMs();
-    if (waitMs > 0) clock.arm(this.#throttle, waitMs);
+    const waitMs = this.#beganMs + intervalMs - clock.nowMs();
+    if (waitMs > 0) clock.arm(this.#due, waitMs);
     else void this.#runCommand();
+  }
+
+  /** The time from the start of the last run to that of the next one; undefined if none is wanted. */
+  #intervalMs(): number | undefined {
+    if (this.#isRequested) return THROTTLE_MS;
+    if (this.#failingSinceMs === undefined || this.#command === "") return undefined;
+    return this.#beganMs - this.#failingSinceMs < NEW_FAILURE_MS ? EARLY_INTERVAL_MS : LATE_INTERVAL_MS;
   }
 
   async #runCommand(): Promise<void> {
@@ -93,7 +122,15 @@ export class Explainer {
     if (this.#hasProcess) abort.abort();
     this.#run = undefined;
     const lines = [...linesOf(output), ...remark === "" ? [] : [`(the command of 'explain' ${remark})`]];
-    this.newest = { atMs: clock.wallMs(), lines: lines.slice(-LINES_MAX) };
+    const process = decodeProcessLine(lines.at(-1) ?? "");
+    const atMs = clock.wallMs();
+    this.newest = process === undefined ? { atMs, lines: lines.slice(-LINES_MAX) } : {
+      atMs,
+      lines: [PROCESS_LINE_START + process.text, ...lines.slice(-LINES_MAX, -1)],
+      process: process.state,
+    };
+    this.processStartedMs = process?.state === "running" ? clock.nowMs() - process.ageMs : undefined;
+    this.#onResult();
   }
 }
 

@@ -12,6 +12,8 @@ export type Cause = Of<typeof CAUSE>;
 export interface Failure {
   readonly cause: Cause;
   readonly text: string;
+  /** True if a command `prepare` has failed. It is no {@linkcode Cause}, because older members know no further ones. */
+  readonly isRefusal?: boolean;
 }
 
 const TEXT_LENGTH_MAX = 512;

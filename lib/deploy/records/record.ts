@@ -71,11 +71,13 @@ export const RUN_EXTRAS = objectOf({
   eventPlace: REVISION,
   /** True if the run has failed before a handler started. It says nothing about the version of the host. */
   hasNotBegun: FLAG,
+  /** True if a command `prepare` has failed. */
+  isRefused: FLAG,
   /** The services that a failed run had to prove, and has left without a check. */
   lostServices: listOf(TEXT),
   /** The revision at which its version was last retained without a new run. The cursors have advanced to it. */
   currentAt: REVISION,
-}, ["cause", "files", "intent", "eventPlace", "hasNotBegun", "lostServices", "currentAt"]);
+}, ["cause", "files", "intent", "eventPlace", "hasNotBegun", "isRefused", "lostServices", "currentAt"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({

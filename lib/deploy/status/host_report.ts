@@ -82,6 +82,7 @@ export class HostReport {
       failure: last.failure,
       isRollout: last.way === "rollout",
       hasNotBegun: last.hasNotBegun ?? false,
+      ...last.isRefused && { isRefused: true },
       followsFailure: begunRuns({ runs: runs.slice(0, -1) }).at(-1)?.state === "failed",
       hasSucceededBefore: runs.some((run) => run.state === "ok" && isSameVersion(run, last)),
       ...passedAtMs !== undefined && { passedAtMs },

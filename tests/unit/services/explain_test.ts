@@ -29,11 +29,9 @@ async function print(host: Host, text: string | Uint8Array, failure?: string): P
 const runsOf = (host: Host) => host.runs.filter((command) => command === LOG).length;
 const linesOf = (host: Host) => host.agent.hostServices.explanationOf(["web"]);
 
-Deno.test("explain runs once when the check begins to fail, and its output ends with the failure", async () => {
+Deno.test("explain runs when the check begins to fail, and its output ends with the failure", async () => {
   const host = await failingHost();
   deepEqual(await print(host, `\x1b[31m${TRACEBACK.join("\n\n")}\n`, "exit status 3"), TRACEBACK);
-  await host.after(120_000);
-  equal(runsOf(host), 1);
   const report = host.agent.reporter.report();
   ok(statusText(report, 80, (_, text) => text).includes(TRACEBACK.map((line) => `  | ${line}\n`).join("")));
   deepEqual(guestView(REPORT, report).serviceChecks![0]!.explanation!.lines, [HIDDEN]);
@@ -54,8 +52,47 @@ Deno.test("explain runs again on request, but not twice at once, and not within 
   deepEqual([runsOf(host), linesOf(host)], [2, ["old"]]);
   deepEqual(await print(host, "new"), ["new"]);
   host.agent.hostServices.explain(["db"]);
-  await host.after(10_000);
+  await host.after(5_000);
   equal(runsOf(host), 2);
+});
+
+Deno.test("explain runs every 10 s while a failure is new, later every minute, and not after its end", async () => {
+  const host = await failingHost();
+  await print(host, "GET / 200");
+  await host.after(10_000);
+  deepEqual(await print(host, "Address already in use"), ["Address already in use"]);
+  host.hanging.clear();
+  await host.after(115_000);
+  equal(runsOf(host), 13);
+  await host.after(600_000);
+  equal(runsOf(host), 23);
+  host.failing.clear();
+  await host.after(120_000);
+  equal(runsOf(host), 23);
+});
+
+Deno.test("a check that flaps keeps the explanation of its last failure, until it is steady", async () => {
+  const host = await failingHost();
+  const kept = () => host.agent.reporter.report().serviceChecks![0]!.explanation?.lines;
+  for (const line of ["first", "second", "third"]) {
+    host.failing.add("web");
+    await host.after(3_000);
+    await print(host, line);
+    host.failing.clear();
+    equal(await host.after(30_000), "web");
+    deepEqual(kept(), line === "third" ? [line] : undefined);
+  }
+  await host.after(300_000);
+  deepEqual([kept(), runsOf(host)], [undefined, 3]);
+});
+
+Deno.test("the line about the process comes first, also after a long log", async () => {
+  const host = await failingHost();
+  const log = Array.from({ length: 5_000 }, (_, i) => `line ${i}`);
+  const lines = await print(host, [...log, "serf: the process was killed [killed 500 ms]"].join("\n"));
+  deepEqual(lines, ["serf: the process was killed", ...log.slice(-19)]);
+  const { explanation } = guestView(REPORT, host.agent.reporter.report()).serviceChecks![0]!;
+  deepEqual([explanation.lines, explanation.process], [[HIDDEN], "killed"]);
 });
 
 Deno.test("explain is ended after 5 s, and says so, as it does if it prints nothing", async () => {

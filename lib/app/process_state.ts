@@ -1,0 +1,160 @@
+/** Tells the state of an application's process, from what systemd has recorded. It needs no D-Bus. */
+import { attempt } from "../base/attempt.ts";
+import type { Platform } from "../platform/platform.ts";
+import { encodeProcessLine, type ProcessFacts } from "../services/process_line.ts";
+import { RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
+import { outputOf } from "./shell.ts";
+
+/** The messages of systemd about a unit, by their ids in `sd-messages.h`. */
+const KINDS = {
+  "39f53479d3a045ac8e11786248231fbf": "started",
+  "de5b426a63be47a7b6ac3eaac82e2f6f": "stopped",
+  "9d1aaa27d60140bd96365438aad20286": "stopped",
+  "98e322203f7a4ed290d09fe03c09fe15": "exited",
+  "7ad2d189f7e94e70a38c781354912448": "succeeded",
+  "d9b373ed55a64feb8242e02dbe79a49c": "failed",
+  "5eb03494b6584870a536b337290809b3": "restarted",
+} as const;
+/** A crash and its restart have up to seven messages. */
+const MESSAGES_MAX = 40;
+/** After this time, the end of the previous process no longer explains why a check fails. */
+const RECENT_END_MS = 60_000;
+/** `serf app add` gives the agent the check first, and starts the process within this time. */
+const SETUP_MS = 10_000;
+/** A shell exits with this number plus that of the signal which has ended its command. */
+const SIGNAL_BASE = 128;
+const SIGKILL = 9;
+
+/** The fields of an entry in the journal. */
+export type Message = Readonly<Record<string, unknown>>;
+
+export interface UnitRecords {
+  /** The oldest first. */
+  readonly messages: readonly Message[];
+  /** Undefined if no process runs. */
+  readonly startedAtMs: number | undefined;
+  /** When `serf app add` has written the unit. */
+  readonly writtenAtMs: number | undefined;
+}
+
+/** An end of the process that nobody has asked for. */
+interface End {
+  readonly atMs: number;
+  readonly state: "exited" | "killed" | "out-of-memory";
+  readonly text: string;
+}
+
+/** What has happened since somebody last started or stopped the unit. */
+interface Course {
+  stoppedAtMs?: number;
+  end?: End;
+  restarts?: number;
+}
+
+/**
+ * The output of `explain` for a process.
+ * @param log the lines of the run that has failed.
+ */
+export async function explanationLines(
+  service: string,
+  log: readonly { readonly atUs: number; readonly text: string }[],
+  platform: Pick<Platform, "runScript" | "clock">,
+): Promise<string[]> {
+  const facts = processFacts(await readRecords(service, platform), platform.clock.wallMs());
+  // The log of a process that somebody has stopped shows no fault.
+  const shown = facts.state === "stopped" ? [] : log;
+  return [...shown.map(({ atUs, text }) => `${timeText(atUs / 1_000)} ${text}`), encodeProcessLine(facts)];
+}
+
+export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts {
+  const { messages, startedAtMs, writtenAtMs = -Infinity } = records;
+  const { stoppedAtMs, end, restarts = 0 } = courseOf(messages);
+  const since = (state: ProcessFacts["state"], atMs: number, text: string) => {
+    return { state, ageMs: nowMs - atMs, text };
+  };
+  const history = end && `${end.text} at ${timeText(end.atMs)}. ${restartsText(restarts)}`;
+  if (end !== undefined && (startedAtMs === undefined || nowMs - end.atMs < RECENT_END_MS)) {
+    return since(end.state, end.atMs, history!);
+  }
+  const isBeingAdded = nowMs - writtenAtMs < SETUP_MS && writtenAtMs <= nowMs;
+  if (isBeingAdded && writtenAtMs > Math.max(startedAtMs ?? 0, stoppedAtMs ?? 0)) {
+    return since("running", writtenAtMs, `was set up at ${timeText(writtenAtMs)}, and starts`);
+  }
+  if (stoppedAtMs !== undefined && stoppedAtMs >= (startedAtMs ?? 0)) {
+    return since("stopped", stoppedAtMs, `was stopped at ${timeText(stoppedAtMs)}`);
+  }
+  if (startedAtMs === undefined) return since("stopped", nowMs, "has not been started");
+  const earlier = history === undefined ? "" : `. The one before ${history}`;
+  return since("running", startedAtMs, `was started at ${timeText(startedAtMs)}, and runs${earlier}`);
+}
+
+async function readRecords(service: string, platform: Pick<Platform, "runScript">): Promise<UnitRecords> {
+  // systemd makes this directory for each start. If the process ends after this look, the journal tells that.
+  const startedAtMs = modifiedAtMs(`/run/${RUNTIME_PARENT}/${service}`);
+  // No process can forge the field _PID.
+  const matches = `_PID=1 UNIT=${service}.service`;
+  const options = `--quiet --boot --output=json --lines=${MESSAGES_MAX}`;
+  const output = await outputOf(`journalctl ${options} ${matches}`, platform);
+  return {
+    // Warnings of journalctl are no JSON.
+    messages: output.split("\n").map((line) => attempt(() => JSON.parse(line) as Message) ?? {}),
+    startedAtMs,
+    writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
+  };
+}
+
+function modifiedAtMs(path: string): number | undefined {
+  return attempt(() => Deno.lstatSync(path).mtime?.getTime());
+}
+
+function courseOf(messages: readonly Message[]): Course {
+  let course: Course = {};
+  // systemd 252 also logs its own restarts as a stop and a start.
+  let isRestarting = false;
+  for (const message of messages) {
+    const kind = KINDS[String(message["MESSAGE_ID"]) as keyof typeof KINDS];
+    const atMs = Number(message["__REALTIME_TIMESTAMP"]) / 1_000;
+    if (kind === "restarted") {
+      course.restarts = Number(message["N_RESTARTS"]) || 0;
+      isRestarting = true;
+    } else if (kind === "started") {
+      if (!isRestarting) course = {};
+      isRestarting = false;
+    } else if (kind === "stopped") {
+      if (!isRestarting) course = { stoppedAtMs: atMs };
+    } else if (course.stoppedAtMs === undefined) {
+      const end = endOf(kind, message);
+      if (end !== undefined) course.end = { ...end, atMs };
+    }
+  }
+  return course;
+}
+
+function endOf(kind: string | undefined, message: Message): Omit<End, "atMs"> | undefined {
+  if (kind === "succeeded") return { state: "exited", text: "exited with code 0" };
+  if (kind === "failed") return failedUnitEnd(String(message["UNIT_RESULT"]));
+  if (kind !== "exited" || message["COMMAND"] !== "ExecStart") return undefined;
+  const status = Number(message["EXIT_STATUS"]);
+  const signal = message["EXIT_CODE"] === "exited" ? status - SIGNAL_BASE : status;
+  if (signal === SIGKILL) return { state: "killed", text: "was killed by SIGKILL" };
+  // The numbers of the standard signals end at 31.
+  const isSignal = signal > 0 && signal <= 31;
+  return { state: "exited", text: isSignal ? `was ended by signal ${signal}` : `exited with code ${status}` };
+}
+
+/** @returns undefined if the message before it has told more. */
+function failedUnitEnd(result: string): Omit<End, "atMs"> | undefined {
+  if (result === "oom-kill") return { state: "out-of-memory", text: "was killed for lack of memory" };
+  if (["exit-code", "signal", "core-dump"].includes(result)) return undefined;
+  return { state: "exited", text: `failed with systemd's result '${result}'` };
+}
+
+function restartsText(count: number): string {
+  if (count === 0) return "It had not ended before";
+  return `systemd has restarted it ${count === 1 ? "once" : `${count} times`}`;
+}
+
+/** Such as `2026-12-24T01:42:10Z`. */
+function timeText(atMs: number): string {
+  return new Date(atMs).toISOString().replace(/\.\d+/, "");
+}

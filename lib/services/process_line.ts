@@ -1,0 +1,26 @@
+/**
+ * The line with which a command `explain` tells the state of the checked process. The command prints it last, where no
+ * cut of a long output removes it. `serf app` writes such commands.
+ */
+import { PROCESS_LINE_START, PROCESS_STATES, type ProcessState } from "../health/service_checks.ts";
+
+export interface ProcessFacts {
+  readonly state: ProcessState;
+  /** For how long the process has been in this state. */
+  readonly ageMs: number;
+  /** The words after "the process". */
+  readonly text: string;
+}
+
+const LINE = new RegExp(`^${PROCESS_LINE_START}(.+) \\[([a-z-]+) (\\d{1,15}) ms\\]$`);
+
+export function encodeProcessLine({ state, ageMs, text }: ProcessFacts): string {
+  return `${PROCESS_LINE_START}${text} [${state} ${Math.max(0, Math.round(ageMs))} ms]`;
+}
+
+/** @returns undefined for any other line. */
+export function decodeProcessLine(line: string): ProcessFacts | undefined {
+  const [, text = "", word, age] = LINE.exec(line) ?? [];
+  const state = PROCESS_STATES.find((each) => each === word);
+  return state && { state, ageMs: Number(age), text };
+}
