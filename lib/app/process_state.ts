@@ -1,7 +1,7 @@
 /** Tells the state of an application's process, from what systemd has recorded. It needs no D-Bus. */
 import { attempt } from "../base/attempt.ts";
+import { encodeProcessLine, type ProcessFacts } from "../base/process_line.ts";
 import type { Platform } from "../platform/platform.ts";
-import { encodeProcessLine, type ProcessFacts } from "../services/process_line.ts";
 import { RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
 import { outputOf } from "./shell.ts";
 

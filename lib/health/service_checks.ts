@@ -1,14 +1,9 @@
 /** The state of an agent's checks of its services, as a part of its report. See checks.md. */
+import { PROCESS_STATES } from "../base/process_line.ts";
 import { described, FLAG, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES } from "../base/service_copy.ts";
 import { durationText } from "./text.ts";
 import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
-
-/** The three in the middle say how it has ended by itself, within the last minute or for good. */
-export const PROCESS_STATES = ["stopped", "exited", "killed", "out-of-memory", "running"] as const;
-export type ProcessState = typeof PROCESS_STATES[number];
-/** How the line of an explanation begins that tells the state of the process. */
-export const PROCESS_LINE_START = "serf: the process ";
 
 /** What the command `explain` of a check has printed. */
 export const EXPLANATION = objectOf({

@@ -2,12 +2,12 @@
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
+import { decodeProcessLine, PROCESS_LINE_START } from "../base/process_line.ts";
 import { Timer } from "../base/timer_heap.ts";
-import { type Explanation, PROCESS_LINE_START } from "../health/service_checks.ts";
+import type { Explanation } from "../health/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
 import { readableOutput } from "../support/last_line.ts";
 import { OutputTail } from "../support/output_tail.ts";
-import { decodeProcessLine } from "./process_line.ts";
 
 const TIMEOUT_MS = 5_000;
 /** The shortest time from the start of one run to the start of the next. A check can fail five times a second. */

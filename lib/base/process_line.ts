@@ -2,7 +2,12 @@
  * The line with which a command `explain` tells the state of the checked process. The command prints it last, where no
  * cut of a long output removes it. `serf app` writes such commands.
  */
-import { PROCESS_LINE_START, PROCESS_STATES, type ProcessState } from "../health/service_checks.ts";
+
+/** `exited`, `killed` and `out-of-memory` also hold for a process that was restarted after such an end a moment ago. */
+export const PROCESS_STATES = ["stopped", "exited", "killed", "out-of-memory", "running"] as const;
+export type ProcessState = typeof PROCESS_STATES[number];
+
+export const PROCESS_LINE_START = "serf: the process ";
 
 export interface ProcessFacts {
   readonly state: ProcessState;
