@@ -26,6 +26,8 @@ export interface Schema<T = unknown> {
   readonly required?: readonly string[];
   /** The schema of all fields that are not in `properties`; false if no other fields are allowed. */
   readonly additionalProperties?: Schema | false;
+  /** Not part of JSON Schema. See {@linkcode storedAs}. */
+  readonly storedName?: string;
 }
 
 type Properties = Readonly<Record<string, Schema>>;
@@ -44,6 +46,14 @@ export const NUMBER: Schema<number> = { type: "number" };
 /** Adds a description to a schema. @param description one sentence. */
 export function described<T>(schema: Schema<T>, description: string): Schema<T> {
   return { ...schema, description };
+}
+
+/**
+ * For a field that has another name in messages and files than in the code, because released versions read that name.
+ * {@linkcode repair} and {@linkcode readStored} translate it, and {@linkcode toStored} translates it back.
+ */
+export function storedAs<T>(storedName: string, schema: Schema<T>): Schema<T> {
+  return { ...schema, storedName };
 }
 
 /** @param values the last one is the default of {@linkcode repair}. */
@@ -101,11 +111,26 @@ export function repair(schema: Schema, value: unknown, limits = REPAIR_LIMITS): 
   }
   const fields: Record<string, unknown> = {};
   for (const key in properties) {
-    if (Object.hasOwn(source, key) || required!.includes(key)) {
-      fields[key] = repair(properties[key]!, source[key], limits);
+    const { storedName = key } = properties[key]!;
+    if (Object.hasOwn(source, storedName) || required!.includes(key)) {
+      fields[key] = repair(properties[key]!, source[storedName], limits);
     }
   }
   return fields;
+}
+
+/** A value as messages and files have it: with only the fields of its schema, under their stored names. */
+export function toStored<T>(schema: Schema<T>, value: NoInfer<T> | undefined): unknown;
+export function toStored({ items, properties }: Schema, value: unknown): unknown {
+  if (items !== undefined && Array.isArray(value)) return value.map((item) => toStored(items, item));
+  if (properties === undefined || typeof value !== "object" || value === null) return value;
+  const stored: Record<string, unknown> = {};
+  for (const key in properties) {
+    const { storedName = key } = properties[key]!;
+    const field = (value as Record<string, unknown>)[key];
+    if (field !== undefined) stored[storedName] = toStored(properties[key]!, field);
+  }
+  return stored;
 }
 
 /**
@@ -122,11 +147,14 @@ export function readStored<T>(schema: Schema<T>, value: unknown): T | undefined 
 function hasTypes({ type, items, properties, additionalProperties }: Schema, value: unknown): boolean {
   if (Array.isArray(value)) return type === "array" && value.every((item) => hasTypes(items!, item));
   if (typeof value !== "object") return type === typeof value as string;
-  return type === "object" && value !== null && Object.entries(value).every(([key, field]) => {
-    const schema = properties !== undefined && Object.hasOwn(properties, key)
-      ? properties[key]
-      : additionalProperties;
-    return !schema || hasTypes(schema, field);
+  if (type !== "object" || value === null) return false;
+  const fields = value as Record<string, unknown>;
+  if (properties === undefined) {
+    return Object.values(fields).every((field) => hasTypes(additionalProperties as Schema, field));
+  }
+  return Object.entries(properties).every(([key, schema]) => {
+    const { storedName = key } = schema;
+    return !Object.hasOwn(fields, storedName) || hasTypes(schema, fields[storedName]);
   });
 }
 

@@ -2,7 +2,7 @@
  * Builds the deployments of an agent, and connects their parts. architecture.md follows a deployment through them.
  *
  * Each folder imports only those before it. The named file says what its folder does: model/revision.ts,
- * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/host_files.ts, host/host.ts,
+ * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/set_keeper.ts, host/host.ts,
  * rollback/history.ts, leader/leader.ts, status/survey.ts.
  */
 import { errorText } from "../base/error_text.ts";
@@ -292,7 +292,7 @@ export class Deployments implements RunAdmitter {
 
   /** Warns of new values that are older than what this host has run, and starts the catch-ups that are due. */
   #onValues(entries: readonly RetainedEntry[]): void {
-    for (const { name, place: revision, from, isDeleted } of entries) {
+    for (const { name, revision, from, isDeleted } of entries) {
       const last = newestRevision(this.#records.of(name));
       if (
         isDeleted || !last || !isNewer(last, revision) || this.#state.retainedHandlersOf(name).length === 0

@@ -15,6 +15,8 @@ export interface LineFormat<Line> {
   readonly header: string;
   /** @param line any JSON. @returns undefined for a damaged line. */
   read(line: unknown): Line | undefined;
+  /** The JSON value for a line. The default is the line itself. */
+  write?(line: Line): unknown;
   /** What the file has, as the subject of a sentence. */
   readonly subject: string;
   /** What follows from a damage. */
@@ -26,6 +28,7 @@ export interface LineFormat<Line> {
 export class LineFile<Line> {
   /** The valid lines that the file had when it was opened. */
   readonly saved: Line[];
+  readonly #format: LineFormat<Line>;
   readonly #clock: Clock;
   readonly #file: StateFile;
   #hasFailed = false;
@@ -46,10 +49,11 @@ export class LineFile<Line> {
     if (!isWhole && text !== "") {
       logger.log(LogLevel.warn, `agent: ${storage.path} is damaged. ${format.damageText}`);
     }
+    this.#format = format;
     this.#clock = clock;
     this.#file = new StateFile(clock, storage, {
       flushMs: format.flushMs ?? 0,
-      content: () => new TextEncoder().encode(header + textOf(all())),
+      content: () => new TextEncoder().encode(header + this.#textOf(all())),
       bytesMax: () => BYTES_MAX,
       onWritten: (_mode, error) => {
         if (error !== undefined && !this.#hasFailed) {
@@ -65,7 +69,7 @@ export class LineFile<Line> {
   }
 
   append(lines: readonly Line[]): void {
-    this.#file.append(new TextEncoder().encode(textOf(lines)));
+    this.#file.append(new TextEncoder().encode(this.#textOf(lines)));
   }
 
   /** Makes the next write replace the file. */
@@ -88,8 +92,8 @@ export class LineFile<Line> {
   close(): void {
     this.#file.close();
   }
-}
 
-function textOf(lines: readonly unknown[]): string {
-  return lines.map((line) => `${JSON.stringify(line)}\n`).join("");
+  #textOf(lines: readonly Line[]): string {
+    return lines.map((line) => `${JSON.stringify(this.#format.write?.(line) ?? line)}\n`).join("");
+  }
 }

@@ -1,7 +1,7 @@
 /** The requests between members about the files of deployments. Members before 1.5.0 reply with the defaults. */
-import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
+import { FLAG, listOf, NUMBER, objectOf, type Of, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../files/file_set.ts";
-import { REVISION } from "../model/revision.ts";
+import { REVISION_FIELD } from "../model/revision.ts";
 
 /** A set with which a member has run a version. */
 const KNOWN_SET = objectOf({
@@ -19,9 +19,9 @@ export type KnownSet = Of<typeof KNOWN_SET>;
  */
 export const FIND = {
   kind: "files-find",
-  request: objectOf({ name: TEXT, version: TEXT, id: TEXT, place: REVISION }, ["id", "place"]),
-  /** `placed` is the set with this id, or else that of the deployment with this revision, which can be empty. */
-  reply: objectOf({ placed: FILE_SET, sets: listOf(KNOWN_SET) }, ["placed"]),
+  request: objectOf({ name: TEXT, version: TEXT, id: TEXT, revision: REVISION_FIELD }, ["id", "revision"]),
+  /** `match` is the set with this id, or else that of the deployment with this revision, which can be empty. */
+  reply: objectOf({ match: storedAs("placed", FILE_SET), sets: listOf(KNOWN_SET) }, ["match"]),
 };
 export type FindRequest = Of<typeof FIND.request>;
 export type FindReply = Of<typeof FIND.reply>;

@@ -72,7 +72,7 @@ export class SetKeeper {
     const takesFiles = (name: string) => options.handlersOf(name).some(({ files }) => files);
     this.#options = options;
     this.search = new SetSearch(cluster);
-    this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.place);
+    this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.revision);
     this.#retention = new SetRetention({
       clock,
       logger,
@@ -151,8 +151,8 @@ export class SetKeeper {
 
   /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
   forRun(request: RunRequest): RunSetFetcher {
-    const [, awaited] = [...this.#awaited].find(([{ place }]) => isSameRevision(place, request.revision)) ??
-      [];
+    const isRequested = ({ revision }: RetainedEntry) => isSameRevision(revision, request.revision);
+    const [, awaited] = [...this.#awaited].find(([value]) => isRequested(value)) ?? [];
     return request.trigger === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(request);
   }
 
@@ -219,9 +219,9 @@ export class SetKeeper {
       awaited.close();
     }
     if (this.sets === undefined) return;
-    for (const { name, place } of this.#options.retained.table.values) {
-      const set = this.#setAt(name, place);
-      if (set !== undefined) this.#valueSets.add(name, place, set);
+    for (const { name, revision } of this.#options.retained.table.values) {
+      const set = this.#setAt(name, revision);
+      if (set !== undefined) this.#valueSets.add(name, revision, set);
     }
     this.#claims.review();
   }
@@ -258,7 +258,7 @@ export class SetKeeper {
     const request = {
       name,
       version: versionIn({ payload }).version,
-      ...isOrdered(revision) && { place: revision! },
+      ...isOrdered(revision) && { revision: revision! },
     };
     if (this.#keepsSets()) await this.#claims.open();
     if (files) return await this.search.byId({ ...request, id: files }, from);
@@ -271,20 +271,20 @@ export class SetKeeper {
   /** The set of the deployment with this revision, if this host knows it. */
   #setAt(name: string, revision: Revision | undefined): FileSet | undefined {
     const run = this.#options.records.of(name).runs.findLast((run) =>
-      run.files && isSameRevision(run.place, revision)
+      run.files && isSameRevision(run.revision, revision)
     );
     return this.#valueSets.at(name, revision) ?? run?.files;
   }
 
   /** Tells another member which sets this one knows. See {@linkcode FIND}. */
-  #find({ name, version, id, place }: FindRequest): FindReply {
+  #find({ name, version, id, revision }: FindRequest): FindReply {
     const uses = usesOf(this.#options.records.markedRuns(name)).filter((use) => use.version === version);
-    const placed = id === undefined
-      ? this.#setAt(name, place)
+    const match = id === undefined
+      ? this.#setAt(name, revision)
       : this.#claims.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
     const sets = firstOfEachSet(uses.reverse()).slice(0, KNOWN_MAX)
       .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
-    return { ...placed && { placed }, sets };
+    return { ...match && { match }, sets };
   }
 
   /** See {@linkcode CHANGES}. @returns none if this host does not have both sets. */
@@ -299,7 +299,7 @@ export class SetKeeper {
 
   #retainedSet(name: string): FileSet | undefined {
     const value = this.#options.retained.table.valueOf(name);
-    return value && unlessEmpty(this.#setAt(name, value.place));
+    return value && unlessEmpty(this.#setAt(name, value.revision));
   }
 
   /** True if the records or the retained values need a set. */

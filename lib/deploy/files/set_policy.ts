@@ -20,9 +20,9 @@ export interface SetUse {
 export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
   // A run without a revision is as new as those before it.
   let highest = 0;
-  const stamps = runs.map(({ place }) => {
-    highest = Math.max(highest, place?.stamp ?? 0);
-    return place?.stamp ?? highest;
+  const stamps = runs.map(({ revision }) => {
+    highest = Math.max(highest, revision?.stamp ?? 0);
+    return revision?.stamp ?? highest;
   });
   return runs.flatMap(({ recorded: { files: set }, version, state, isTakenBack }, index) => {
     if (set === undefined || version === undefined) return [];

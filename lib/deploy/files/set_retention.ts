@@ -72,7 +72,7 @@ export class SetRetention {
     const lastRunMs = records.of(name).runs.at(-1)?.atMs ?? 0;
     // A deletion before the last roll-out says nothing about the files of that roll-out.
     if (
-      entry?.isDeleted && (entry.atMs >= lastRunMs || uses.every(({ stamp }) => stamp < entry.place.stamp))
+      entry?.isDeleted && (entry.atMs >= lastRunMs || uses.every(({ stamp }) => stamp < entry.revision.stamp))
     ) return true;
     // A host can boot with its clock in 1970. The handler was not removed before its last run.
     const sinceMs = Math.max(this.#unusedSinceMs(name), lastRunMs);

@@ -33,7 +33,7 @@ export class SetSearch {
     const isEnough = (replies: readonly FindReply[]) => exactMatchIn(replies) !== undefined;
     const members = this.#members().slice(0, REPEATED_MAX);
     const replies = [...(await this.#ask(FIND, request, members, isEnough)).values()];
-    return exactMatchIn(replies) ?? replies.flatMap(({ placed }) => placed ?? []).find(isEmptySet);
+    return exactMatchIn(replies) ?? replies.flatMap(({ match }) => match ?? []).find(isEmptySet);
   }
 
   /**
@@ -42,14 +42,14 @@ export class SetSearch {
    */
   async byId(request: FindRequest, likely: string): Promise<FileSet | undefined> {
     const { roster, calls } = this.#cluster;
-    const isNamed = ({ placed }: FindReply) =>
-      placed !== undefined && placed.id === request.id && isValidSet(placed);
+    const isNamed = ({ match }: FindReply) =>
+      match !== undefined && match.id === request.id && isValidSet(match);
     for (const member of [roster.localMember().name, likely]) {
       const reply = await calls.ask(member, FIND, request);
-      if (reply !== undefined && isNamed(reply)) return reply.placed;
+      if (reply !== undefined && isNamed(reply)) return reply.match;
     }
     const replies = await this.#ask(FIND, request, this.#members(), (all) => all.some(isNamed));
-    return [...replies.values()].find(isNamed)?.placed;
+    return [...replies.values()].find(isNamed)?.match;
   }
 
   /** The set that other hosts have taken for this deployment, or else the newest one for its version. */
@@ -120,7 +120,7 @@ export class SetSearch {
 }
 
 function exactMatchIn(replies: readonly FindReply[]): FileSet | undefined {
-  return replies.find(({ placed }) => placed !== undefined && isValidSet(placed))?.placed;
+  return replies.find(({ match }) => match !== undefined && isValidSet(match))?.match;
 }
 
 function knownIn(replies: readonly FindReply[]): KnownSet[] {

@@ -2,15 +2,15 @@
  * Remembers which set belongs to each retained value. The value has no field for that, and its run drops out of the
  * record after later runs.
  */
-import { listOf, objectOf, type Of } from "../../base/schema.ts";
+import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../files/file_set.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
-import { isSameRevision, REVISION, type Revision } from "../model/revision.ts";
+import { isSameRevision, type Revision, REVISION_FIELD } from "../model/revision.ts";
 import { VALUES_MAX } from "../retained/retained_table.ts";
 import { isEmptySet } from "./empty_set.ts";
 
 const PREFIX = "files of ";
-const SETS_BY_REVISION = listOf(objectOf({ place: REVISION, set: FILE_SET }));
+const SETS_BY_REVISION = listOf(objectOf({ revision: REVISION_FIELD, set: FILE_SET }));
 /** Room for each retained value, and for as many roll-outs that are not retained yet. */
 const NAMES_MAX = 2 * VALUES_MAX;
 
@@ -37,17 +37,17 @@ export class ValueSets {
   }
 
   at(name: string, revision: Revision | undefined): FileSet | undefined {
-    return this.#byName.get(name)?.find((each) => isSameRevision(each.place, revision))?.set;
+    return this.#byName.get(name)?.find((each) => isSameRevision(each.revision, revision))?.set;
   }
 
   add(name: string, revision: Revision, set: FileSet): void {
     if (this.at(name, revision) !== undefined) return;
     const retained = this.#retainedRevision(name);
-    const kept = (this.#byName.get(name) ?? []).filter((each) => isSameRevision(each.place, retained));
+    const kept = (this.#byName.get(name) ?? []).filter((each) => isSameRevision(each.revision, retained));
     // The map is in the order of the last changes.
     this.#byName.delete(name);
-    this.#byName.set(name, [...kept, { place: revision, set }]);
-    this.#extras.set(PREFIX + name, this.#byName.get(name));
+    this.#byName.set(name, [...kept, { revision, set }]);
+    this.#extras.set(PREFIX + name, toStored(SETS_BY_REVISION, this.#byName.get(name)));
     if (this.#byName.size > NAMES_MAX) this.#forgetOldest();
   }
 

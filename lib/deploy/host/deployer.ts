@@ -95,7 +95,7 @@ export class Deployer {
     retained.requestSync();
     handlers.startAll();
     if (!records.isSaved) return;
-    const values = retained.table.values.sort((a, b) => a.place.stamp - b.place.stamp);
+    const values = retained.table.values.sort((a, b) => a.revision.stamp - b.revision.stamp);
     const waitMs = Math.min(
       ...values.map((value) => this.#catchUp(value)),
       waiting.length > 0 ? LATE_CHECKS_MS : Infinity,
@@ -263,7 +263,7 @@ export class Deployer {
     const deployment = this.#state.deploymentStateOf(value.name);
     const isDue = (handler: EventHandler) =>
       runVerdict(catchUpWith(value), handler, deployment).action !== "skip";
-    return deployment.openRevisions.some((revision) => isSameRevision(revision, value.place)) ||
+    return deployment.openRevisions.some((revision) => isSameRevision(revision, value.revision)) ||
       deployment.value === value &&
         this.#state.retainedHandlersOf(value.name).some((handler) => handler.files && isDue(handler));
   }
@@ -312,15 +312,15 @@ export class Deployer {
    */
   #recover(record: NameRecord, recorded: RecordedRun): void {
     const { clock, records } = this.#host;
-    const { restart, state, payload = "", place, by, from, changedAtMs } = recorded;
-    if (restart === undefined || place === undefined || state === "running") {
+    const { restart, state, payload = "", revision, by, from, changedAtMs } = recorded;
+    if (restart === undefined || revision === undefined || state === "running") {
       // A catch-up that lacked only its checks still succeeds if they pass late.
       const cause = recorded.way === "catch-up" && state === "checking" ? "checks" : AGENT_ENDED.cause;
       return records.put(record, { ...recorded, state: "failed", failure: AGENT_ENDED.text, cause });
     }
     const trigger = recorded.way === "rollout" ? "rollout" : "catch-up";
     const run = this.#open(
-      { trigger, name: record.name, payload, lTime: "0", revision: place, by, from },
+      { trigger, name: record.name, payload, lTime: "0", revision, by, from },
       recorded,
     );
     void this.#stepsOf(run).resume(restart, clock.wallMs() - changedAtMs)

@@ -7,7 +7,7 @@ import {
   belongsTo,
   byRevision,
   changesGoodVersion,
-  eventPlaceOf,
+  eventRevisionOf,
   type GoodVersion,
   goodVersionOf,
   type Intent,
@@ -46,11 +46,13 @@ export class HostHistory {
   runsOf(name: string, marked: readonly MarkedRun[] = this.#host.records.markedRuns(name)): PastRun[] {
     const { releases, marks } = this.#host.records.releases.of(name);
     const runs: PastRun[] = marked.map(({ recorded, ...run }) => ({ ...run, ageMs: this.#age(recorded) }));
-    for (const { role, place, version, files, by, from, atMs } of releases) {
+    for (const { role, revision, version, files, by, from, atMs } of releases) {
       if (role !== "current") continue;
-      const release = { place, version, ...files && { files }, by, from };
+      const release = { revision, version, ...files && { files }, by, from };
       const run = { ...release, intent: "release", state: "ok", wasCurrent: true } as const;
-      const before = runs.findLastIndex(({ place }) => place === undefined || !isNewer(place, release.place));
+      const before = runs.findLastIndex(({ revision }) =>
+        revision === undefined || !isNewer(revision, release.revision)
+      );
       const isTakenBack = marks.some((mark) => isMarkedBy(mark, run));
       runs.splice(before + 1, 0, { ...run, isTakenBack, ageMs: this.#age({ atMs }) });
     }
@@ -69,11 +71,11 @@ export class HostHistory {
       isTarget: role !== "other",
     }));
     const others = records.markedRuns(name).flatMap(
-      ({ recorded, intent, place, version, files, by, from }) => {
+      ({ recorded, intent, revision, version, files, by, from }) => {
         const isLogged = recorded.way === "rollout" && recorded.intent !== undefined;
-        if (intent !== "release" || isLogged || place === undefined || version === undefined) return [];
+        if (intent !== "release" || isLogged || revision === undefined || version === undefined) return [];
         return {
-          place,
+          revision,
           version,
           ...files && { files },
           by,
@@ -94,7 +96,7 @@ export class HostHistory {
     if (newest === undefined) return undefined;
     const { targets: _targets, isTarget: _isTarget, ...release } = newest;
     const { releases, marks } = records.releases.of(name);
-    const end = releases.find(({ place }) => isSameRevision(place, release.place))?.end;
+    const end = releases.find(({ revision }) => isSameRevision(revision, release.revision))?.end;
     const runs = records.markedRuns(name);
     const last = runs.findLast((run) => belongsTo(run, release));
     const isMarked = marks.some((mark) => isMarkedBy(mark, { ...release, intent: "release" }));
@@ -135,8 +137,8 @@ export class HostHistory {
   goodVersion(name: string, before?: Revision): GoodVersion | undefined {
     const { retained, records, files } = this.#host;
     const entry = retained.table.valueOf(name);
-    const value = entry && { ...versionIn(entry), ...files.retainedOf(name), place: entry.place };
-    const counts = value !== undefined && (before === undefined || isNewer(before, value.place)) &&
+    const value = entry && { ...versionIn(entry), ...files.retainedOf(name), revision: entry.revision };
+    const counts = value !== undefined && (before === undefined || isNewer(before, value.revision)) &&
       !records.releases.of(name).marks.some((mark) => isMarkedBy(mark, { ...value, intent: "catch-up" }));
     return goodVersionOf(this.runsOf(name), counts ? value : undefined);
   }
@@ -147,8 +149,8 @@ export class HostHistory {
     const run = records.markedRuns(name).findLast(({ recorded, intent }) =>
       recorded.way === "event" && intent === "release"
     );
-    const event = run?.place &&
-      { ...identityOf(run), place: run.place, by: run.by, from: run.from, isRelease: true };
+    const event = run?.revision &&
+      { ...identityOf(run), revision: run.revision, by: run.by, from: run.from, isRelease: true };
     return newestOf([records.releases.lastTurn(name), event].flatMap((turn) => turn ?? []));
   }
 
@@ -166,7 +168,7 @@ export class HostHistory {
     request: RunRequest,
     revision: Revision | undefined,
     files: string,
-  ): { readonly intent?: Intent; readonly eventPlace?: Revision } {
+  ): { readonly intent?: Intent; readonly eventRevision?: Revision } {
     const { trigger, name, intent } = request;
     if (trigger !== "event") {
       return trigger === "catch-up" ? { intent: trigger } : { ...intent && { intent } };
@@ -175,20 +177,20 @@ export class HostHistory {
     const isRelease = changesGoodVersion(identity, this.goodVersion(name, revision), true);
     return {
       intent: isRelease ? "release" : "repair",
-      ...revision === undefined && { eventPlace: this.#placeOfEvent(request) },
+      ...revision === undefined && { eventRevision: this.#revisionOfEvent(request) },
     };
   }
 
   /** An event that has no revision comes after all deployments that the host knows. */
-  #placeOfEvent({ name, lTime }: RunRequest): Revision {
+  #revisionOfEvent({ name, lTime }: RunRequest): Revision {
     const { records, retained } = this.#host;
     const known = [
       newestRevision(records.of(name)),
-      retained.table.get(name)?.place,
+      retained.table.get(name)?.revision,
       records.releases.newestRevision(name),
     ];
-    const stamp = newestOf(known.flatMap((place) => place ? { place } : []))?.place.stamp ?? 0;
-    return eventPlaceOf(stamp, lTime);
+    const stamp = newestOf(known.flatMap((revision) => revision ? { revision } : []))?.revision.stamp ?? 0;
+    return eventRevisionOf(stamp, lTime);
   }
 
   #newestRelease(name: string): KnownRelease | undefined {

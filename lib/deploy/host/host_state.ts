@@ -162,7 +162,7 @@ export class HostState {
     const record = this.#host.records.of(name);
     const cursor = newestRevision(record);
     const run = begunRuns(record).at(-1);
-    const last = run?.currentAt ?? run?.place;
+    const last = run?.currentAt ?? run?.revision;
     return this.handlersOf(name).some(({ onlyIf }) => onlyIf !== undefined) && cursor !== undefined &&
       (last === undefined || isNewer(cursor, last));
   }
@@ -269,10 +269,10 @@ export class HostState {
   #isBehind(name: string, some: readonly EventHandler[]): boolean {
     const { records, handlers } = this.#host;
     const record = records.of(name);
-    const last = begunRuns(record).at(-1)?.place;
+    const last = begunRuns(record).at(-1)?.revision;
     return last !== undefined && some.some((handler) => {
       const position = positionOf(record, handler, handlers.accepting(name));
-      return position === undefined || isNewer(last, position.place);
+      return position === undefined || isNewer(last, position.revision);
     });
   }
 
@@ -291,13 +291,13 @@ export class HostState {
     const record = records.of(name);
     const runs = begunRuns(record);
     const last = runs.at(-1);
-    const newest = newestOf(runs.flatMap((run) => run.place ? [{ run, place: run.place }] : []));
-    if (!newest || !last?.place || !isNewer(newest.place, last.place)) return undefined;
+    const newest = newestOf(runs.flatMap((run) => run.revision ? [{ run, revision: run.revision }] : []));
+    if (!newest || !last?.revision || !isNewer(newest.revision, last.revision)) return undefined;
     if (isSameVersion(newest.run, last) && newest.run.state !== "failed") return undefined;
     const positions = this.handlersOf(name).filter((handler) => deploys(handler, name)).flatMap((handler) =>
       positionOf(record, handler, handlers.accepting(name)) ?? []
     );
-    return positions.some(({ place }) => !isNewer(newest.place, place)) ? newest.run : undefined;
+    return positions.some(({ revision }) => !isNewer(newest.revision, revision)) ? newest.run : undefined;
   }
 
   /** The roll-outs and catch-ups that have begun, but have no record yet, in the form of recorded runs. */
@@ -310,7 +310,7 @@ export class HostState {
         ...nextRun(records.of(name), clock.wallMs()),
         ...set && { files: set },
         way: trigger,
-        place: revision!,
+        revision: revision!,
         ...(intent || trigger === "catch-up") && { intent: intent ?? "catch-up" },
         payload,
         by,

@@ -52,7 +52,7 @@ export class PostRunMonitor {
     const record = records.of(name);
     const last = begunRuns(record).at(-1);
     if (last?.state !== "ok") return;
-    const run = last.place && this.#state.runs.rolloutAt(last.place);
+    const run = last.revision && this.#state.runs.rolloutAt(last.revision);
     if (run?.phase === "ok") {
       void run.end(failure);
       void this.#explanations.fetch(run);

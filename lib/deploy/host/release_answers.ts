@@ -63,7 +63,7 @@ export class ReleaseAnswers {
 
   record(name: string, release: Release, role: Role): void {
     if (!isValidName(name) || !isValidRelease(release)) return;
-    this.#cluster.order.observeStamp(name, release.place.stamp);
+    this.#cluster.order.observeStamp(name, release.revision.stamp);
     this.#host.records.releases.add(name, release, role, this.#host.clock.wallMs());
   }
 

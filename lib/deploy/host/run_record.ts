@@ -110,7 +110,7 @@ export class RunRecord {
   #newRun(deployment: DeploymentState, files: string): RecordedRun {
     const { record, value, wallMs } = deployment;
     const { trigger, payload, by, from } = this.#request;
-    const revision = this.#request.revision ?? (isCopyOf(this.#request, value) ? value!.place : undefined);
+    const revision = this.#request.revision ?? (isCopyOf(this.#request, value) ? value!.revision : undefined);
     const failed = trigger === "catch-up" ? failedAttempt(deployment) : undefined;
     this.#hasBegunBefore = failed !== undefined && !failed.hasNotBegun;
     return {
@@ -119,7 +119,7 @@ export class RunRecord {
       payload,
       by,
       from,
-      ...isOrdered(revision) && { place: revision! },
+      ...isOrdered(revision) && { revision: revision! },
       ...this.#history.reasonOf(this.#request, isOrdered(revision) ? revision : undefined, files),
       ...failed && { retries: failed.retries + 1 },
       // The attempts of a catch-up share one entry, so that they leave room for the earlier payloads.

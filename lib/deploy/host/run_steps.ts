@@ -89,7 +89,7 @@ export class RunSteps {
 
   get #event(): UserEvent {
     const { request } = this.#run;
-    return eventOf({ ...request, place: request.revision! });
+    return eventOf({ ...request, revision: request.revision! });
   }
 
   /**

@@ -20,7 +20,7 @@ import {
   OBSERVE,
   PLAN,
   RELAPSE,
-  RELEASE_LEASE,
+  RETURN_LEASE,
   RUN_ENDED,
   type RunState,
   START,
@@ -87,8 +87,8 @@ export class RolloutTarget {
       return {};
     });
     calls.serve(MARK_CURRENT, (event) => ({ isAdopted: this.#markCurrent(event) }));
-    calls.serve(RELEASE_LEASE, ({ id }) => {
-      this.#leases.onReleased(decodeLeaseId(id));
+    calls.serve(RETURN_LEASE, ({ id }) => {
+      this.#leases.onReturned(decodeLeaseId(id));
       return {};
     });
   }
@@ -116,7 +116,9 @@ export class RolloutTarget {
     const handlers = this.#handlersOf(name);
     const { record, value, openRevisions } = this.#state.deploymentStateOf(name);
     const last = newestOf(
-      [newestRevision(record), value?.place, ...openRevisions].flatMap((place) => place ? [{ place }] : []),
+      [newestRevision(record), value?.revision, ...openRevisions].flatMap((revision) =>
+        revision ? [{ revision }] : []
+      ),
     );
     const current = this.#state.currentVersion(name, files);
     const retained = this.#host.files.retainedOf(name);
@@ -134,7 +136,7 @@ export class RolloutTarget {
       checkMs: checkMsOf(handlers),
       ...handlers.some(({ files }) => files) && { takesFiles: true },
       ...retained && { retained },
-      ...last && { lastStamp: last.place.stamp },
+      ...last && { lastStamp: last.revision.stamp },
       ...current !== undefined && { current },
       ...current !== undefined && this.#state.hasHandlerBehind(name) && { hasHandlerBehind: true },
       ...previous && { previous },
@@ -173,9 +175,9 @@ export class RolloutTarget {
 
   /** Answers START. A repeated request gets the state of the run that the first one has started. */
   #start(request: Of<typeof START.request>): RunState {
-    const { name, payload, lTime, place, files = "", intent, release } = request;
+    const { name, payload, lTime, revision, files = "", intent, release } = request;
     if (!isValidEvent(request)) return UNKNOWN;
-    const known = this.#find(name, place);
+    const known = this.#find(name, revision);
     if (known !== undefined || request.process !== this.#process) return known ?? UNKNOWN;
     const requester = { by: userOf(request.by), from: request.from.slice(0, SENDER_LENGTH_MAX) };
     const rollout: RunRequest = {
@@ -183,7 +185,7 @@ export class RolloutTarget {
       name,
       payload,
       lTime,
-      revision: place,
+      revision,
       files,
       ...requester,
       ...intent && { intent },
@@ -194,7 +196,7 @@ export class RolloutTarget {
       return { step: "failed", failure: failure.text, cause: failure.cause, output: [] };
     }
     // Any target may be the only one that can tell a later host that the retained version has no files.
-    if (intent === "rollback" && files === "") this.#host.files.linkSet(name, place, EMPTY_SET);
+    if (intent === "rollback" && files === "") this.#host.files.linkSet(name, revision, EMPTY_SET);
     const { calls, roster } = this.#cluster;
     const onEnded = () =>
       void calls.ask(request.from, RUN_ENDED, { name, member: roster.localMember().name });
@@ -219,7 +221,7 @@ export class RolloutTarget {
     const run = this.#state.runs.rolloutAt(revision);
     if (run !== undefined) return this.#stateOf(run);
     const recorded = records.of(name).runs.find((each) =>
-      each.way === "rollout" && isSameRevision(each.place, revision)
+      each.way === "rollout" && isSameRevision(each.revision, revision)
     );
     if (recorded === undefined) return undefined;
     const { state: result, failure } = recorded;
@@ -277,8 +279,8 @@ export class RolloutTarget {
       this.#deployer.monitor.fail(name, failureOf(failure, "relapse"));
     }
     this.#deployer.review();
-    const { place } = begunRuns(records.of(name)).at(-1) ?? {};
-    return (place && this.#find(name, place)) ?? UNKNOWN;
+    const { revision } = begunRuns(records.of(name)).at(-1) ?? {};
+    return (revision && this.#find(name, revision)) ?? UNKNOWN;
   }
 
   /**
@@ -295,9 +297,9 @@ export class RolloutTarget {
     const takesFiles = this.#handlersOf(event.name).some((handler) => handler.files);
     const last = begunRuns(records.of(event.name)).at(-1)!;
     const set = last.files ?? (takesFiles ? EMPTY_SET : undefined);
-    if (set !== undefined) files.linkSet(event.name, event.place, set);
+    if (set !== undefined) files.linkSet(event.name, event.revision, set);
     const record = withCursors(records.of(event.name), this.#handlersOf(event.name), event);
-    records.put(record, { ...last, currentAt: event.place });
+    records.put(record, { ...last, currentAt: event.revision });
     void records.save();
     return true;
   }

@@ -78,9 +78,9 @@ function forCatchUp(
   deployment: DeploymentState,
 ): Verdict {
   const { value, openRevisions, hasEvents, wallMs } = deployment;
-  if (!isSameRevision(value?.place, request.revision)) return NEEDLESS;
+  if (!isSameRevision(value?.revision, request.revision)) return NEEDLESS;
   const failed = request.hasBegun ? undefined : failedAttempt(deployment);
-  const ordered = byOrder({ ...request, ...failed && { hasBegun: true } }, position?.place);
+  const ordered = byOrder({ ...request, ...failed && { hasBegun: true } }, position?.revision);
   if (ordered !== RUN) return ordered;
   if (failed !== undefined && !isRepeated(failed, deployment)) return NEEDLESS;
   if (openRevisions.length > 0 || hasEvents) return WAIT;
@@ -101,7 +101,7 @@ function pauseAfter(failed: RecordedRun): number {
 /** The last run, if it was for the retained value and has failed. */
 export function failedAttempt({ record, value }: DeploymentState): RecordedRun | undefined {
   const failed = failedRetainedRun(record);
-  return isSameRevision(failed?.place, value?.place) ? failed : undefined;
+  return isSameRevision(failed?.revision, value?.revision) ? failed : undefined;
 }
 
 /**
@@ -122,16 +122,16 @@ function forEvent(
   { record, value, openRevisions }: DeploymentState,
 ): Verdict {
   const revision = request.revision!;
-  const isCaughtUp = value !== undefined && isNewer(value.place, revision) ||
+  const isCaughtUp = value !== undefined && isNewer(value.revision, revision) ||
     openRevisions.some((other) => isSameRevision(other, revision));
   if (retained && isCaughtUp) return NEEDLESS;
   // An event that still waited at the end of the agent must still run, even if its start was recorded. It is done only
   // after a run that has reached its own end, or after a catch-up.
   const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && causeOf(run) !== "ended";
   const isOwed = request.isRestored &&
-    !record.runs.some((run) => isSameRevision(run.place, revision) && hasRun(run));
+    !record.runs.some((run) => isSameRevision(run.revision, revision) && hasRun(run));
   if (isOwed && !retained) return RUN;
-  return byOrder(isOwed ? { ...request, hasBegun: true } : request, position?.place);
+  return byOrder(isOwed ? { ...request, hasBegun: true } : request, position?.revision);
 }
 
 /** Only the Lamport time can order the event of an older member, or a copy that one has passed on. */
@@ -145,8 +145,8 @@ function forEventWithoutRevision(
   const isLater = ({ lTime }: Position) => BigInt(lTime) > BigInt(request.lTime) && BigInt(lTime) <= time;
   if (value && isLater(value) || position && isLater(position)) return OLDER;
   if (!isCopyOf(request, value)) return RUN;
-  if (openRevisions.some((other) => isSameRevision(other, value!.place))) return NEEDLESS;
-  return byOrder({ ...request, revision: value!.place }, position?.place);
+  if (openRevisions.some((other) => isSameRevision(other, value!.revision))) return NEEDLESS;
+  return byOrder({ ...request, revision: value!.revision }, position?.revision);
 }
 
 /** True if an event without a revision is the one that has set the retained value. */
@@ -164,7 +164,7 @@ export function cursorFor(
   { value }: DeploymentState,
 ): Position | undefined {
   if (revision === undefined) return handler.retained ? value : undefined;
-  return isOrdered(revision) ? { place: revision, lTime } : undefined;
+  return isOrdered(revision) ? { revision, lTime } : undefined;
 }
 
 /**

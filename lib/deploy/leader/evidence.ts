@@ -16,11 +16,11 @@ export interface HostEvidence {
   readonly checks: readonly string[];
   /** The checked services that have had a check before its run, and have none now. */
   readonly lost: readonly string[];
-  /** The drained and checked services that this agent has in DNS, unless the host says that it has taken them out. */
+  /** The drained and checked services that the leader has in DNS for the host, unless the host has taken them out. */
   readonly seen: readonly string[];
-  /** Those that it may be serving: by gossip, or by its own word. */
+  /** The drained and checked services that the host may be serving: gossip has their tags, or its answer lists them. */
   readonly serves: readonly string[];
-  /** Why it fails, by its own word; "" if it does not. */
+  /** Why the host fails, as its last answer says; "" if it does not. */
   readonly failure: string;
   /** True if a deployment runs on it that may interrupt the services of this one. */
   readonly isBusy: boolean;

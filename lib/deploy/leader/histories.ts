@@ -45,7 +45,7 @@ export async function askHistory(
     others: [...answers].filter(([member]) => !targets.has(member)).map(([, answer]) => answer),
     selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
     hasOtherTargets: members.outside.length > 0,
-    value: entry && { ...identityOf(withFiles ?? { version }), place: entry.place },
+    value: entry && { ...identityOf(withFiles ?? { version }), revision: entry.revision },
   });
 }
 

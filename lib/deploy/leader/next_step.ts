@@ -32,8 +32,8 @@ export type LeaderStep =
   | { readonly action: "give-up"; readonly shortage: Shortage }
   /** `canStart` is false if no host is spare, so that the lease would be of no use yet. */
   | { readonly action: "acquire-batch-lease"; readonly claims: readonly string[]; readonly canStart: boolean }
-  | { readonly action: "release-batch-lease" }
-  /** Release both leases for another roll-out, then wait for the targets, and plan again. */
+  | { readonly action: "return-batch-lease" }
+  /** Give both leases back for another roll-out, then wait for the targets, and plan again. */
   | { readonly action: "yield" }
   /** Stop, because a newer deployment has replaced the version on this host. */
   | { readonly action: "resign"; readonly host: string }
@@ -304,7 +304,7 @@ function leaseStep(rollout: RolloutEvidence, { hosts, shortage }: HostChoice): L
     (isAtWork(target.phase) ||
       target.phase === "observing" && target.checks.some((service) => !proven.has(service)));
   if (targets.some(isInBatch)) return isEnding && needed.length > 0 ? { action: "wait" } : undefined;
-  return isEnding || needed.length === 0 ? { action: "release-batch-lease" } : undefined;
+  return isEnding || needed.length === 0 ? { action: "return-batch-lease" } : undefined;
 }
 
 /** What the lease of a batch must claim for this host. @param services only these of its services are considered. */

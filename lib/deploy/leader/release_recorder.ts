@@ -56,7 +56,7 @@ async function olderGoodVersion(
   facts: HostFacts,
 ): Promise<GoodVersion | undefined> {
   const value = leader.retained.table.valueOf(name);
-  if (value !== undefined && (facts.lastStamp ?? 0) <= value.place.stamp) {
+  if (value !== undefined && (facts.lastStamp ?? 0) <= value.revision.stamp) {
     return facts.retained ?? versionIn(value);
   }
   return goodVersionOf((await askMember(leader, member, name, facts))?.runs ?? [], undefined);
@@ -90,12 +90,12 @@ export class ReleaseRecorder {
     const told = [...this.#fleet.facts.values()].flatMap((
       { lastStamp, releaseStamp },
     ) => [lastStamp, releaseStamp]);
-    return order.nextRevision(name, [...told, retained.table.get(name)?.place.stamp]);
+    return order.nextRevision(name, [...told, retained.table.get(name)?.revision.stamp]);
   }
 
   /** For the lease; undefined for a rollback. */
-  get request(): { readonly place: Revision; readonly isRelease: boolean } | undefined {
-    return this.#requested && { place: this.#requested, isRelease: this.#release !== undefined };
+  get request(): { readonly revision: Revision; readonly isRelease: boolean } | undefined {
+    return this.#requested && { revision: this.#requested, isRelease: this.#release !== undefined };
   }
 
   /** Gives a roll-out its position among the requests of its name. Call it before it sends files or waits. */
@@ -128,7 +128,7 @@ export class ReleaseRecorder {
     const from = roster.localMember().name;
     const areFew = targets.join(" ").length <= TARGETS_LENGTH_MAX;
     this.#release = {
-      place: this.#requested,
+      revision: this.#requested,
       version,
       ...files && { files },
       by,
@@ -190,7 +190,7 @@ export class ReleaseRecorder {
     const { name } = this.#settings;
     const requested = this.#requested;
     const newer = targets.map((member) => this.#fleet.facts.get(member)?.lastTurn).find((turn) =>
-      turn !== undefined && requested !== undefined && isNewer(turn.place, requested) &&
+      turn !== undefined && requested !== undefined && isNewer(turn.revision, requested) &&
       (turn.isRelease || !hasYielded) && !isCompatible(identityOf(turn), identityOf(this.#settings))
     );
     if (newer === undefined) return "";

@@ -180,7 +180,7 @@ export class RemoteRun {
   }
 
   #askStatus(): Promise<RunState | undefined> {
-    const { name, place } = this.#event;
-    return this.#cluster.calls.ask(this.#member, STATUS, { ...place, name });
+    const { name, revision } = this.#event;
+    return this.#cluster.calls.ask(this.#member, STATUS, { ...revision, name });
   }
 }

@@ -18,7 +18,7 @@ export async function prepareRetention(
 ): Promise<void> {
   if (plan.isMinority) throw new Error(`It is not retained, because ${MINORITY_TEXT}`);
   const earlier = trackers.filter(({ phase, stamp }) =>
-    phase === "skipped" ? stamp !== undefined : phase === "ok" && stamp !== event.place.stamp
+    phase === "skipped" ? stamp !== undefined : phase === "ok" && stamp !== event.revision.stamp
   );
   const members = [...new Set([...earlier.map(({ member }) => member), ...plan.outside])]
     .filter((member) => !hasLeft(roster.member(member)));

@@ -13,7 +13,13 @@ import type {
   RolloutView,
   SkippedHost,
 } from "../model/progress.ts";
-import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
+import {
+  type RollbackRequest,
+  type RolloutRequest,
+  type Settings,
+  settingsOf,
+  withoutForwardOptions,
+} from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import { identityOf } from "../model/version_identity.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
@@ -43,9 +49,6 @@ export interface RolloutListener {
 
 /** Stops the roll-outs of the name that have one of these targets; undefined stands for all. */
 export type StopOthers = (targets: readonly string[] | undefined) => Promise<void>;
-
-/** A rollback has none of these options. */
-const FORWARD_OFF = { retain: false, skipCurrent: false, autoRollback: false, keepFiles: false };
 
 export class Rollout {
   readonly #leader: LeaderContext;
@@ -93,7 +96,7 @@ export class Rollout {
     request: RollbackRequest,
     stop: StopOthers,
   ): Promise<Rollout> {
-    const settings = settingsOf({ ...request, payload: null, ...FORWARD_OFF });
+    const settings = withoutForwardOptions(settingsOf({ ...request, payload: null }));
     // The history comes first, because it tells which releases still run.
     const history = await askForRollback(leader, settings);
     await stop(history.selected && [...history.selected]);
@@ -227,7 +230,7 @@ export class Rollout {
   /** Its stamp if it is not stopped, and one of its hosts waits for an earlier run; otherwise undefined. */
   get waitingStamp(): number | undefined {
     const isWaiting = !this.#isStopped && this.#state.trackers.some(({ phase }) => phase === "waiting");
-    return isWaiting ? this.#controller.event?.place.stamp : undefined;
+    return isWaiting ? this.#controller.event?.revision.stamp : undefined;
   }
 
   /** The id of the rollback that its failure has started. */
@@ -237,7 +240,7 @@ export class Rollout {
 
   /** The revision of its release; undefined for a repair or a rollback. */
   get release(): Revision | undefined {
-    return this.#recorder.release?.place;
+    return this.#recorder.release?.revision;
   }
 
   /** The revision of its release, unless it is stopped, a repair or a rollback. */
@@ -329,7 +332,7 @@ export class Rollout {
   }
 
   /**
-   * Collects the last results, releases the leases, and publishes the end. With `-auto-rollback`, it transfers the
+   * Collects the last results, gives the leases back, and publishes the end. With `-auto-rollback`, it transfers the
    * leases to the rollback instead.
    */
   async #end(): Promise<void> {
@@ -341,10 +344,10 @@ export class Rollout {
     await Promise.all(state.trackers.map(({ reported }) => reported));
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
     const rollback = rollsBack ? await this.#planOwnRollback() : undefined;
-    if (rollback === undefined) await Promise.all([lease.release(), batchLease.release()]);
+    if (rollback === undefined) await Promise.all([lease.giveBack(), batchLease.giveBack()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
 
-    const isRetained = event !== undefined && retained.table.valueOf(event.name)?.place === event.place;
+    const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;
     deadline.reset();
     this.#files.end();
     this.#rollback = rollback;
@@ -361,12 +364,12 @@ export class Rollout {
 
   /** Plans the rollback of `-auto-rollback`. @returns undefined in doubt, or if it was dismissed meanwhile. */
   async #planOwnRollback(): Promise<Rollout | undefined> {
-    const settings = { ...this.#state.settings, ...FORWARD_OFF, isAutomatic: true };
+    const settings = { ...withoutForwardOptions(this.#state.settings), isAutomatic: true };
     try {
       const history = await askForRollback(this.#leader, settings);
       // A roll-out that a leader of version 1.5.0 has saved has no release.
-      const place = this.#recorder.release?.place ?? this.#controller.event!.place;
-      const mark = takeBackOwn(history, identityOf(settings), place);
+      const revision = this.#recorder.release?.revision ?? this.#controller.event!.revision;
+      const mark = takeBackOwn(history, identityOf(settings), revision);
       const back = await rollbackSettings(this.#leader, settings, history, mark);
       const rollback = await Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
       return this.#isDismissed ? undefined : rollback;

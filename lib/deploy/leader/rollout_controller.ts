@@ -94,7 +94,7 @@ export class RolloutController {
     const { state, fleet, lease, batchLease, isStopped, stop } = this.#context;
     const trackers = new Map(state.trackers.map((target) => [target.member, target]));
     this.#event = event;
-    this.#firstTurn = event.place;
+    this.#firstTurn = event.revision;
     lease.restore(state.plan.targets);
     batchLease.restore(batchClaims);
     state.skip(event, skipped);
@@ -105,11 +105,11 @@ export class RolloutController {
     this.deadline.text = "Waiting for this agent to join its cluster again";
     while (isAlone(roster) && clock.nowMs() < endMs && !isStopped()) await sleep(clock, POLL_MS);
     await lease.confirm();
-    if (fleet.facts.values().some(({ lastStamp = 0 }) => lastStamp > event.place.stamp)) {
+    if (fleet.facts.values().some(({ lastStamp = 0 }) => lastStamp > event.revision.stamp)) {
       stop("Another deployment has begun while the leader was away");
     } else if (awayMs > state.settings.restartMs) {
       stop(`The leader has not returned within ${formatGoDuration(state.settings.restartMs)}`);
-    } else if (lease.lossReason === "") lease.startRenewing(event.place.stamp);
+    } else if (lease.lossReason === "") lease.startRenewing(event.revision.stamp);
     void trackers.get(roster.localMember().name)?.resume(event, Math.max(0, clock.wallMs() - atMs));
     await this.#lead();
   }
@@ -165,7 +165,7 @@ export class RolloutController {
     const overtaken = recorder.overtakenText(state.plan, this.#firstTurn !== undefined);
     if (overtaken !== "") throw new Error(overtaken);
     const revision = recorder.nextRevision();
-    this.#event = { name, payload, lTime: `${order.time}`, place: revision };
+    this.#event = { name, payload, lTime: `${order.time}`, revision };
     this.#firstTurn ??= revision;
     recorder.record(state.plan);
     if (recorder.request !== undefined) lease.setRequest(recorder.request);
@@ -253,10 +253,10 @@ export class RolloutController {
         this.#giveUpIf(holder && this.deadline.forTurn(holder, state.settings));
         return await this.#pause();
       }
-      case "release-batch-lease":
-        return await batchLease.release();
+      case "return-batch-lease":
+        return await batchLease.giveBack();
       case "yield":
-        await this.#releaseLeases();
+        await this.#returnLeases();
         await this.#pause();
         return await this.#waitForTurn(true) ? undefined : "over";
       case "resign":
@@ -290,7 +290,7 @@ export class RolloutController {
   }
 
   /**
-   * Waits for the hosts that have started. It releases the leases as soon as no host needs them, so that a repair need
+   * Waits for the hosts that have started. It gives the leases back as soon as no host needs them, so that a repair need
    * not wait for a handler that hangs.
    */
   async #end({ isFailure, isBusy }: Extract<LeaderStep, { action: "end" }>): Promise<"over" | void> {
@@ -298,14 +298,14 @@ export class RolloutController {
     this.#isFailure ||= isFailure && lease.lossReason === "";
     const needsLease = state.trackers.some((target) => target.needsLease);
     if (!isBusy || this.mustRollBack && !needsLease) return "over";
-    if (!needsLease) await this.#releaseLeases();
+    if (!needsLease) await this.#returnLeases();
     await this.#idle();
   }
 
-  /** Lets other roll-outs go on before this one is over. Otherwise `Rollout` releases the leases at the end. */
-  #releaseLeases(): Promise<unknown> {
+  /** Lets other roll-outs go on before this one is over. Otherwise `Rollout` gives the leases back at the end. */
+  #returnLeases(): Promise<unknown> {
     const { lease, batchLease } = this.#context;
-    return Promise.all([batchLease.release(), lease.release()]);
+    return Promise.all([batchLease.giveBack(), lease.giveBack()]);
   }
 
   /** Retains the payload if the last answers of all targets still allow it. */

@@ -4,7 +4,17 @@
  * that it knows, and `SNAPSHOT.extra` gets all.
  */
 import { attempt } from "../../base/attempt.ts";
-import { FLAG, listOf, NUMBER, objectOf, type Of, readStored, type Schema, TEXT } from "../../base/schema.ts";
+import {
+  FLAG,
+  listOf,
+  NUMBER,
+  objectOf,
+  type Of,
+  readStored,
+  type Schema,
+  TEXT,
+  toStored,
+} from "../../base/schema.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";
 import { HOST_RESULT, type HostResult, ROLLOUT_PLAN, SKIPPED_HOST } from "../model/progress.ts";
 import { RELEASE } from "../model/release.ts";
@@ -57,9 +67,10 @@ export async function saveRollout(
   { extras, records }: LeaderContext,
   saved: SavedRollout | undefined,
 ): Promise<string> {
-  const settings = saved && { ...saved.settings, retain: retainsWith(saved.settings, saved.plan) };
-  extras.set(KEY, saved);
-  const text = saved === undefined ? "" : JSON.stringify(readStored(LEGACY_ROLLOUT, { ...saved, settings }));
+  const legacy = saved &&
+    { ...saved, settings: { ...saved.settings, retain: retainsWith(saved.settings, saved.plan) } };
+  extras.set(KEY, toStored(SAVED_ROLLOUT, saved));
+  const text = legacy === undefined ? "" : JSON.stringify(toStored(LEGACY_ROLLOUT, legacy));
   const faults = await Promise.all([records.saveLeading(text), extras.save()]);
   return faults[0] || faults[1];
 }

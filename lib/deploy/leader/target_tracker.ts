@@ -196,7 +196,7 @@ export class TargetTracker {
   }
 
   #open(event: OrderedEvent): RemoteRun {
-    this.#stamp = event.place.stamp;
+    this.#stamp = event.revision.stamp;
     this.#expected = this.evidence.checks;
     this.#run = new RemoteRun(
       this.#cluster,

@@ -5,7 +5,7 @@
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
-import { type HostFacts, NO_STAMP, PLAN, RELEASE_LEASE } from "../peers/calls.ts";
+import { type HostFacts, NO_STAMP, PLAN, RETURN_LEASE } from "../peers/calls.ts";
 import { type Cluster, isCallable } from "../peers/cluster.ts";
 import { decodeLease, encodeLease, encodeLeaseId, type Lease, LEASE_MS, type LeaseOwner } from "./lease.ts";
 
@@ -44,7 +44,7 @@ export class BatchLease {
   #lease: Lease;
   #state = NO_BATCH_LEASE;
   #renewedMs = -Infinity;
-  /** The requests run one after the other, so that a release never overtakes one. */
+  /** The requests run one after the other, so that the return of the lease never overtakes a request for it. */
   #requests: Promise<unknown> = Promise.resolve();
 
   constructor(cluster: Cluster, { ownerId, name, version, by, from }: LeaseOwner) {
@@ -85,7 +85,7 @@ export class BatchLease {
         this.#renewedMs = this.#cluster.clock.nowMs();
         return undefined;
       }
-      await this.#releaseAtArbiters(refusal.isLost ? undefined : member);
+      await this.#returnToArbiters(refusal.isLost ? undefined : member);
       return refusal.holder && decodeLease(refusal.holder);
     });
   }
@@ -116,9 +116,9 @@ export class BatchLease {
   }
 
   /** Gives the lease back, or leaves its queue. */
-  release(): Promise<void> {
+  giveBack(): Promise<void> {
     this.#state = NO_BATCH_LEASE;
-    return this.#serially(() => this.#releaseAtArbiters());
+    return this.#serially(() => this.#returnToArbiters());
   }
 
   #renew(): Promise<void> {
@@ -159,12 +159,12 @@ export class BatchLease {
   }
 
   /** @param waitingAt a member in whose queue the lease stays. */
-  async #releaseAtArbiters(waitingAt?: string): Promise<void> {
+  async #returnToArbiters(waitingAt?: string): Promise<void> {
     const members = [...this.#asked].filter((member) => member !== waitingAt);
     for (const member of members) this.#asked.delete(member);
     await Promise.all(
       members.map((member) =>
-        this.#cluster.calls.ask(member, RELEASE_LEASE, { id: encodeLeaseId(this.#lease) }, ANSWER_MS)
+        this.#cluster.calls.ask(member, RETURN_LEASE, { id: encodeLeaseId(this.#lease) }, ANSWER_MS)
       ),
     );
   }

@@ -36,5 +36,5 @@ export async function whenSpare(
   });
   await lease.acquire(shared.map(drainClaim), true);
   if (lease.state.claims.length > 0 && isSpare()) await work();
-  await lease.release();
+  await lease.giveBack();
 }

@@ -26,7 +26,7 @@ export class GrantedLeases {
   readonly #granted = new Map<number, LeaseRequest>();
   /** The refused ones, in the order of their first requests. */
   readonly #queue = new Map<number, LeaseRequest>();
-  /** Those that this member has taken away. It refuses them until their leaders release them. */
+  /** Those that this member has taken away. It refuses them until their leaders give them back. */
   readonly #lost = new Set<number>();
 
   constructor(cluster: Cluster) {
@@ -62,7 +62,7 @@ export class GrantedLeases {
   }
 
   /** Ends a lease that its leader gives back. The leader may then ask for it again. */
-  onReleased(id: LeaseId): void {
+  onReturned(id: LeaseId): void {
     this.#forget(id);
   }
 

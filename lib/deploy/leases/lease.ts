@@ -6,10 +6,10 @@
  * granted_leases.ts is the side of the members that grant them.
  *
  * A lease ends in one of four ways:
- * 1. Its leader releases it. `Rollout.#end` releases both kinds at the end of the roll-out, unless it transfers them to
- *    an automatic rollback. `RolloutController` releases them earlier: after a batch, to yield to another roll-out,
- *    and when a stopped roll-out only waits for its last hosts. A catch-up releases its lease in catch_up_lease.ts.
- *    A leader that one member refuses also releases the lease at all others.
+ * 1. Its leader gives it back. `Rollout.#end` does that with both kinds at the end of the roll-out, unless it transfers them to
+ *    an automatic rollback. `RolloutController` gives them back earlier: after a batch, to yield to another roll-out,
+ *    and when a stopped roll-out only waits for its last hosts. A catch-up gives its lease back in catch_up_lease.ts.
+ *    A leader that one member refuses also gives the lease back to all others.
  * 2. Another leader wants it, it was not renewed for {@linkcode LEASE_MS}, and its leader answers that it no longer
  *    needs it. See `GrantedLeases.#endIfAbandoned`.
  * 3. It expires: as before, but its leader does not answer. A leader that has announced its restart has more time.
@@ -31,7 +31,7 @@ export interface LeaseId {
 
 export type Lease = LeaseId & Omit<LeaseMessage, "id">;
 
-/** The deployment that asks for a lease. Those that must wait name it to their users. */
+/** The deployment that asks for a lease. A leader that must wait for the lease names this owner to its user. */
 export type LeaseOwner = Pick<Lease, "ownerId" | "name" | "version" | "files" | "by" | "from">;
 
 /** On the wire, the sign of the id tells the kind. The number also serves as the key of a lease in a map. */

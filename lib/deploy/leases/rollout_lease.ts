@@ -1,12 +1,12 @@
 /**
- * The leader's side of the lease that a roll-out has from its targets. It acquires, renews and releases that lease. See
+ * The leader's side of the lease that a roll-out has from its targets. It acquires that lease, renews it, and gives it back. See
  * protocol.md D.15.
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import { rolloutText } from "../model/labels.ts";
-import { type HostFacts, NO_STAMP, RELEASE_LEASE, WATCH } from "../peers/calls.ts";
+import { type HostFacts, NO_STAMP, RETURN_LEASE, WATCH } from "../peers/calls.ts";
 import { type Cluster, peersOf } from "../peers/cluster.ts";
 import type { GrantedLeases } from "./granted_leases.ts";
 import {
@@ -23,8 +23,8 @@ import {
 const RENEW_MS = LEASE_MS / 3;
 /** The number of members that get each renewal. The others ask the leader before they end the lease. */
 const RENEWED_MAX = 16;
-/** The leader waits at most this long for the members to confirm a release. */
-const RELEASE_MS = 1_000;
+/** The leader waits at most this long for the members to confirm that they have the lease back. */
+const RETURN_MS = 1_000;
 /**
  * The pause before a refused renewal is repeated. After its restart, a member can grant the lease to a waiting roll-out
  * for a moment.
@@ -52,7 +52,7 @@ export class RolloutLease {
   readonly #granted: GrantedLeases;
   readonly #timer = new Timer(() => this.#renewNext());
   /**
-   * The members that may have given the lease. Each has a promise for its open requests, which a release must not
+   * The members that may have given the lease. Each has a promise for its open requests, which the return of the lease must not
    * overtake.
    */
   readonly #asked = new Map<string, Promise<unknown>>();
@@ -148,7 +148,7 @@ export class RolloutLease {
       ? reply.view?.hasLease
       : this.#granted.running.some((lease) => isSameLease(lease, holder));
     if (!isRunning) return undefined;
-    await this.release();
+    await this.giveBack();
     return conflict;
   }
 
@@ -232,19 +232,19 @@ export class RolloutLease {
    * Ends the lease at the members, and stops its renewals.
    * @param waitingAt a member in whose queue the roll-out stays.
    */
-  async release(waitingAt?: string): Promise<void> {
+  async giveBack(waitingAt?: string): Promise<void> {
     const { calls, clock } = this.#cluster;
     const asked = new Map([...this.#asked].filter(([member]) => member !== waitingAt));
     this.#isAcquired = false;
     this.#contended.clear();
     clock.disarm(this.#timer);
     for (const member of asked.keys()) this.#asked.delete(member);
-    const released = calls.askEach([...asked.keys()], async (member) => {
+    const returned = calls.askEach([...asked.keys()], async (member) => {
       await asked.get(member);
-      return await calls.ask(member, RELEASE_LEASE, { id: encodeLeaseId(this.#lease) });
+      return await calls.ask(member, RETURN_LEASE, { id: encodeLeaseId(this.#lease) });
     });
-    // A roll-out that will ask again waits for all releases, because a late one would undo its next attempt.
-    await (waitingAt === undefined ? waitAtMost(clock, released, RELEASE_MS) : released);
+    // A roll-out that will ask again waits for all confirmations, because a late return would undo its next attempt.
+    await (waitingAt === undefined ? waitAtMost(clock, returned, RETURN_MS) : returned);
   }
 
   /**
@@ -270,7 +270,7 @@ export class RolloutLease {
     const answers = await this.#cluster.calls.askEach(members, (member) => this.#ask(member));
     const member = members.find((name) => answers.get(name)?.holder !== undefined);
     if (member === undefined) return undefined;
-    await this.release(member);
+    await this.giveBack(member);
     return { member, holder: decodeLease(answers.get(member)!.holder!) };
   }
 

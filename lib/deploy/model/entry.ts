@@ -6,7 +6,7 @@ import type { UserEvent } from "../../serf/events.ts";
 import { USER_EVENT_BYTES_LIMIT } from "../../serf/options.ts";
 import { versionOf } from "./payload_version.ts";
 import type { Version } from "./progress.ts";
-import { isValidRevision, REVISION } from "./revision.ts";
+import { isValidRevision, REVISION_FIELD } from "./revision.ts";
 
 /** The maximum length of the name of a retained event or a roll-out. */
 export const NAME_BYTES_MAX = 256;
@@ -15,7 +15,7 @@ export const SENDER_LENGTH_MAX = 256;
 const LISTED_LENGTH_MAX = 1_024;
 
 /** `payload` is in base64, and `lTime` is decimal. */
-export const EVENT_FIELDS = { name: TEXT, payload: TEXT, lTime: TEXT, place: REVISION };
+export const EVENT_FIELDS = { name: TEXT, payload: TEXT, lTime: TEXT, revision: REVISION_FIELD };
 export const ENTRY = objectOf({ ...EVENT_FIELDS, from: TEXT, atMs: NUMBER, isDeleted: FLAG });
 
 export type RetainedEntry = Of<typeof ENTRY>;
@@ -26,8 +26,8 @@ export function isLamportTime(text: string): boolean {
   return /^\d{1,20}$/.test(text);
 }
 
-export function isValidEvent({ name, payload, lTime, place }: OrderedEvent): boolean {
-  return isValidRevision(place) && isTextWithin(name, NAME_BYTES_MAX) && isLamportTime(lTime) &&
+export function isValidEvent({ name, payload, lTime, revision }: OrderedEvent): boolean {
+  return isValidRevision(revision) && isTextWithin(name, NAME_BYTES_MAX) && isLamportTime(lTime) &&
     payload.length <= USER_EVENT_BYTES_LIMIT / 3 * 4 && encodePayload(payloadOf({ payload })) === payload;
 }
 
@@ -36,7 +36,7 @@ export function isValidEntry(entry: RetainedEntry): boolean {
 }
 
 export function createEntry(
-  { name, payload, lTime, place }: OrderedEvent,
+  { name, payload, lTime, revision }: OrderedEvent,
   from: string,
   wallMs: number,
 ): RetainedEntry {
@@ -44,7 +44,7 @@ export function createEntry(
     name,
     payload,
     lTime,
-    place,
+    revision,
     from: from.slice(0, SENDER_LENGTH_MAX),
     atMs: Math.round(wallMs),
     isDeleted: false,
@@ -68,6 +68,13 @@ export function versionIn({ payload }: Pick<RetainedEntry, "payload">): Version 
 
 /** The event that handlers get. */
 export function eventOf(event: OrderedEvent): UserEvent {
-  const { name, lTime, place } = event;
-  return { type: "user", name, payload: payloadOf(event), lTime: BigInt(lTime), coalesce: true, id: place };
+  const { name, lTime, revision } = event;
+  return {
+    type: "user",
+    name,
+    payload: payloadOf(event),
+    lTime: BigInt(lTime),
+    coalesce: true,
+    id: revision,
+  };
 }

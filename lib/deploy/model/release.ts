@@ -7,7 +7,7 @@ import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { SENDER_LENGTH_MAX } from "./entry.ts";
 import { RESULT } from "./phases.ts";
-import { isValidRevision, REVISION, type Revision } from "./revision.ts";
+import { isValidRevision, REVISION, type Revision, REVISION_FIELD } from "./revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./version_identity.ts";
 
 /** A release names its targets if their names have at most this length together. */
@@ -22,7 +22,7 @@ export type Intent = Of<typeof INTENT>;
 
 export const RELEASE_FIELDS = {
   /** The revision at which it was requested. Its runs have this or a newer one. */
-  place: REVISION,
+  revision: REVISION_FIELD,
   version: TEXT,
   files: TEXT,
   by: TEXT,
@@ -65,7 +65,7 @@ export const PAST_RUN = objectOf({
   payload: TEXT,
   files: TEXT,
   /** Missing from members before version 1.6.0. */
-  place: REVISION,
+  revision: REVISION_FIELD,
   intent: INTENT,
   state: RESULT,
   isTakenBack: FLAG,
@@ -74,7 +74,7 @@ export const PAST_RUN = objectOf({
   by: TEXT,
   from: TEXT,
   ageMs: NUMBER,
-}, ["version", "payload", "files", "place", "wasCurrent"]);
+}, ["version", "payload", "files", "revision", "wasCurrent"]);
 export type PastRun = Of<typeof PAST_RUN>;
 
 const IDENTITY = objectOf({ version: TEXT, files: TEXT });
@@ -92,8 +92,8 @@ export const TAKE_BACK = objectOf({
 export type TakeBack = Of<typeof TAKE_BACK>;
 
 /** True if a release or a turn from another member is within the limits of what a member stores. */
-export function isValidRelease({ place, version, files = "", by, from, targets = [] }: Release): boolean {
-  return isValidRevision(place) && targets.join(" ").length <= TARGETS_LENGTH_MAX &&
+export function isValidRelease({ revision, version, files = "", by, from, targets = [] }: Release): boolean {
+  return isValidRevision(revision) && targets.join(" ").length <= TARGETS_LENGTH_MAX &&
     [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
 
@@ -103,26 +103,26 @@ export function isValidMark({ versions, to, since, until }: TakeBack): boolean {
     [...versions, ...to ? [to] : []].every((each) => identityKey(each).length <= IDENTITY_LENGTH_MAX);
 }
 
-/** No event has this log, so it marks the places that {@linkcode eventPlaceOf} has made. */
+/** No event has this log, so it marks the revisions that {@linkcode eventRevisionOf} has made. */
 const UNORDERED_LOG = Number.MAX_SAFE_INTEGER;
 
-/** Places an event without a revision after this stamp, and among its like by its Lamport time. */
-export function eventPlaceOf(stamp: number, lTime: string): Revision {
+/** A revision for an event that has none: it comes after this stamp, and its Lamport time orders such events. */
+export function eventRevisionOf(stamp: number, lTime: string): Revision {
   return { stamp, log: UNORDERED_LOG, number: Math.min(Number(lTime), Number.MAX_SAFE_INTEGER) };
 }
 
-/** Hosts can place one event after different stamps, but its Lamport time is the same on all. */
+/** Hosts can give one event different stamps, but its Lamport time is the same on all. */
 function isBefore(a: Revision, b: Revision): boolean {
   return a.log === UNORDERED_LOG && b.log === UNORDERED_LOG ? a.number < b.number : isNewer(b, a);
 }
 
-type Markable = Pick<PastRun, "version" | "files" | "place" | "intent">;
+type Markable = Pick<PastRun, "version" | "files" | "revision" | "intent">;
 
 /** True if the mark applies to a run. It applies to none without a revision. */
 export function isMarkedBy({ versions, to, since, until }: TakeBack, run: Markable): boolean {
-  const { place, version, files } = run;
-  if (place === undefined || version === undefined) return false;
-  if (since && isBefore(place, since) || until && !isNewer(until, place)) return false;
+  const { revision, version, files } = run;
+  if (revision === undefined || version === undefined) return false;
+  if (since && isBefore(revision, since) || until && !isNewer(until, revision)) return false;
   if (to !== undefined) return version !== to.version || Boolean(files) && files !== to.files;
   // A rollback is no release, so only a rollback to a named version undoes it.
   return run.intent !== "rollback" && versions.some((each) => isCompatible(each, identityOf(run)));
@@ -142,11 +142,12 @@ export type GoodVersion = Of<typeof GOOD_VERSION>;
  */
 export function goodVersionOf(
   runs: readonly Omit<PastRun, "ageMs">[],
-  value: GoodVersion & { readonly place: Revision } | undefined,
+  value: GoodVersion & { readonly revision: Revision } | undefined,
 ): GoodVersion | undefined {
   const success = runs.findLast(isGoodRun);
   if (
-    value !== undefined && (success === undefined || success.place && isNewer(value.place, success.place))
+    value !== undefined &&
+    (success === undefined || success.revision && isNewer(value.revision, success.revision))
   ) {
     return { version: value.version, ...value.files && { files: value.files } };
   }
@@ -168,12 +169,12 @@ export function bestRecord<T extends Pick<Release, "files" | "isAmended">>(recor
 }
 
 /** Sorts the oldest first. */
-export function byRevision(a: { readonly place: Revision }, b: { readonly place: Revision }): number {
-  return Number(isNewer(a.place, b.place)) - Number(isNewer(b.place, a.place));
+export function byRevision(a: { readonly revision: Revision }, b: { readonly revision: Revision }): number {
+  return Number(isNewer(a.revision, b.revision)) - Number(isNewer(b.revision, a.revision));
 }
 
 /** True if a run has the version of a release, and is not older. */
-export function belongsTo(run: Pick<PastRun, "version" | "files" | "place">, release: Release): boolean {
-  return run.place !== undefined && !isNewer(release.place, run.place) &&
+export function belongsTo(run: Pick<PastRun, "version" | "files" | "revision">, release: Release): boolean {
+  return run.revision !== undefined && !isNewer(release.revision, run.revision) &&
     isCompatible(identityOf(run), identityOf(release));
 }

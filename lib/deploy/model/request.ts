@@ -80,6 +80,13 @@ export function settingsOf(request: RolloutRequest): Settings {
   };
 }
 
+/** Resets the options that a rollback lacks to their defaults. */
+export function withoutForwardOptions(settings: Settings): Settings {
+  const forward = OPTIONS.map(([, option]) => option).filter(({ isForwardOnly }) => isForwardOnly);
+  const defaults = forward.map((option) => [option.setting, checkOption(option, undefined)]);
+  return { ...settings, ...Object.fromEntries(defaults) };
+}
+
 export function isRollback({ takesBack }: Pick<Settings, "takesBack">): boolean {
   return takesBack.length > 0;
 }

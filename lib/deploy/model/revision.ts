@@ -3,15 +3,17 @@
  * no state, and asks no other member. Begin with this file, run_request.ts and phases.ts.
  *
  * All deployments with one name have one order, whether they are roll-outs, retained values or coalescing events. A
- * revision is a position in that order. On the wire and in files, the field with a revision is named `place`.
+ * revision is a position in that order.
  */
-import { NUMBER, objectOf } from "../../base/schema.ts";
+import { NUMBER, objectOf, storedAs } from "../../base/schema.ts";
 import { hashText } from "../../base/seeded_random.ts";
 import { type EventNumber, NUMBER_MAX } from "../../serf/events/event_messages.ts";
 
 /** `isNewer` compares two revisions. `stamp` is a time that only grows for a name, and counts first. */
 export type Revision = EventNumber;
 export const REVISION = objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER });
+/** For a field with the name `revision`. */
+export const REVISION_FIELD = storedAs("place", REVISION);
 
 /**
  * What has created a revision.

@@ -26,6 +26,6 @@ export interface RunRequest {
 }
 
 /** The request to catch up with a retained value. */
-export function catchUpWith({ name, payload, lTime, place, from }: RetainedEntry): RunRequest {
-  return { trigger: "catch-up", name, payload, lTime, revision: place, by: "", from };
+export function catchUpWith({ name, payload, lTime, revision, from }: RetainedEntry): RunRequest {
+  return { trigger: "catch-up", name, payload, lTime, revision, by: "", from };
 }

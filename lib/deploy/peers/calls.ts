@@ -19,7 +19,7 @@ import {
   ROLE,
   TAKE_BACK,
 } from "../model/release.ts";
-import { REVISION } from "../model/revision.ts";
+import { REVISION, REVISION_FIELD } from "../model/revision.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
 const NAMES = listOf(TEXT);
@@ -33,7 +33,7 @@ export const REPLY_BYTES_MAX = 48_000;
 export const NO_STAMP = -1;
 
 /** The position of a roll-out among the requests of its name. */
-const REQUEST_FIELDS = { place: REVISION, isRelease: FLAG };
+const REQUEST_FIELDS = { revision: REVISION_FIELD, isRelease: FLAG };
 
 /** The roll-out that was requested last among those that have had their turn on a host. */
 const TURN = objectOf({ ...REQUEST_FIELDS, version: TEXT, files: FILES, by: TEXT, from: TEXT }, ["files"]);
@@ -229,7 +229,7 @@ export const MARK_CURRENT = {
 };
 
 /** Gives a lease back, or leaves its queue. */
-export const RELEASE_LEASE = {
+export const RETURN_LEASE = {
   kind: "rollout-release",
   request: objectOf({ id: NUMBER }),
   reply: objectOf({}),

@@ -73,7 +73,7 @@ export class EventOrder {
   /** Creates a revision that is newer than all that this member has heard of, and than these stamps. */
   nextRevision(name: string, after: readonly (number | undefined)[]): Revision {
     for (const stamp of after) this.observeStamp(name, stamp);
-    return this.#serf.events.nextPlace(name);
+    return this.#serf.events.nextRevision(name);
   }
 }
 

@@ -2,7 +2,7 @@
 import { attempt } from "../../base/attempt.ts";
 import { fittingCount } from "../../base/fitting_count.ts";
 import type { Clock } from "../../base/ports.ts";
-import { repair, type Schema } from "../../base/schema.ts";
+import { repair, type Schema, toStored } from "../../base/schema.ts";
 import { TimeShare } from "../../base/time_share.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -45,7 +45,10 @@ export class PeerCalls {
 
   /** Sets the function that answers a kind of request. It gets requests that fit the schema and the limits. */
   serve<Request, Reply>(call: PeerCall<Request, Reply>, answer: (request: Request) => NoInfer<Reply>): void {
-    this.#servers.set(call.kind, (request) => answer(repair(call.request, request, LIMITS)));
+    this.#servers.set(
+      call.kind,
+      (request) => toStored(call.reply, answer(repair(call.request, request, LIMITS))),
+    );
   }
 
   /** Sends one request. @param name can be that of this member. @returns undefined without an answer. */
@@ -58,7 +61,9 @@ export class PeerCalls {
     const serf = this.#serf;
     const member = serf.member(name);
     if (member === undefined || !hasExtension(member) || serf.state === "shutdown") return undefined;
-    const bytes = encodeText(JSON.stringify({ to: name, kind: call.kind, request }));
+    const bytes = encodeText(
+      JSON.stringify({ to: name, kind: call.kind, request: toStored(call.request, request) }),
+    );
     let reply: unknown;
     const answered = new Promise<void>((resolve) => {
       const done = (answer?: Uint8Array | null) => {

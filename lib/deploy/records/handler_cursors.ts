@@ -13,7 +13,7 @@ import type { HandlerCursor, NameRecord } from "./record.ts";
 const CURSORS_MAX = 32;
 
 /** How far a handler has come: a revision, and the Lamport time of its event. */
-export type Position = Pick<HandlerCursor, "place" | "lTime">;
+export type Position = Pick<HandlerCursor, "revision" | "lTime">;
 /** The part of a cursor that says to which handler it belongs. */
 type HandlerKey = Omit<HandlerCursor, keyof Position>;
 
@@ -31,7 +31,7 @@ function handlerKeyOf(handler: EventHandler): HandlerKey {
 
 /** The newest deployment that counts as started for a handler. @param configured all handlers for the name. */
 export function positionOf(
-  { marks: cursors, older }: NameRecord,
+  { cursors, older }: NameRecord,
   handler: EventHandler,
   configured: readonly EventHandler[],
 ): Position | undefined {
@@ -49,30 +49,33 @@ export function positionOf(
   const siblings = cursors.filter((cursor) =>
     own.isRetained && cursor.isRetained && cursor.tags === own.tags
   );
-  const place = handler.retained ? older?.any : older?.all;
-  return newestOf([...inherited.length > 0 ? inherited : siblings, ...place ? [{ place, lTime: "0" }] : []]);
+  const revision = handler.retained ? older?.any : older?.all;
+  return newestOf([
+    ...inherited.length > 0 ? inherited : siblings,
+    ...revision ? [{ revision, lTime: "0" }] : [],
+  ]);
 }
 
 /** The newest deployment for which any handler has started. */
-export function newestRevision({ marks, older }: NameRecord): Revision | undefined {
-  return newestOf([...marks, ...older ? [{ place: older.any }] : []])?.place;
+export function newestRevision({ cursors, older }: NameRecord): Revision | undefined {
+  return newestOf([...cursors, ...older ? [{ revision: older.any }] : []])?.revision;
 }
 
 /** Advances the cursors of these handlers. No cursor goes back. */
 export function withCursors(
   record: NameRecord,
   handlers: readonly EventHandler[],
-  { place, lTime }: Position,
+  { revision, lTime }: Position,
 ): NameRecord {
-  let { marks } = record;
+  let { cursors } = record;
   for (const key of handlers.map(handlerKeyOf)) {
-    const known = marks.find(({ script }) => script === key.script);
-    if (known !== undefined && !isNewer(place, known.place)) continue;
-    marks = [...marks.filter((cursor) => cursor !== known), { ...key, place, lTime }];
+    const known = cursors.find(({ script }) => script === key.script);
+    if (known !== undefined && !isNewer(revision, known.revision)) continue;
+    cursors = [...cursors.filter((cursor) => cursor !== known), { ...key, revision, lTime }];
   }
-  return { ...record, marks: marks.slice(-CURSORS_MAX) };
+  return { ...record, cursors: cursors.slice(-CURSORS_MAX) };
 }
 
-export function newestOf<T extends { readonly place: Revision }>(items: readonly T[]): T | undefined {
-  return items.length === 0 ? undefined : items.reduce((a, b) => isNewer(b.place, a.place) ? b : a);
+export function newestOf<T extends { readonly revision: Revision }>(items: readonly T[]): T | undefined {
+  return items.length === 0 ? undefined : items.reduce((a, b) => isNewer(b.revision, a.revision) ? b : a);
 }

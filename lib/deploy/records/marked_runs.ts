@@ -18,11 +18,11 @@ type Described = Omit<MarkedRun, "intent" | "isTakenBack"> & Pick<RecordedRun, "
 const described = new WeakMap<RecordedRun, Described>();
 
 function describe(recorded: RecordedRun): Described {
-  const { payload, files, place = recorded.eventPlace, state, way, intent, by, from } = recorded;
+  const { payload, files, revision = recorded.eventRevision, state, way, intent, by, from } = recorded;
   const run = described.get(recorded) ?? {
     ...payload !== undefined && versionIn({ payload }),
     ...files && { files: files.id },
-    ...place && { place },
+    ...revision && { revision },
     ...intent && { intent },
     state,
     way,

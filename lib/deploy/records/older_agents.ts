@@ -39,8 +39,11 @@ export function noteOf(record: NameRecord): Note | undefined {
   const any = newestRevision(record);
   const last = runs.at(-1);
   if (any === undefined) return undefined;
-  const forAll = runs.filter(({ way }) => way === "rollout" || way === "event").map(({ place }) => place);
-  const all = newestOf([older?.all, ...forAll].flatMap((place) => place ? [{ place }] : []))?.place;
+  const forAll = runs.filter(({ way }) => way === "rollout" || way === "event").map(({ revision }) =>
+    revision
+  );
+  const all = newestOf([older?.all, ...forAll].flatMap((revision) => revision ? [{ revision }] : []))
+    ?.revision;
   return {
     name,
     any,
@@ -77,8 +80,8 @@ function mergeNote(
   const failure = note.failure || (isRunning ? AGENT_ENDED.text : "");
   records.put({ ...record, older: { any, ...all && { all } } }, {
     ...nextRun(record, atMs),
-    ...isSameRevision(value?.place, any) && { payload: value!.payload, from: value!.from },
-    place: any,
+    ...isSameRevision(value?.revision, any) && { payload: value!.payload, from: value!.from },
+    revision: any,
     state: failure === "" ? "ok" : "failed",
     failure,
     hasRetained: true,
@@ -98,7 +101,7 @@ function mergeDelivery(records: Records, name: string, revision: Revision, older
   const run = record.runs.length === 0
     ? undefined
     : { ...nextRun(record, older.wallMs), state: "ok" as const };
-  records.put(withCursors(record, handlers, { place: before, lTime: "0" }), run);
+  records.put(withCursors(record, handlers, { revision: before, lTime: "0" }), run);
 }
 
 function isNewerThanRecord(record: NameRecord, revision: Revision): boolean {

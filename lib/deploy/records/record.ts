@@ -2,21 +2,25 @@
  * The folder `records` keeps what a host remembers about its deployments, also over a restart. The record of a name has
  * its last runs, and a cursor for each handler. This file has the schema of a record, records.ts stores all of them,
  * and handler_cursors.ts reads and advances the cursors.
- *
- * The stored fields have older names: `marks` are the cursors, `place` is a revision, and `way` is the trigger.
  */
-import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../files/file_set.ts";
 import { versionIn } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";
 import { RESULT } from "../model/phases.ts";
 import { INTENT } from "../model/release.ts";
-import { REVISION } from "../model/revision.ts";
+import { REVISION, REVISION_FIELD } from "../model/revision.ts";
 import { LIMIT_FIELDS } from "../peers/calls.ts";
 
 /** The newest deployment for which one handler has started. See handler_cursors.ts. */
-const HANDLER_CURSOR = objectOf({ script: TEXT, tags: TEXT, isRetained: FLAG, place: REVISION, lTime: TEXT });
+const HANDLER_CURSOR = objectOf({
+  script: TEXT,
+  tags: TEXT,
+  isRetained: FLAG,
+  revision: REVISION_FIELD,
+  lTime: TEXT,
+});
 export type HandlerCursor = Of<typeof HANDLER_CURSOR>;
 
 /** Tells one boot of a host from another. `id` is "" where the system has none. */
@@ -41,11 +45,12 @@ const RUN = objectOf({
   /** Counts the runs of the name. */
   id: NUMBER,
   /** Missing for an event outside the order. */
-  place: REVISION,
+  revision: REVISION_FIELD,
   /** In base64. Missing if an older agent has run it. */
   payload: TEXT,
   by: TEXT,
   from: TEXT,
+  /** The trigger, under the name that clients know. */
   way: TRIGGER,
   /** The start and the last change, by the wall clock. */
   atMs: NUMBER,
@@ -59,7 +64,7 @@ const RUN = objectOf({
   retries: NUMBER,
   /** Missing unless a restart may follow or has followed. */
   restart: RESTART,
-}, ["place", "payload", "restart"]);
+}, ["revision", "payload", "restart"]);
 
 /** The fields of a run in `SNAPSHOT.extra`. All are optional. */
 export const RUN_EXTRAS = objectOf({
@@ -68,7 +73,7 @@ export const RUN_EXTRAS = objectOf({
   /** Missing if an agent or a leader before version 1.6.0 has started the run. See older_runs.ts. */
   intent: INTENT,
   /** For an event without a revision: where it stands among the releases. */
-  eventPlace: REVISION,
+  eventRevision: storedAs("eventPlace", REVISION),
   /** True if the run has failed before a handler started. It says nothing about the version of the host. */
   hasNotBegun: FLAG,
   /** True if a command `prepare` has failed. */
@@ -77,12 +82,12 @@ export const RUN_EXTRAS = objectOf({
   lostServices: listOf(TEXT),
   /** The revision at which its version was last retained without a new run. The cursors have advanced to it. */
   currentAt: REVISION,
-}, ["cause", "files", "intent", "eventPlace", "hasNotBegun", "isRefused", "lostServices", "currentAt"]);
+}, ["cause", "files", "intent", "eventRevision", "hasNotBegun", "isRefused", "lostServices", "currentAt"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 
 export const NAME_RECORD = objectOf({
   name: TEXT,
-  marks: listOf(HANDLER_CURSOR),
+  cursors: storedAs("marks", listOf(HANDLER_CURSOR)),
   /** The cursors of version 1.3.0: `any` stands for the handlers with `retained`, and `all` for the others. */
   older: objectOf({ any: REVISION, all: REVISION }, ["all"]),
   /** The oldest first. */

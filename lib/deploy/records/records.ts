@@ -1,7 +1,7 @@
 /** The records of all names, and `SNAPSHOT.deployed`. See interfaces.md 5. */
 import { Buffer } from "node:buffer";
 import type { Clock, Logger, Storage } from "../../base/ports.ts";
-import { FLAG, listOf, objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
+import { FLAG, listOf, objectOf, type Of, readStored, TEXT, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { LineFile, type LineFormat } from "../../support/line_file.ts";
 import { isLamportTime } from "../model/entry.ts";
@@ -35,10 +35,12 @@ const FORMAT: LineFormat<Line> = {
   read(line) {
     if ("node" in Object(line)) return readStored(HOST_LINE, line);
     const record = "name" in Object(line) ? readStored(NAME_RECORD, line) : undefined;
-    return record?.marks.every(({ place, lTime }) => isValidRevision(place) && isLamportTime(lTime))
+    return record?.cursors.every(({ revision, lTime }) => isValidRevision(revision) && isLamportTime(lTime))
       ? record
       : undefined;
   },
+  // This leaves out the fields of a run that belong in `SNAPSHOT.extra`.
+  write: (line) => "node" in line ? line : toStored(NAME_RECORD, line),
   subject: "The records of deployments",
   damageText: "The runs in its damaged lines are forgotten",
   // Only the lines of plain events wait for this flush. If the agent is killed before it, the notes of older_agents.ts
@@ -86,7 +88,7 @@ export class Records {
     const { clock, logger, node } = options;
     this.#options = options;
     this.#extras = new RunExtras(options.extras);
-    const all = () => [this.#host, ...this.all.map(withoutExtras)];
+    const all = () => [this.#host, ...this.all];
     this.#file = saved && new LineFile(FORMAT, saved.storage, clock, logger, all);
     const lines = this.#file?.saved.splice(0) ?? [];
     const host = lines.findLast((line) => "node" in line);
@@ -116,7 +118,7 @@ export class Records {
   }
 
   of(name: string): NameRecord {
-    return this.#names.get(name) ?? { name, marks: [], runs: [] };
+    return this.#names.get(name) ?? { name, cursors: [], runs: [] };
   }
 
   /** The runs that have begun a version, with their intents and marks. The oldest first. */
@@ -138,7 +140,7 @@ export class Records {
     if (run !== undefined && ended !== undefined && !isOver(run)) this.#replaced.set(run, ended);
     this.#merge(line, (runs) => withinLimit(runs, this.releases.of(record.name).marks));
     this.#extras.noteKept(this.of(record.name));
-    this.#file?.append([withoutExtras(line)]);
+    this.#file?.append([line]);
     if (run !== undefined) this.#extras.put(record.name, run);
     this.#options.onChanged(this.of(record.name));
   }
@@ -227,7 +229,7 @@ export class Records {
 
   #remove(name: string): void {
     this.#extras.forget(this.of(name), []);
-    this.#extras.noteKept({ name, marks: [], runs: [] });
+    this.#extras.noteKept({ name, cursors: [], runs: [] });
     this.#bytes -= this.#bytesOf(this.#names.get(name));
     this.#names.delete(name);
   }
@@ -236,7 +238,7 @@ export class Records {
     if (record === undefined) return 0;
     return record.runs.reduce(
       (sum, run) => sum + this.#sizeOf(run, run),
-      this.#sizeOf(record.marks, { ...record, runs: [] }),
+      this.#sizeOf(record.cursors, { ...record, runs: [] }),
     );
   }
 
@@ -245,8 +247,4 @@ export class Records {
     this.#sizes.set(key, bytes);
     return bytes;
   }
-}
-
-function withoutExtras(record: NameRecord): NameRecord {
-  return readStored(NAME_RECORD, record)!;
 }

@@ -3,7 +3,7 @@
  * are in `SNAPSHOT.extra`. All members keep the releases, because the hosts that a bad one has reached may be dead.
  */
 import { setNewest } from "../../base/newest_entries.ts";
-import { listOf, NUMBER, objectOf, type Of } from "../../base/schema.ts";
+import { listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { RELEASE_END, type ReleaseEnd } from "../model/inventory.ts";
@@ -70,7 +70,8 @@ export class ReleaseLog {
   /** The newest release or rollback. */
   newestRevision(name: string): Revision | undefined {
     const { releases, marks } = this.of(name);
-    return newestOf([...releases, ...marks.flatMap(({ until }) => until ? { place: until } : [])])?.place;
+    return newestOf([...releases, ...marks.flatMap(({ until }) => until ? { revision: until } : [])])
+      ?.revision;
   }
 
   /** The roll-out that was requested last among those that have had their turn here since the start of the agent. */
@@ -80,7 +81,7 @@ export class ReleaseLog {
 
   onTurn(name: string, turn: Turn): void {
     const known = this.#turns.get(name);
-    if (known === undefined || !isNewer(known.place, turn.place)) {
+    if (known === undefined || !isNewer(known.revision, turn.revision)) {
       setNewest(this.#turns, name, turn, NAMES_MAX);
     }
   }
@@ -88,7 +89,7 @@ export class ReleaseLog {
   /** Adds a release, amends it, or raises this member's role in it. */
   add(name: string, release: Release, role: Role, wallMs: number): void {
     const log = this.of(name);
-    const known = log.releases.find(({ place }) => isSameRevision(place, release.place));
+    const known = log.releases.find(({ revision }) => isSameRevision(revision, release.revision));
     const isRaised = known === undefined || ROLES.indexOf(role) > ROLES.indexOf(known.role);
     if (!isRaised && (known.isAmended || !release.isAmended)) return;
     const entry = {
@@ -104,9 +105,11 @@ export class ReleaseLog {
   }
 
   /** Records how a release that this member has led has ended. */
-  end(name: string, place: Revision, end: ReleaseEnd): void {
+  end(name: string, revision: Revision, end: ReleaseEnd): void {
     const log = this.of(name);
-    const releases = log.releases.map((each) => isSameRevision(each.place, place) ? { ...each, end } : each);
+    const releases = log.releases.map((each) =>
+      isSameRevision(each.revision, revision) ? { ...each, end } : each
+    );
     if (releases.length > 0) this.#set(name, { ...log, releases });
   }
 
@@ -122,7 +125,7 @@ export class ReleaseLog {
   #set(name: string, log: NameLog): void {
     this.#names.delete(name);
     this.#names.set(name, log);
-    this.#extras.set(PREFIX + name, log);
+    this.#extras.set(PREFIX + name, toStored(NAME_LOG, log));
     if (this.#names.size <= NAMES_MAX) return;
     const oldest = this.#names.keys().next().value!;
     this.#names.delete(oldest);

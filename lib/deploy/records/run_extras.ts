@@ -1,5 +1,5 @@
 /** Keeps the newer fields of recorded runs in `SNAPSHOT.extra`. */
-import { listOf, NUMBER, objectOf, readStored } from "../../base/schema.ts";
+import { listOf, NUMBER, objectOf, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { RUNS_MAX } from "./marked_runs.ts";
 import { type NameRecord, type RecordedRun, RUN_EXTRAS } from "./record.ts";
@@ -38,10 +38,10 @@ export class RunExtras {
   }
 
   put(name: string, run: RecordedRun): void {
-    const fields = readStored(RUN_EXTRAS, run)!;
+    const hasFields = Object.keys(RUN_EXTRAS.properties!).some((key) => key in run);
     this.#file.set(
       keyOf(name, run),
-      Object.keys(fields).length === 0 ? undefined : { atMs: run.atMs, fields },
+      hasFields ? toStored(VALUE, { atMs: run.atMs, fields: run }) : undefined,
     );
   }
 

@@ -114,7 +114,7 @@ export class RetainedSync {
   async #pull(member: string): Promise<void> {
     const { calls } = this.#cluster;
     const ask = () =>
-      calls.ask(member, PULL, { keys: this.#table.entries.map(({ place }) => hashRevision(place)) });
+      calls.ask(member, PULL, { keys: this.#table.entries.map(({ revision }) => hashRevision(revision)) });
     this.#pulling.add(member);
     let reply = await ask();
     while (reply !== undefined && this.#listener.merge(reply.entries.filter(isValidEntry)) > 0) {
@@ -141,7 +141,7 @@ export class RetainedSync {
    */
   #missing(keys: ReadonlySet<number>): RetainedEntry[] {
     return fitting(
-      this.#rotated(this.#table.entries.filter(({ place }) => !keys.has(hashRevision(place)))),
+      this.#rotated(this.#table.entries.filter(({ revision }) => !keys.has(hashRevision(revision)))),
       REPLY_BYTES,
     );
   }

@@ -33,7 +33,7 @@ export class RetainedTable {
   merge(entries: readonly RetainedEntry[]): { taken: RetainedEntry[]; dropped: RetainedEntry[] } {
     const newer = entries.filter((entry) => {
       const known = this.#entries.get(entry.name);
-      if (known !== undefined && !isNewer(entry.place, known.place)) return false;
+      if (known !== undefined && !isNewer(entry.revision, known.revision)) return false;
       if (known !== undefined) this.#remove(known);
       this.#entries.set(entry.name, entry);
       this.#toggle(entry);
@@ -48,9 +48,10 @@ export class RetainedTable {
   #trim(isDeleted: boolean, countMax: number): RetainedEntry[] {
     const same = this.entries.filter((entry) => entry.isDeleted === isDeleted);
     if (same.length <= countMax) return [];
-    const oldest = same.sort((a, b) => b.place.stamp - a.place.stamp || (a.name < b.name ? -1 : 1)).slice(
-      countMax,
-    );
+    const oldest = same.sort((a, b) => b.revision.stamp - a.revision.stamp || (a.name < b.name ? -1 : 1))
+      .slice(
+        countMax,
+      );
     for (const entry of oldest) this.#remove(entry);
     return oldest;
   }
@@ -61,7 +62,7 @@ export class RetainedTable {
   }
 
   /** Adds an entry to the digest, or removes it. With XOR, both are the same, and the order does not matter. */
-  #toggle({ place }: RetainedEntry): void {
-    this.digest = (this.digest ^ hashRevision(place) % 2 ** 32) >>> 0;
+  #toggle({ revision }: RetainedEntry): void {
+    this.digest = (this.digest ^ hashRevision(revision) % 2 ** 32) >>> 0;
   }
 }

@@ -8,7 +8,7 @@ import { SizeLimitError, StateError } from "../../base/errors.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Logger, LogLevel, type Storage } from "../../base/ports.ts";
-import { readStored } from "../../base/schema.ts";
+import { readStored, toStored } from "../../base/schema.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -41,6 +41,7 @@ const FORMAT: LineFormat<RetainedEntry> = {
     const entry = readStored(ENTRY, line);
     return entry !== undefined && isValidEntry(entry) ? entry : undefined;
   },
+  write: (entry) => toStored(ENTRY, entry),
   subject: "Retained values",
   damageText: "Its lost values come back if another member has them",
 };
@@ -136,9 +137,9 @@ export class RetainedValues {
   /** Sends a coalescing event, and retains it. @throws like {@linkcode keep}, and like `Serf.userEvent`. */
   async send(name: string, payload: Uint8Array | null): Promise<void> {
     this.checkRoom(name);
-    this.#order.observeStamp(name, this.table.get(name)?.place.stamp);
+    this.#order.observeStamp(name, this.table.get(name)?.revision.stamp);
     const { lTime, id } = this.#serf.userEvent(name, payload, true);
-    await this.keep({ name, payload: encodePayload(payload), lTime: `${lTime}`, place: id! });
+    await this.keep({ name, payload: encodePayload(payload), lTime: `${lTime}`, revision: id! });
   }
 
   /**
@@ -158,7 +159,7 @@ export class RetainedValues {
       name,
       payload: "",
       lTime: "0",
-      place: this.#order.nextRevision(name, [this.table.get(name)?.place.stamp]),
+      revision: this.#order.nextRevision(name, [this.table.get(name)?.revision.stamp]),
     };
     await this.#set({
       ...createEntry(event, this.#serf.localMember().name, this.#platform.clock.wallMs()),
@@ -201,7 +202,7 @@ export class RetainedValues {
       const text = `Dropped the retained value '${name}', because ${VALUES_MAX} others are newer`;
       this.#logger.log(LogLevel.warn, `agent: ${text}`);
     }
-    for (const { name, place } of taken) this.#order.observeStamp(name, place.stamp);
+    for (const { name, revision } of taken) this.#order.observeStamp(name, revision.stamp);
     this.#serf.extension.digest = this.table.digest;
     return taken;
   }

@@ -48,7 +48,7 @@ export interface ClusterHistory {
   /** True if members outside the selection have a handler. */
   readonly hasOtherTargets: boolean;
   /** The retained value. Its files are "" if they are unknown. */
-  readonly value: VersionIdentity & { readonly place: Revision } | undefined;
+  readonly value: VersionIdentity & { readonly revision: Revision } | undefined;
 }
 
 /** The releases that any member knows, the oldest first. `isTarget` is true if a selected host was a target. */
@@ -65,18 +65,18 @@ export function releasesOf({ hosts, others }: ClusterHistory): KnownRelease[] {
     [...hosts.values(), ...others].flatMap(({ heard }) => heard.map(({ stamp }) => stamp)),
   );
   const rollbacks = new Set(
-    runs.flatMap(({ intent, place }) =>
-      intent === "rollback" && place && !heardStamps.has(place.stamp) ? hashRevision(place) : []
+    runs.flatMap(({ intent, revision }) =>
+      intent === "rollback" && revision && !heardStamps.has(revision.stamp) ? hashRevision(revision) : []
     ),
   );
-  const recorded = collect(({ releases }) => releases).filter(({ place, isWithdrawn }) =>
-    !isWithdrawn && !rollbacks.has(hashRevision(place))
+  const recorded = collect(({ releases }) => releases).filter(({ revision, isWithdrawn }) =>
+    !isWithdrawn && !rollbacks.has(hashRevision(revision))
   );
   // Older leaders record no releases. A roll-out of theirs counts if nothing else gives its version a revision.
-  const placed = distinct([...recorded, ...runs.filter(({ place }) => place)].map(identityOf));
+  const ordered = distinct([...recorded, ...runs.filter(({ revision }) => revision)].map(identityOf));
   const heard = collect(({ heard }) =>
-    heard.map(({ stamp, ...rollout }) => ({ ...rollout, place: { stamp, log: 0, number: 0 } }))
-  ).filter((rollout) => !placed.some((version) => isCompatible(version, identityOf(rollout))));
+    heard.map(({ stamp, ...rollout }) => ({ ...rollout, revision: { stamp, log: 0, number: 0 } }))
+  ).filter((rollout) => !ordered.some((version) => isCompatible(version, identityOf(rollout))));
   const firsts = Map.groupBy(heard, (rollout) => identityKey(identityOf(rollout))).values().map(([first]) =>
     first!
   );
@@ -107,12 +107,12 @@ export function withLateCatchUps(history: ClusterHistory): ClusterHistory {
   const corrected = (host: MemberHistory): MemberHistory => {
     const last = host.runs.findLastIndex(({ intent }) => intent !== "rollback");
     const run = host.runs[last];
-    if (run?.intent !== "catch-up" || run.place === undefined) return host;
+    if (run?.intent !== "catch-up" || run.revision === undefined) return host;
     const release = withVersion(releases, run.version).findLast((each) =>
       isCompatible(identityOf(each), identityOf(run))
     );
-    const isLate = release !== undefined && isNewer(release.place, run.place) && !knows(host, release);
-    return isLate ? { ...host, runs: host.runs.with(last, { ...run, place: release.place }) } : host;
+    const isLate = release !== undefined && isNewer(release.revision, run.revision) && !knows(host, release);
+    return isLate ? { ...host, runs: host.runs.with(last, { ...run, revision: release.revision }) } : host;
   };
   return { ...history, hosts: new Map(Array.from(history.hosts, ([name, host]) => [name, corrected(host)])) };
 }
@@ -129,8 +129,8 @@ export function concerning(history: ClusterHistory, releases: readonly KnownRele
 }
 
 /** True if a member knows this release. */
-export function knows({ releases }: MemberHistory, { place }: KnownRelease): boolean {
-  return releases.some((each) => isSameRevision(each.place, place));
+export function knows({ releases }: MemberHistory, { revision }: KnownRelease): boolean {
+  return releases.some((each) => isSameRevision(each.revision, revision));
 }
 
 /** A version as the user would type it, with the id of its files. */
@@ -141,7 +141,7 @@ export function quoted({ version: plain, files }: VersionIdentity): string {
 
 /** Joins what several members tell of the same release. */
 function merged(told: readonly KnownRelease[]): KnownRelease[] {
-  return Array.from(Map.groupBy(told, ({ place }) => hashRevision(place)).values(), (same) => ({
+  return Array.from(Map.groupBy(told, ({ revision }) => hashRevision(revision)).values(), (same) => ({
     ...bestRecord(same),
     isTarget: same.some(({ isTarget }) => isTarget),
   })).sort(byRevision);

@@ -57,5 +57,5 @@ function isDue(
   if (routes.value !== "main") return routes.value === "taken-back";
   const heard = [...hosts.values(), ...others].flatMap((member) => member.heard).map(({ stamp }) => stamp);
   return routes.destinations.size > 0 ||
-    [...lastStamps, ...heard].some((stamp) => stamp > value!.place.stamp);
+    [...lastStamps, ...heard].some((stamp) => stamp > value!.revision.stamp);
 }

@@ -123,7 +123,7 @@ function markedRuns(runs: readonly PastRun[], mark: TakeBack): Set<PastRun> {
   const other = runs.findLastIndex((run) => run.state === "ok" && !isNamed(run));
   return new Set(
     runs.filter((run, index) =>
-      run.place === undefined ? index > other && isNamed(run) : isMarkedBy(mark, run)
+      run.revision === undefined ? index > other && isNamed(run) : isMarkedBy(mark, run)
     ),
   );
 }
@@ -157,7 +157,8 @@ function judgeValue(
   const wasMarked = !hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) &&
     hosts.some(({ history }) =>
       history.runs.some((run) =>
-        run.isTakenBack && hasValue(identityOf(run)) && !(run.place && isNewer(value.place, run.place))
+        run.isTakenBack && hasValue(identityOf(run)) &&
+        !(run.revision && isNewer(value.revision, run.revision))
       )
     );
   if (wasMarked || isMarkedBy(mark, { ...value, intent: "catch-up" })) return "taken-back";

@@ -23,19 +23,24 @@ export function takeBackLast(history: ClusterHistory): TakeBack {
   checkKnown(history, all, releases.at(-1), last);
   if (!releases.some((release) => isCompatible(identityOf(release), last))) return { versions: [last] };
   const running = [...history.hosts.values(), ...history.others].flatMap((member) => member.running);
-  const stopped = releases.filter(({ place }) => running.some((each) => isSameRevision(each, place)));
+  const stopped = releases.filter(({ revision }) => running.some((each) => isSameRevision(each, revision)));
   return takeBackOf([...stopped, releases.at(-1)!].flatMap((release) => seriesOf(release, releases)));
 }
 
 /**
  * For `-auto-rollback`: the roll-out's own release.
- * @param place undefined before the release is recorded. The result then has only the earlier releases of its series.
+ * @param revision undefined before the release is recorded. The result then has only the earlier releases of its series.
  */
-export function takeBackOwn(history: ClusterHistory, own: VersionIdentity, place?: Revision): TakeBack {
+export function takeBackOwn(history: ClusterHistory, own: VersionIdentity, revision?: Revision): TakeBack {
   const releases = concerning(history, releasesOf(history));
-  const previous = releases.findLast((release) => place === undefined || isNewer(place, release.place));
+  const previous = releases.findLast((release) =>
+    revision === undefined || isNewer(revision, release.revision)
+  );
   const isRepeated = previous !== undefined && isSameIdentity(identityOf(previous), own);
-  return takeBackOf([...isRepeated ? seriesOf(previous, releases) : [], ...place ? [{ ...own, place }] : []]);
+  return takeBackOf([
+    ...isRepeated ? seriesOf(previous, releases) : [],
+    ...revision ? [{ ...own, revision }] : [],
+  ]);
 }
 
 /** For `serf rollback NAME VERSION`: all other versions since the first release of that one. */
@@ -45,15 +50,15 @@ export function takeBackTo(history: ClusterHistory, word: string): TakeBack {
   const isWanted = (run: Pick<PastRun, "version" | "files">) =>
     run.version === to.version && (!run.files || run.files === to.files);
   const isFirst = (run: Pick<PastRun, "version" | "files">) => isSameIdentity(identityOf(run), to);
-  const since = (all.find(isFirst) ?? placedRuns(history).find(isWanted))?.place;
+  const since = (all.find(isFirst) ?? orderedRuns(history).find(isWanted))?.revision;
   const mark = { versions: [], to, ...since && { since } };
   const value = history.value === undefined ? [] : [history.value];
-  const placed = [...concerning(history, all), ...placedRuns(history), ...value].sort(byRevision)
+  const ordered = [...concerning(history, all), ...orderedRuns(history), ...value].sort(byRevision)
     .filter((each) => isMarkedBy(mark, { ...each, intent: "release" }));
-  const unplaced = [...history.hosts.values()].flatMap(({ runs }) =>
+  const unordered = [...history.hosts.values()].flatMap(({ runs }) =>
     runs.some(isWanted) ? runs.slice(runs.findIndex(isWanted)) : []
-  ).filter((run) => run.place === undefined && run.version !== undefined && !isWanted(run));
-  const versions = distinct([...unplaced, ...placed].map(identityOf));
+  ).filter((run) => run.revision === undefined && run.version !== undefined && !isWanted(run));
+  const versions = distinct([...unordered, ...ordered].map(identityOf));
   if (versions.length > 0) return { ...mark, versions };
   throw new Error(
     `${quoted(to)} is the newest version, so no way leads back to it. Name an earlier one, or none`,
@@ -92,9 +97,9 @@ function seriesOf(release: KnownRelease, releases: readonly KnownRelease[]): Kno
   return earlier.slice(other + 1);
 }
 
-function takeBackOf(releases: readonly Pick<KnownRelease, "version" | "files" | "place">[]): TakeBack {
+function takeBackOf(releases: readonly Pick<KnownRelease, "version" | "files" | "revision">[]): TakeBack {
   const sorted = releases.toSorted(byRevision);
-  return { versions: distinct(sorted.map(identityOf)), ...sorted[0] && { since: sorted[0].place } };
+  return { versions: distinct(sorted.map(identityOf)), ...sorted[0] && { since: sorted[0].revision } };
 }
 
 /**
@@ -104,7 +109,7 @@ function takeBackOf(releases: readonly Pick<KnownRelease, "version" | "files" | 
 function lastVersion({ name, hosts }: ClusterHistory, releases: readonly KnownRelease[]): VersionIdentity {
   const isForward = ({ intent }: PastRun) => intent === "release" || intent === "catch-up";
   const older = [...hosts.values()].map(({ runs }) => runs.filter(isForward))
-    .filter((runs) => runs.at(-1)?.place === undefined);
+    .filter((runs) => runs.at(-1)?.revision === undefined);
   const orders = [releases, ...older].map((order) => order.map(identityOf)).filter(({ length }) =>
     length > 0
   );
@@ -142,11 +147,11 @@ function checkKnown(
     intent !== "catch-up"
   );
   const known = [last, ...[...releases, ...deployed].map(identityOf)];
-  const caughtUp = placedRuns(history).filter(({ intent, isTakenBack }) =>
+  const caughtUp = orderedRuns(history).filter(({ intent, isTakenBack }) =>
     intent === "catch-up" && !isTakenBack
   );
   const unknown = [...caughtUp, ...value && selected === undefined ? [value] : []].find((each) =>
-    lastRelease !== undefined && isNewer(each.place, lastRelease.place) &&
+    lastRelease !== undefined && isNewer(each.revision, lastRelease.revision) &&
     !known.some((version) => isCompatible(version, identityOf(each)))
   );
   if (unknown === undefined) return;
@@ -154,7 +159,7 @@ function checkKnown(
 }
 
 /** The runs of the selected hosts that have a revision, the oldest first. */
-function placedRuns({ hosts }: ClusterHistory): (PastRun & { readonly place: Revision })[] {
+function orderedRuns({ hosts }: ClusterHistory): (PastRun & { readonly revision: Revision })[] {
   const runs = [...hosts.values()].flatMap((host) => host.runs);
-  return runs.flatMap((run) => run.place ? { ...run, place: run.place } : []).sort(byRevision);
+  return runs.flatMap((run) => run.revision ? { ...run, revision: run.revision } : []).sort(byRevision);
 }

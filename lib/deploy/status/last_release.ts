@@ -17,7 +17,7 @@ export function lastReleaseOf(
 ): LastRelease | undefined {
   const newest = told.toSorted(byRevision).at(-1);
   if (newest === undefined) return undefined;
-  const same = told.filter(({ place }) => isSameRevision(place, newest.place));
+  const same = told.filter(({ revision }) => isSameRevision(revision, newest.revision));
   const { version, files, by, from, isSelection } = bestRecord(same);
   const end = same.find(({ end }) => end)?.end;
   const failedRuns = same.flatMap(({ member, failedRun }) => failedRun ? { member, ...failedRun } : []);

@@ -153,11 +153,11 @@ export class SurveyAnswers {
   /** A leader before version 1.6.0 does not tell which release it leads. Its lease and its run on this host do. */
   #runningForOlderLeader(name: string): Revision[] {
     const last = this.#state.allRuns(name).at(-1);
-    if (last?.place === undefined || last.recorded.intent !== undefined) return [];
+    if (last?.revision === undefined || last.recorded.intent !== undefined) return [];
     const isOpen = this.#leases.running.some((lease) =>
       lease.name === name && lease.hasBegun && lease.from === last.from && lease.version === last.version
     );
-    return isOpen && last.recorded.way === "rollout" ? [last.place] : [];
+    return isOpen && last.recorded.way === "rollout" ? [last.revision] : [];
   }
 
   #stop(request: Of<typeof STOP.request>): Of<typeof STOP.reply> {

@@ -39,7 +39,7 @@ export type EventReports = Pick<
   | "assumeMembership"
   | "hasMembership"
   | "cluster"
-  | "nextPlace"
+  | "nextRevision"
   | "onStamp"
   | "newestDelivered"
   | "missed"
@@ -139,8 +139,8 @@ export class EventLog {
     return this.#parts.floor.cluster;
   }
 
-  /** A place in the order of the coalescing events with this name, after all that this node has heard of. */
-  nextPlace(name: string): EventNumber {
+  /** A position in the order of the coalescing events with this name, after all that this node has heard of. */
+  nextRevision(name: string): EventNumber {
     const { clock, localName, random } = this.#engine;
     const stamp = this.#parts.newest.nextStamp(name, clock.wallMs());
     this.onStamp(name, stamp);

@@ -37,6 +37,20 @@ Deno.test("The cause of a failure survives a restart, and is not in the file tha
   equal(causeOf(open(deployed, extra).of("deploy").runs[0]), "ended");
 });
 
+Deno.test("Files have the names of fields that released versions read", async () => {
+  const [deployed, extra] = [new SimDisk(), new SimDisk()];
+  const records = open(deployed, extra);
+  const revision = { stamp: 5, log: 1, number: 0 };
+  const cursors = [{ script: "s", tags: "t", isRetained: true, revision, lTime: "1" }];
+  const record = { ...records.of("deploy"), cursors };
+  records.put(record, { ...nextRun(record, 1), revision, eventRevision: revision });
+  await records.save();
+  const line = JSON.parse(textOf(deployed).trim().split("\n").at(-1));
+  deepEqual([line.marks[0].place, line.runs[0].place], [revision, revision]);
+  match(textOf(extra), /"eventPlace":\{"stamp":5/);
+  deepEqual(open(deployed, extra).of("deploy"), records.of("deploy"));
+});
+
 Deno.test("The new fields of a run end with that run", () => {
   const extra = new SimDisk();
   const records = open(new SimDisk(), extra);

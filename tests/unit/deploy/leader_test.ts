@@ -85,7 +85,7 @@ Deno.test("Fleet.services() remembers the highest number of healthy hosts", asyn
 
 const OK = { step: "ok", failure: "", output: [] };
 const SKIPPED = { ...OK, phase: "skipped" };
-const EVENT = { name: "deploy", payload: "", lTime: "1", place: { stamp: 1, log: 0, number: 0 } };
+const EVENT = { name: "deploy", payload: "", lTime: "1", revision: { stamp: 1, log: 0, number: 0 } };
 const SETTINGS = { name: "deploy", version: "v2", observeMs: 2_000, waitMs: 0 };
 
 /** The host's answer about its run, its state in each second from the start, and its phase and proof at the end. */

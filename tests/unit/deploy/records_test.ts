@@ -91,8 +91,8 @@ function withExtras(disk = new SimDisk(), extraDisk = new SimDisk()) {
   const records = new Records(options, { storage: disk.open(), isNewHost: false });
   const run = (version, intent, state = "ok") => {
     const next = nextRun(records.of("deploy"), 1);
-    const place = { stamp: next.id, log: 1, number: 0 };
-    records.put(records.of("deploy"), { ...next, payload: btoa(version), place, intent, state });
+    const revision = { stamp: next.id, log: 1, number: 0 };
+    records.put(records.of("deploy"), { ...next, payload: btoa(version), revision, intent, state });
   };
   const reopen = () => {
     records.close();
@@ -117,7 +117,7 @@ Deno.test("Repeats and failures push out neither the good versions nor the last 
 Deno.test("The releases of other hosts do not push out a host's own, and both survive a restart", () => {
   const { records, reopen } = withExtras();
   const release = (stamp) => ({
-    place: { stamp, log: 1, number: 0 },
+    revision: { stamp, log: 1, number: 0 },
     version: `v${stamp}`,
     by: "",
     from: "",

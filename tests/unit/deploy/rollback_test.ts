@@ -1,7 +1,7 @@
 /** The decisions of a rollback, by table. tests/campaign/rollouts has the same rules with whole agents. */
 import {
   changesGoodVersion,
-  eventPlaceOf,
+  eventRevisionOf,
   goodVersionOf,
   isMarkedBy,
 } from "../../../lib/deploy/model/release.ts";
@@ -31,7 +31,7 @@ function runsOf(text: string) {
     const among = (...choices: string[]) => choices.find((choice) => words.includes(choice));
     return {
       ...identity(name),
-      ...stamp && { place: at(Number(stamp)) },
+      ...stamp && { revision: at(Number(stamp)) },
       state: among("failed", "running") ?? "ok",
       intent: among("repair", "rollback", "catch-up") ?? "release",
       isTakenBack: words.includes("marked"),
@@ -42,10 +42,10 @@ function runsOf(text: string) {
 
 function member(text: string, more = {}) {
   const runs = runsOf(text);
-  const own = runs.filter(({ intent, place }) => intent === "release" && place);
+  const own = runs.filter(({ intent, revision }) => intent === "release" && revision);
   return {
     runs,
-    releases: own.map(({ version, files, place }) => ({ version, files, place, isTarget: true })),
+    releases: own.map(({ version, files, revision }) => ({ version, files, revision, isTarget: true })),
     heard: [],
     running: [],
     hasRetained: true,
@@ -64,7 +64,7 @@ function historyOf(
   const leader = {
     ...member(known, { running: running.map(at) }),
     runs: [],
-    heard: runsOf(heard).map(({ version, place }) => ({ version, stamp: place.stamp })),
+    heard: runsOf(heard).map(({ version, revision }) => ({ version, stamp: revision.stamp })),
   };
   leader.releases = leader.releases.map((release) => ({ ...release, ...targets && { targets } }));
   return {
@@ -131,11 +131,11 @@ const DECISIONS = [
   ["a named version that was released twice", { hosts: { a: "v1@10 v2@20", b: "v1@30" }, word: "v1" }, "v2 since 10: a v1"],
   ["a named version after a rollback", { hosts: { a: `${THREE}:marked v2@40:rollback` }, word: "v1" }, "v2,v3 since 10: a v1"],
   ["a catch-up after a release that was not retained", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1@11:catch-up" } }, "v1 since 30: a v2, b v2"],
-  ["a catch-up before that release", { hosts: { a: "v1@10 v2@20 v1@30", b: ["v1@11:catch-up", { releases: [{ version: "v1", place: at(30) }] }] } }, "v1 since 30: a v2"],
+  ["a catch-up before that release", { hosts: { a: "v1@10 v2@20 v1@30", b: ["v1@11:catch-up", { releases: [{ version: "v1", revision: at(30) }] }] } }, "v1 since 30: a v2"],
   ["a catch-up in production, after a release of its version in staging", { hosts: { a: "v1@10 bad@20", c: "v1@11:catch-up" }, known: "v3@30 v1@40", selected: ["a", "c"] }, "bad since 20: a v1"],
   ["a roll-out of an older leader that one host reads as a rollback", { hosts: { a: "v1@10 v2@40", s: "v1@10 v2@20 v3@30:marked v2@40:rollback" }, heard: "v2@40" }, "v2 since 40: a v1"],
   ["a named set", { hosts: { a: "v1+ab@10 v1+cd@20" }, word: "ab" }, "v1+cd since 10: a v1+ab"],
-  ["a target that was not started", { hosts: { a: "v1@10", b: ["", { isSaved: false, releases: [{ version: "v2", place: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
+  ["a target that was not started", { hosts: { a: "v1@10", b: ["", { isSaved: false, releases: [{ version: "v2", revision: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
   ["an older host that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],
   ["an older host that ends on the same version", { hosts: { a: "v1 v2 v1", b: "v2 v1" }, word: "v2" }, "v1 since undefined: a v2, b v2"],
   ["an older host whose version between was taken back", { hosts: { a: "v0 v1 v2:marked v1" } }, "v1 since undefined: "],
@@ -185,9 +185,9 @@ Deno.test("A mark does not apply to what runs after its rollback", () => {
 });
 
 Deno.test("A mark applies to an event without a revision, whatever stamp its host has placed it after", () => {
-  const mark = { versions: [identity("v2")], since: eventPlaceOf(10, "7"), until: at(30) };
-  const marks = (place) => isMarkedBy(mark, { version: "v2", intent: "release", place });
-  deepEqual([eventPlaceOf(0, "7"), eventPlaceOf(10, "6"), eventPlaceOf(30, "8")].map(marks), [
+  const mark = { versions: [identity("v2")], since: eventRevisionOf(10, "7"), until: at(30) };
+  const marks = (revision) => isMarkedBy(mark, { version: "v2", intent: "release", revision });
+  deepEqual([eventRevisionOf(0, "7"), eventRevisionOf(10, "6"), eventRevisionOf(30, "8")].map(marks), [
     true,
     false,
     false,
@@ -198,7 +198,7 @@ Deno.test("If an older leader rolls out a version that was taken back, that is a
   const intents = ["release", "release", "rollback", undefined];
   const runs = ["v1", "bad", "v1", "bad"].map((version, i) => ({
     payload: btoa(version),
-    place: at(i + 1),
+    revision: at(i + 1),
     intent: intents[i],
   }));
   const marks = [{ versions: [identity("bad")], since: at(2), until: at(3) }];

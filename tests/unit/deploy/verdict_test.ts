@@ -17,20 +17,20 @@ const PLAIN: EventHandler = {
   retained: false,
 };
 const RETAINED: EventHandler = { ...PLAIN, script: "install", retained: true, retries: 10 };
-const EMPTY: NameRecord = { name: "deploy", marks: [], runs: [] };
+const EMPTY: NameRecord = { name: "deploy", cursors: [], runs: [] };
 
-const place = (stamp: number) => ({ stamp, log: 1, number: 1 });
+const revisionAt = (stamp: number) => ({ stamp, log: 1, number: 1 });
 /** A version has its number as its stamp and as its Lamport time. */
 const version = (n: number) => ({
   name: "deploy",
   payload: btoa(`v${n}`),
   lTime: `${n}`,
-  place: place(n),
+  revision: revisionAt(n),
   from: "lb",
 });
 const runRequest = (trigger: RunRequest["trigger"], n: number, more: Partial<RunRequest> = {}) => ({
   ...version(n),
-  revision: place(n),
+  revision: revisionAt(n),
   trigger,
   by: "",
   ...more,
@@ -52,7 +52,7 @@ const USUAL: DeploymentState = {
 function ran(n: number, more: Partial<RecordedRun> = {}): { record: NameRecord } {
   const run: RecordedRun = {
     ...nextRun(EMPTY, 0),
-    place: place(n),
+    revision: revisionAt(n),
     way: "rollout",
     state: "ok",
     hasRetained: true,
@@ -67,7 +67,7 @@ const CATCH_UP = runRequest("catch-up", 2);
 const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>, string, EventHandler?])[] =
   [
     ["a roll-out after a newer run", runRequest("rollout", 3), ran(4), "skip"],
-    ["a roll-out beside a newer one", runRequest("rollout", 3), { openRevisions: [place(4)] }, "skip"],
+    ["a roll-out beside a newer one", runRequest("rollout", 3), { openRevisions: [revisionAt(4)] }, "skip"],
     ["a roll-out before the values are known", runRequest("rollout", 3), { knowsValues: false }, "run"],
     ["an event that does not coalesce", runRequest("event", 0), ran(4), "run"],
     ["an event before the values are known", runRequest("event", 3), { knowsValues: false }, "wait"],
@@ -85,7 +85,7 @@ const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>
     [
       "an event arrives while a catch-up runs the same version",
       runRequest("event", 2),
-      { openRevisions: [place(2)] },
+      { openRevisions: [revisionAt(2)] },
       "skip",
     ],
     ["a late event without a revision", runRequest("event", 1, { revision: undefined }), ran(2), "skip"],
@@ -137,5 +137,5 @@ Deno.test("holdOf() keeps only a new host out after a failure", () => {
 Deno.test("the note for version 1.3.0 does not go back when an old event runs after a restart", () => {
   const { record } = ran(4);
   const runs = [...record.runs, ...ran(3, { id: 2, way: "event" }).record.runs];
-  deepEqual(noteOf({ ...record, runs })!.all, place(4));
+  deepEqual(noteOf({ ...record, runs })!.all, revisionAt(4));
 });
