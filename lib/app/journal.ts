@@ -3,6 +3,7 @@ import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
 import { type App, serviceOf } from "./app.ts";
+import { explanationLines } from "./process_state.ts";
 import { EXITED_MARK, STARTED_MARK } from "./scripts.ts";
 import { outputOf } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
@@ -43,7 +44,9 @@ export async function serveLogs(
   const chosen = processes.filter((name) => process === "" || name === process);
   const lines = chosen.length === 0 ? [] : await readJournal(app.name, chosen, count, platform);
   if (!isExplanation) return caller.say(JSON.stringify(answerWith(processes, lines)));
-  for (const { text } of failedRun(lines, platform.clock.wallMs() * 1_000)) caller.say(text);
+  if (chosen.length !== 1) return;
+  const log = failedRun(lines, platform.clock.wallMs() * 1_000);
+  for (const line of await explanationLines(serviceOf(app.name, chosen[0]!), log, platform)) caller.say(line);
 }
 
 async function readJournal(

@@ -86,11 +86,12 @@ export class ServiceChecks {
 
   get copies(): ServiceCopy[] {
     const copies = copiesOf(this.specs, (index, service, value) => {
-      const { spec, state: { status } } = this.#checks[index]!;
+      const { spec, state: { status }, isStarting } = this.#checks[index]!;
       const before = this.#tagsAtReload.get(service);
       const hold = this.#drains.holdOf(service, value);
       if (this.#drains.covers(service, value)) return "drained";
       if (hold !== undefined) return hold.failure === "" ? "drained" : "failing";
+      if (isStarting) return "unknown";
       if (status !== "unknown") return status === "failing" && spec.mayFail ? "standby" : status;
       return before === value || portsOf(before ?? "").includes(Number(value)) ? "passing" : "unknown";
     });
@@ -358,7 +359,9 @@ export class ServiceChecks {
   }
 
   #create(spec: CheckSpec, state: CheckState): Check {
-    return new Check(spec, state, this.#context.platform, (before) => this.#onChange(spec, state, before));
+    const publish = () => void this.#context.publish().catch(() => {});
+    const onChange = (before: CheckState["status"]) => this.#onChange(spec, state, before);
+    return new Check(spec, state, this.#context.platform, onChange, publish);
   }
 
   #onChange(

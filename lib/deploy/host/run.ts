@@ -184,7 +184,7 @@ export class Run {
     });
     const { failure, lines } = await this.#preparation.end;
     if (failure !== "") this.output.lastLines = lines();
-    return this.#interruption ?? (failure === "" ? undefined : failureOf(failure));
+    return this.#interruption ?? (failure === "" ? undefined : { ...failureOf(failure), isRefusal: true });
   }
 
   /** Adds a handler to the run. @returns what its queue needs. */
@@ -295,6 +295,7 @@ export class Run {
       ...lostServices.length > 0 && { lostServices },
       ...this.#restart && { restart: this.#restart },
       ...failure && { cause: failure.cause },
+      ...failure?.isRefusal && { isRefused: true },
       state,
       failure: failure?.text ?? "",
       output: this.output.log,
