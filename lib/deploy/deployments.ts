@@ -287,6 +287,7 @@ export class Deployments implements RunAdmitter {
   #onRecord(record: NameRecord): void {
     const note = noteOf(record);
     if (note !== undefined) this.#options.handlers.notes?.append(note);
+    if (record.runs.some(({ files }) => files)) this.files.sets?.saveNote();
     this.#cluster.order.observeStamp(record.name, newestRevision(record)?.stamp);
   }
 

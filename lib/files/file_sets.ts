@@ -40,6 +40,8 @@ export interface FileSetsOptions extends MemberDirectory {
   readonly logger: Logger;
   readonly metrics: MetricsSink;
   readonly setBytesMax: number;
+  /** What the next process is to find with {@linkcode FileDisk.readNote}. It is kept as long as a set is. */
+  readonly note?: () => string;
   /** Simulations use small pieces. @default {PIECE_BYTES} */
   readonly pieceBytes?: number;
 }
@@ -130,6 +132,7 @@ export class FileSets {
     const codec = new FrameCodec(crypto, random, options.keyring, options.label);
     this.#store = new PieceStore(options.disk, crypto, clock, reporter, {
       onChanged: (hash) => this.#entries.forEach(({ stored }) => stored.onStoreChanged(hash)),
+      note: options.note ?? (() => ""),
       onDamaged: (hash) => this.#onDamaged(hash),
       makeRoom: (bytes) => this.#makeRoom(bytes),
     });
@@ -145,6 +148,11 @@ export class FileSets {
   /** The size of all sets on the disk. Pieces that they share count for each. */
   get keptBytes(): number {
     return this.#entries.values().reduce((sum, { stored }) => sum + stored.presentBytes, 0);
+  }
+
+  /** The error for each entry of the directory that could not be deleted, by its name. */
+  get unremoved(): ReadonlyMap<string, string> {
+    return this.#store.directory.unremoved;
   }
 
   /** Damage is noticed only when a piece is read. */
@@ -181,7 +189,7 @@ export class FileSets {
   async emptyCopy(): Promise<PrivateCopy> {
     const directory = newCopyName(this.#context.random);
     const path = await this.#store.disk.makeSubdirectory(directory);
-    return { path, remove: () => this.#store.removeEntry(directory) };
+    return { path, remove: () => this.#store.directory.remove(directory) };
   }
 
   claim(set: FileSet, { holder = "", isOrigin = false, isListOnly = false }: ClaimOptions = {}): Claim {
@@ -221,6 +229,11 @@ export class FileSets {
     for (const set of required) this.#spare.delete(this.#entryOf(set));
     await this.#loadLists();
     await this.#sweep();
+  }
+
+  /** Call it when the option `note` has a new result. */
+  saveNote(): void {
+    this.#store.saveNote();
   }
 
   /** Ends all downloads. The pieces stay, unless the directory is a temporary one. */

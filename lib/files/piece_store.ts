@@ -8,6 +8,7 @@ import type { FileCrypto, FileDisk } from "../platform/platform.ts";
 import { hexOf } from "./file_list.ts";
 import { sizeText } from "./file_set.ts";
 import type { Reporter } from "./reporter.ts";
+import { StoreDirectory } from "./store_directory.ts";
 import { roleOf } from "./store_layout.ts";
 
 /** This much of the disk stays free for the snapshot, the records and the service itself. */
@@ -21,6 +22,7 @@ export const DISK_CONCURRENCY = 4;
 export interface StoreObserver {
   /** The store has gained or lost this piece. */
   onChanged(hash: string): void;
+  note(): string;
   /** This piece was missing or changed when it was read. */
   onDamaged(hash: string): void;
   /** The disk lacks so many bytes. Resolves when the sets that can be spared are deleted. */
@@ -29,6 +31,7 @@ export interface StoreObserver {
 
 export class PieceStore {
   readonly disk: FileDisk;
+  readonly directory: StoreDirectory;
   readonly #crypto: FileCrypto;
   readonly #clock: Clock;
   readonly #reporter: Reporter;
@@ -49,6 +52,7 @@ export class PieceStore {
 
   constructor(disk: FileDisk, crypto: FileCrypto, clock: Clock, reporter: Reporter, observer: StoreObserver) {
     this.disk = disk;
+    this.directory = new StoreDirectory(disk, reporter);
     this.#crypto = crypto;
     this.#clock = clock;
     this.#reporter = reporter;
@@ -68,7 +72,8 @@ export class PieceStore {
     }
     if (foreign === undefined) {
       await this.disk.restrict();
-      for (const { name } of leftovers) await this.removeEntry(name);
+      if (await this.directory.isShared()) return;
+      for (const { name } of leftovers) await this.directory.remove(name);
       return;
     }
     this.#protected = new Set(this.#present.keys());
@@ -147,12 +152,14 @@ export class PieceStore {
 
   /** Protects a piece from {@linkcode sweep}, until as many calls of {@linkcode unpin}. */
   pin(hash: string): void {
+    if (this.#pins.size === 0) this.saveNote();
     this.#pins.set(hash, (this.#pins.get(hash) ?? 0) + 1);
   }
 
   /** True if the piece would be deleted after so many calls of {@linkcode unpin}. */
   isFreedBy(hash: string, unpins: number): boolean {
-    return this.has(hash) && !this.#protected.has(hash) && this.#pins.get(hash) === unpins;
+    const isProtected = this.#protected.has(hash) || this.directory.otherUser !== undefined;
+    return this.has(hash) && !isProtected && this.#pins.get(hash) === unpins;
   }
 
   unpin(hash: string): void {
@@ -167,9 +174,13 @@ export class PieceStore {
    */
   sweep(mayDelete: () => Promise<boolean>): Promise<void> {
     this.#sweep = this.#sweep.then(async () => {
+      this.saveNote();
       await Promise.all(this.#changes.values());
-      for (const hash of this.#present.keys()) {
-        if (this.#pins.has(hash) || this.#protected.has(hash)) continue;
+      const unused = [...this.#present.keys()].filter((hash) =>
+        !this.#pins.has(hash) && !this.#protected.has(hash)
+      );
+      if (unused.length === 0 || await this.directory.isShared()) return;
+      for (const hash of unused) {
         if (!await mayDelete()) return;
         if (!this.#pins.has(hash)) await this.#remove(hash);
       }
@@ -177,13 +188,10 @@ export class PieceStore {
     return this.#sweep;
   }
 
-  /** Never rejects. */
-  async removeEntry(name: string): Promise<void> {
-    try {
-      await this.disk.remove(name);
-    } catch (error) {
-      this.#reporter.warn(`Unused files stay on the disk: ${errorText(error)}. Delete them`);
-    }
+  /** The directory has the observer's note while a piece is pinned. */
+  saveNote(): void {
+    const save = () => this.directory.saveNote(this.#pins.size > 0 ? this.#observer.note() : undefined);
+    void this.#change("note", save);
   }
 
   /** Asks the disk only once for several pieces. @throws {Error} without room. */
@@ -210,7 +218,7 @@ export class PieceStore {
       // A write that had begun earlier has marked the piece as present again.
       this.#markMissing(hash);
       this.#unsynced.delete(hash);
-      if (!this.#protected.has(hash)) await this.removeEntry(hash);
+      if (!this.#protected.has(hash)) await this.directory.remove(hash);
     });
   }
 

@@ -22,7 +22,7 @@ export async function makeCopy(
   directory: string,
   isWanted: () => boolean,
 ): Promise<PrivateCopy | undefined> {
-  const remove = () => store.removeEntry(directory);
+  const remove = () => store.directory.remove(directory);
   let path: string | undefined;
   try {
     await store.checkRoom(totalBytes(list));

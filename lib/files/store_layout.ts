@@ -6,6 +6,8 @@
  * HASH.part      the same while it is written
  * copy-ID/       the files of one handler
  * ```
+ *
+ * The disk adds a note for each agent. See lib/platform/files/store_notes.ts.
  */
 import type { Random } from "../base/ports.ts";
 import type { DiskEntry } from "../platform/platform.ts";

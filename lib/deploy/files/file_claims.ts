@@ -18,8 +18,8 @@ const NOT_BEGUN: Progress = { presentBytes: 0, isWhole: false, idleMs: 0, failur
 
 /** The owner of the claims. */
 export interface SetOwner {
-  /** Opens the store. @param kept the sets that it must not delete. */
-  open(kept: KeptSets): Promise<FileSets>;
+  /** Opens the store. @param kept returns the sets that it must not delete. */
+  open(kept: () => KeptSets): Promise<FileSets>;
   /** The sets that the records and the retained values need. */
   needed(): KeptSets;
 }
@@ -50,7 +50,7 @@ export class FileClaims {
 
   /** Loads lib/files and opens the store, once. After a failure, the next call tries again. */
   open(): Promise<FileSets> {
-    this.#opening ??= this.#owner.open(this.#kept).then((sets) => {
+    this.#opening ??= this.#owner.open(() => this.#kept).then((sets) => {
       this.sets = sets;
       if (this.#isClosed) sets.close();
       this.review();

@@ -7,6 +7,8 @@ import type { SharedPort } from "../../files/shared_port.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { isCallable } from "../peers/cluster.ts";
+import type { Records } from "../records/records.ts";
+import { noteOfRuns, restoreRuns } from "./run_notes.ts";
 
 /** What an agent gives its deployments for files. */
 export interface FileSupport {
@@ -20,13 +22,15 @@ export interface FileSupport {
   readonly setBytesMax: number;
 }
 
-/** Loads lib/files, and opens the store. @param kept the sets that it must not delete. */
+/**
+ * Loads lib/files, and opens the store.
+ * @param kept returns the sets that the store must not delete. It is called when the runs have their sets again.
+ */
 export async function openSets(
   support: FileSupport,
-  serf: Serf,
-  logger: Logger,
+  { serf, logger, records }: { readonly serf: Serf; readonly logger: Logger; readonly records: Records },
   findHolders: (set: FileSet) => Promise<readonly string[]>,
-  kept: KeptSets,
+  kept: () => KeptSets,
 ): Promise<FileSets> {
   const { platform, transport, port, metrics, label, directory, setBytesMax } = support;
   const [{ FileSets }, ports] = await Promise.all([import("../../files/file_sets.ts"), platform.filePorts()]);
@@ -35,6 +39,8 @@ export async function openSets(
     const member = name === self ? undefined : serf.member(name);
     return member !== undefined && isCallable(member) ? member.address : undefined;
   };
+  const disk = ports.openDisk(directory);
+  restoreRuns(records, await disk.readNote());
   return await FileSets.open({
     transport,
     port,
@@ -46,9 +52,10 @@ export async function openSets(
     clock: platform.clock,
     random: platform.random,
     crypto: ports.crypto,
-    disk: ports.openDisk(directory),
+    disk,
     keyring: serf.memberlist.keyring,
     self,
     addressOf,
-  }, kept);
+    note: () => noteOfRuns(records),
+  }, kept());
 }

@@ -65,10 +65,10 @@ export class SetKeeper {
   readonly #awaited = new Map<RetainedEntry, CatchUpPrefetcher>();
 
   constructor(options: SetKeeperOptions) {
-    const { cluster, support, serf, extras, logger } = options;
+    const { cluster, support, extras, logger } = options;
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
-    const open = (kept: KeptSets) => openSets(support, serf, logger, findHolders, kept);
+    const open = (kept: () => KeptSets) => openSets(support, options, findHolders, kept);
     const takesFiles = (name: string) => options.handlersOf(name).some(({ files }) => files);
     this.#options = options;
     this.search = new SetSearch(cluster);

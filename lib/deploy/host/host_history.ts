@@ -45,7 +45,11 @@ export class HostHistory {
    */
   runsOf(name: string, marked: readonly MarkedRun[] = this.#host.records.markedRuns(name)): PastRun[] {
     const { releases, marks } = this.#host.records.releases.of(name);
-    const runs: PastRun[] = marked.map(({ recorded, ...run }) => ({ ...run, ageMs: this.#age(recorded) }));
+    const runs: PastRun[] = marked.map(({ recorded, ...run }) => ({
+      ...run,
+      ageMs: this.#age(recorded),
+      ...!recorded.intent && !recorded.files && { mayLackFiles: true },
+    }));
     for (const { role, revision, version, files, by, from, atMs } of releases) {
       if (role !== "current") continue;
       const release = { revision, version, ...files && { files }, by, from };

@@ -100,9 +100,12 @@ export class RunRecord {
   change(change: (run: RecordedRun) => RecordedRun): void {
     if (this.#run === undefined) return;
     const record = this.#records.of(this.#request.name);
-    const { id, retries } = this.#run;
-    if (record.runs.some((run) => run.id === id && run.retries !== retries)) return;
-    this.#run = change(this.#run);
+    const { id, retries, atMs } = this.#run;
+    const stored = record.runs.find((run) => run.id === id);
+    if (stored !== undefined && stored.retries !== retries) return;
+    // After a restart, run_notes.ts can have given the run its files again.
+    const files = stored?.atMs === atMs ? stored.files : undefined;
+    this.#run = change({ ...files && { files }, ...this.#run });
     this.#records.put(record, this.#run);
   }
 

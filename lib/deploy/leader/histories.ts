@@ -11,6 +11,7 @@ import { withIntents, withLastRelease } from "../records/older_runs.ts";
 import { type ClusterHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
 import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
+import { withLostFiles } from "./lost_files.ts";
 import type { SelectedMembers } from "./member_selection.ts";
 
 /** This many hosts are asked for a payload that is too long for a list of runs. */
@@ -37,7 +38,7 @@ export async function askHistory(
   const withFiles = facts.values().map((each) => each.retained).find((each) =>
     each && each.version === version
   );
-  return withLateCatchUps({
+  return withLateCatchUps(withLostFiles({
     name,
     hosts: new Map(
       members.targets.flatMap((member) => answers.has(member) ? [[member, answers.get(member)!]] : []),
@@ -46,7 +47,7 @@ export async function askHistory(
     selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
     hasOtherTargets: members.outside.length > 0,
     value: entry && { ...identityOf(withFiles ?? { version }), revision: entry.revision },
-  });
+  }));
 }
 
 /** @param facts undefined for this member. @returns undefined without an answer, and for a member without records. */

@@ -74,7 +74,9 @@ export const PAST_RUN = objectOf({
   by: TEXT,
   from: TEXT,
   ageMs: NUMBER,
-}, ["version", "payload", "files", "revision", "wasCurrent"]);
+  /** True if the host has recorded neither files nor an intent. The run is an old one, or both were lost. */
+  mayLackFiles: FLAG,
+}, ["version", "payload", "files", "revision", "wasCurrent", "mayLackFiles"]);
 export type PastRun = Of<typeof PAST_RUN>;
 
 const IDENTITY = objectOf({ version: TEXT, files: TEXT });

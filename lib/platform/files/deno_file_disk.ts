@@ -1,16 +1,13 @@
 /** The directory of lib/files on a real disk. */
 import { statfs, type StatsFs } from "node:fs";
+import { errorText } from "../../base/error_text.ts";
 import { systemErrorText } from "../go_errors.ts";
 import type { DiskEntry, DiskRoom, FileDisk, NewFile } from "./file_ports.ts";
 import { lstatOrUndefined, writeAll } from "./file_writing.ts";
 import { ownDirectory } from "./new_files.ts";
-import {
-  findOwnDirectory,
-  isOwn,
-  PRIVATE_DIRECTORY_MODE,
-  removeTree,
-  restrictDirectory,
-} from "./private_directory.ts";
+import { findOwnDirectory, isOwn, PRIVATE_DIRECTORY_MODE, restrictDirectory } from "./private_directory.ts";
+import { removeTree } from "./remove_tree.ts";
+import { encodeNote, findOtherUser, isNoteName, noteNameOf, readNote } from "./store_notes.ts";
 import { TemporaryDirectory } from "./temporary_directory.ts";
 import { absolutePath } from "./working_directory.ts";
 
@@ -119,8 +116,31 @@ export class DenoFileDisk implements FileDisk {
 
   async remove(name: string): Promise<void> {
     if (this.#path === undefined) return;
-    const path = `${this.#path}/${name}`;
-    await removeTree(path).catch((error) => Promise.reject(pathError("remove", path, error)));
+    await removeTree(`${this.#path}/${name}`).catch((error) =>
+      Promise.reject(new Error(withoutHash(errorText(error))))
+    );
+  }
+
+  async readNote(): Promise<string> {
+    const path = this.#givenPath;
+    const directory = path && await findOwnDirectory(path).catch(() => undefined);
+    return directory ? (await readNote(`${directory}/${noteNameOf(path)}`))?.text ?? "" : "";
+  }
+
+  async writeNote(text: string | undefined): Promise<void> {
+    const path = this.#givenPath;
+    if (path === undefined || this.#isClosed) return;
+    const name = noteNameOf(path);
+    if (text === undefined) return await this.remove(name);
+    await this.write(name, encodeNote({ path, text }));
+    await this.sync(name);
+    await this.syncDirectory();
+  }
+
+  async findOtherUser(): Promise<string | undefined> {
+    if (this.#givenPath === undefined || this.#path === undefined) return undefined;
+    // An operator can have deleted the directory.
+    return await findOtherUser(this.#path, this.#givenPath).catch(() => undefined);
   }
 
   async freeBytes(): Promise<number> {
@@ -165,22 +185,21 @@ export class DenoFileDisk implements FileDisk {
   }
 }
 
-/** Undefined if the directory is missing. */
+/** Undefined if the directory is missing, or if its file system reports no blocks at all, as ramfs does. */
 export function roomOf(directory: string): Promise<DiskRoom | undefined> {
   return new Promise((resolve) =>
     statfs(directory, (error, facts) => resolve(error ? undefined : roomIn(facts)))
   );
 }
 
-/** Some file systems, such as ramfs, report no blocks at all. Their room is unknown, and counts as infinite. */
-function roomIn({ blocks, bavail, bsize }: StatsFs): DiskRoom {
-  if (blocks === 0) return { freeBytes: Infinity, diskBytes: Infinity };
-  return { freeBytes: bavail * bsize, diskBytes: blocks * bsize };
+function roomIn({ blocks, bavail, bsize }: StatsFs): DiskRoom | undefined {
+  return blocks === 0 ? undefined : { freeBytes: bavail * bsize, diskBytes: blocks * bsize };
 }
 
 async function readEntries(directory: string): Promise<DiskEntry[]> {
   const entries: DiskEntry[] = [];
   for await (const { name } of Deno.readDir(directory)) {
+    if (isNoteName(name)) continue;
     // This fails for a name that is not UTF-8.
     const info = await lstatOrUndefined(Deno, `${directory}/${name}`);
     const type = info?.isFile ? "file" : info?.isDirectory ? "directory" : "other";
@@ -200,7 +219,11 @@ async function replacePiece(path: string, bytes: Uint8Array): Promise<void> {
   }
 }
 
-/** Leaves out the hash at the end of a path. With it, a guest who reads the error could test guesses of a secret. */
 function pathError(operation: string, path: string, cause: unknown): Error {
-  return new Error(`${operation} ${path.replace(/\/[0-9a-f]{64}[^/]*$/, "")}: ${systemErrorText(cause)}`);
+  return new Error(withoutHash(`${operation} ${path}: ${systemErrorText(cause)}`));
+}
+
+/** Leaves out the hash at the end of a path. With it, a guest who reads the error could test guesses of a secret. */
+function withoutHash(error: string): string {
+  return error.replace(/\/[0-9a-f]{64}[^/:]*: /, ": ");
 }

@@ -20,6 +20,6 @@ export const FILE_PORTS: FilePorts = {
 async function roomAt(path: string): Promise<DiskRoom | undefined> {
   const { dirname } = process.getBuiltinModule("node:path");
   const absolute = absolutePath(path);
-  const room = await roomOf(absolute) ?? await roomOf(dirname(absolute));
-  return room?.freeBytes === Infinity ? undefined : room;
+  const exists = await Deno.stat(absolute).then(() => true, () => false);
+  return await roomOf(exists ? absolute : dirname(absolute));
 }

@@ -1,6 +1,7 @@
 /** Reads a large file or a pipe for a command. */
 import { systemErrorText } from "../go_errors.ts";
 import type { FileInput } from "./file_ports.ts";
+import { fill } from "./file_writing.ts";
 import { fromStartDirectory } from "./working_directory.ts";
 
 export async function openInput(path: string): Promise<FileInput> {
@@ -28,15 +29,4 @@ export async function openInput(path: string): Promise<FileInput> {
 function isWrittenBetween(before: Deno.FileInfo, after: Deno.FileInfo): boolean {
   if (before.mtime?.getTime() !== after.mtime?.getTime()) return true;
   return before.ctime?.getTime() !== after.ctime?.getTime() && before.nlink === after.nlink;
-}
-
-/** Reads until `buffer` is full, or the file has ended. @returns the number of bytes. */
-async function fill(file: Pick<Deno.FsFile, "read">, buffer: Uint8Array): Promise<number> {
-  let length = 0;
-  while (length < buffer.length) {
-    const count = await file.read(buffer.subarray(length));
-    if (count === null) break;
-    length += count;
-  }
-  return length;
 }

@@ -38,7 +38,7 @@ export interface FileCrypto {
 export interface FileDisk {
   /** For messages. */
   readonly path: string;
-  /** Call it first. @throws {Error} if the directory, or a link to it, belongs to a user that is not trusted. */
+  /** Call it first. It leaves out notes. @throws {Error} if the directory, or a link to it, belongs to a user that is not trusted. */
   list(): Promise<DiskEntry[]>;
   /** Takes the permissions on the directory from other users, as far as possible. Never rejects. */
   restrict(): Promise<void>;
@@ -54,8 +54,17 @@ export interface FileDisk {
   makeSubdirectory(name: string): Promise<string>;
   /** Begins a file in a subdirectory, and creates that if necessary. */
   create(directory: string, name: string): Promise<NewFile>;
-  /** Removes a file, or a subdirectory with its content. A missing one is no error. */
+  /**
+   * Removes a file, or a subdirectory with its content, but nothing behind a mount point. A missing one is no error.
+   * @throws {Error} that names an entry that stays. All others are removed before.
+   */
   remove(name: string): Promise<void>;
+  /** The text of this agent's note in the directory; "" if it has none. It needs no {@linkcode list}. Never rejects. */
+  readNote(): Promise<string>;
+  /** Replaces and syncs that note, which also tells other agents that this one has sets here. Undefined removes it. */
+  writeNote(text: string | undefined): Promise<void>;
+  /** The path by which another agent has sets in this directory; undefined if none has. */
+  findOtherUser(): Promise<string | undefined>;
   /** Infinity if the system does not tell it. */
   freeBytes(): Promise<number>;
   /** Waits for the disk, because the process is about to end. */

@@ -161,6 +161,20 @@ export async function writeAll(file: OpenFile, bytes: Uint8Array): Promise<void>
   for (let written = 0; written < bytes.length;) written += await file.write(bytes.subarray(written));
 }
 
+/** Reads until `buffer` is full, or the file has ended. @returns the number of bytes. */
+export async function fill(
+  file: { read(buffer: Uint8Array): Promise<number | null> },
+  buffer: Uint8Array,
+): Promise<number> {
+  let length = 0;
+  while (length < buffer.length) {
+    const count = await file.read(buffer.subarray(length));
+    if (count === null) break;
+    length += count;
+  }
+  return length;
+}
+
 /** Makes a rename survive a power failure. Systems that cannot open a directory do not need this. */
 async function syncDirectory(disk: Disk, target: string): Promise<void> {
   const directory = await disk.open(directoryOf(target), { read: true });

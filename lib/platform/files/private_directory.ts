@@ -1,4 +1,4 @@
-/** Checks, restricts and removes directories that belong to this user alone. */
+/** Checks and restricts directories that belong to this user alone. */
 import { followLinks } from "./file_writing.ts";
 
 export const PRIVATE_DIRECTORY_MODE = 0o700;
@@ -37,27 +37,6 @@ export async function restrictDirectory(path: string): Promise<void> {
     if (isOpen && isOwn({ uid })) await promisify(fs.fchmod)(directory, PRIVATE_DIRECTORY_MODE);
   } finally {
     fs.closeSync(directory);
-  }
-}
-
-/** Removes a file, or a directory with its content, also with read-only directories. It follows no link. */
-export async function removeTree(path: string): Promise<void> {
-  try {
-    await Deno.remove(path, { recursive: true });
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return;
-    if (!(error instanceof Deno.errors.PermissionDenied)) throw error;
-    await makeWritable(path);
-    await Deno.remove(path, { recursive: true });
-  }
-}
-
-async function makeWritable(path: string): Promise<void> {
-  const info = await Deno.lstat(path);
-  if (!info.isDirectory || !isOwn(info)) return;
-  await Deno.chmod(path, PRIVATE_DIRECTORY_MODE);
-  for await (const { name, isDirectory } of Deno.readDir(path)) {
-    if (isDirectory) await makeWritable(`${path}/${name}`);
   }
 }
 

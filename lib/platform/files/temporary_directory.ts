@@ -5,7 +5,8 @@
 import { attempt } from "../../base/attempt.ts";
 import { isFileLocked } from "../process/c_library.ts";
 import { lstatOrUndefined } from "./file_writing.ts";
-import { isOwn, removeTree } from "./private_directory.ts";
+import { isOwn } from "./private_directory.ts";
+import { removeTree } from "./remove_tree.ts";
 
 const PREFIX = "serf-files-";
 const MARKER = "agent.lock";
@@ -28,10 +29,13 @@ export class TemporaryDirectory {
     this.#marker = marker;
   }
 
-  /** Waits for the disk, because the process may be about to end. Never throws. */
+  /** Waits for the disk, because the process may be about to end. It has no subdirectories of the agent. Never throws. */
   remove(): void {
     attempt(() => this.#marker.close());
-    attempt(() => Deno.removeSync(this.path, { recursive: true }));
+    for (const { name } of attempt(() => [...Deno.readDirSync(this.path)]) ?? []) {
+      attempt(() => Deno.removeSync(`${this.path}/${name}`));
+    }
+    attempt(() => Deno.removeSync(this.path));
   }
 }
 

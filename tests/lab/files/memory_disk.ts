@@ -40,6 +40,8 @@ export class MemoryDisk {
   readFault = "";
   /** The sync of each of these files fails. */
   syncFaults: readonly string[] = [];
+  /** The text of the agent's note. It counts only while the directory has files. */
+  note = "";
   readonly #unsynced = new Set<string>();
   readonly #unsyncedNames = new Set<string>();
   #process: object = {};
@@ -108,6 +110,9 @@ export class MemoryDisk {
           };
         }),
       remove: (name) => act(() => this.#remove(name)),
+      readNote: () => act(() => this.files.size === 0 ? "" : this.note),
+      writeNote: (text = "") => act(() => void (this.note = text)),
+      findOtherUser: () => act(() => undefined),
       freeBytes: () => act(() => this.freeBytes),
       close: () => void act(() => isTemporary && this.files.clear()),
     };

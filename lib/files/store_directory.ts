@@ -1,0 +1,58 @@
+/** Decides whether the store has its directory to itself, and remembers what it has failed to delete there. */
+import { errorText } from "../base/error_text.ts";
+import { setNewest } from "../base/newest_entries.ts";
+import type { FileDisk } from "../platform/platform.ts";
+import type { Reporter } from "./reporter.ts";
+
+const UNREMOVED_MAX = 16;
+
+export class StoreDirectory {
+  /** The error for each entry that could not be deleted, by its name. The newest ones stay. */
+  readonly unremoved = new Map<string, string>();
+  /** The path of another agent that had sets here at the last {@linkcode isShared}. */
+  otherUser: string | undefined = undefined;
+  readonly #disk: FileDisk;
+  readonly #reporter: Reporter;
+  /** Null until this process has written or removed the note. */
+  #note: string | undefined | null = null;
+
+  constructor(disk: FileDisk, reporter: Reporter) {
+    this.#disk = disk;
+    this.#reporter = reporter;
+  }
+
+  /** Warns when it has found another agent. Each can need the pieces of the other, so neither may delete any. */
+  async isShared(): Promise<boolean> {
+    const other = await this.#disk.findOtherUser();
+    if (other !== undefined && other !== this.otherUser) {
+      this.#reporter.warn(
+        `${this.#disk.path} is the same directory as ${other} of another agent, so old files there are not deleted. ` +
+          "Give each agent a directory of its own",
+      );
+    }
+    this.otherUser = other;
+    return other !== undefined;
+  }
+
+  /** See {@linkcode FileDisk.writeNote}. Call it once at a time. Never rejects. */
+  async saveNote(note: string | undefined): Promise<void> {
+    if (note === this.#note) return;
+    try {
+      await this.#disk.writeNote(note);
+      this.#note = note;
+      await this.isShared();
+    } catch (error) {
+      this.#reporter.warn(`The list of the kept files is not saved: ${errorText(error)}. Check the disk`);
+    }
+  }
+
+  /** Never rejects. */
+  async remove(name: string): Promise<void> {
+    try {
+      await this.#disk.remove(name);
+    } catch (error) {
+      setNewest(this.unremoved, name, errorText(error), UNREMOVED_MAX);
+      this.#reporter.warn(`Unused files stay on the disk: ${errorText(error)}. Unmount or delete them`);
+    }
+  }
+}

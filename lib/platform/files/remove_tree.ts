@@ -1,0 +1,76 @@
+/** Removes directories in which a handler may have left anything: links, mounts, and entries of other users. */
+import { systemErrorText } from "../go_errors.ts";
+import { lstatOrUndefined } from "./file_writing.ts";
+import { isOwn, PRIVATE_DIRECTORY_MODE } from "./private_directory.ts";
+
+/**
+ * Removes a file, or a directory with its content, also with read-only directories. It follows no link, and enters no
+ * mount point. A missing path is no error.
+ * @throws {Error} that names the first entry that stays. All others are removed before.
+ */
+export async function removeTree(path: string): Promise<void> {
+  const info = await lstatOrUndefined(Deno, path);
+  if (!info?.isDirectory) return await removeEntry(path, false);
+  const directory = await Deno.realPath(path);
+  await removeExcept(directory, await mountPointsIn(directory));
+}
+
+async function removeExcept(path: string, mountPoints: readonly string[]): Promise<void> {
+  if (mountPoints.includes(path)) throw new Error(`remove ${path}: it is a mount point`);
+  const inner = mountPoints.filter((point) => point.startsWith(`${path}/`));
+  const recursive = inner.length === 0;
+  // Deno's own walk comes first. It is faster, is safe against a directory that becomes a link meanwhile, and removes
+  // names that are not UTF-8. But it stops at the first error.
+  if (recursive && await removeEntry(path, true).then(() => true, () => false)) return;
+  const errors = await removeContent(path, inner);
+  await removeEntry(path, recursive).catch((error) => Promise.reject(errors[0] ?? error));
+}
+
+/** @returns an error for each entry that stays. */
+async function removeContent(path: string, mountPoints: readonly string[]): Promise<unknown[]> {
+  const info = await lstatOrUndefined(Deno, path);
+  if (!info?.isDirectory) return [];
+  if (isOwn(info)) await Deno.chmod(path, PRIVATE_DIRECTORY_MODE).catch(() => {});
+  const errors: unknown[] = [];
+  for (const { name } of await entriesOf(path)) {
+    await removeExcept(`${path}/${name}`, mountPoints).catch((error) => errors.push(error));
+  }
+  return errors;
+}
+
+async function removeEntry(path: string, recursive: boolean): Promise<void> {
+  try {
+    await Deno.remove(path, { recursive });
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) {
+      throw new Error(`remove ${path}: ${systemErrorText(error)}`);
+    }
+  }
+}
+
+/** The mount points in and below a directory. The list can have others too. @param directory has no links. */
+async function mountPointsIn(directory: string): Promise<string[]> {
+  // Windows mounts a volume with a junction, which counts as a link.
+  if (Deno.build.os === "windows") return [];
+  // Only this table of Linux shows a bind mount of the same file system. See proc_pid_mountinfo(5).
+  const table = await Deno.readTextFile("/proc/self/mountinfo").catch(() => undefined);
+  if (table === undefined) return await otherDevicesIn(directory, (await Deno.stat(`${directory}/..`)).dev);
+  const unescape = (_: string, octal: string) => String.fromCharCode(parseInt(octal, 8));
+  return table.split("\n").flatMap((line) => line.split(" ")[4]?.replace(/\\([0-7]{3})/g, unescape) ?? []);
+}
+
+async function otherDevicesIn(directory: string, device: number): Promise<string[]> {
+  const info = await lstatOrUndefined(Deno, directory);
+  if (!info?.isDirectory) return [];
+  if (info.dev !== device) return [directory];
+  const found: string[] = [];
+  for (const { name, isDirectory } of await entriesOf(directory)) {
+    if (isDirectory) found.push(...await otherDevicesIn(`${directory}/${name}`, device));
+  }
+  return found;
+}
+
+/** None if the directory cannot be read. */
+function entriesOf(directory: string): Promise<Deno.DirEntry[]> {
+  return Array.fromAsync(Deno.readDir(directory)).catch(() => []);
+}

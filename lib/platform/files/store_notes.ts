@@ -1,0 +1,70 @@
+/**
+ * Each agent that has sets in a directory leaves a _note_ there: a file with the path by which it reaches the directory,
+ * and a text of its own. So two agents notice that they share one directory.
+ */
+import { crc32 } from "node:zlib";
+import { attempt } from "../../base/attempt.ts";
+import { objectOf, type Of, readStored, TEXT } from "../../base/schema.ts";
+import { removeQuietly } from "./file_writing.ts";
+
+/**
+ * With eight more digits, a name looks like that of a piece, but no hash begins so. After a downgrade, the agent then
+ * deletes the note. It would stop to clean a directory in which it finds another name.
+ */
+const NAME_PREFIX = "0".repeat(56);
+const NOTE = objectOf({ path: TEXT, text: TEXT });
+type Note = Of<typeof NOTE>;
+
+export function isNoteName(name: string): boolean {
+  return name.startsWith(NAME_PREFIX) && /^[0-9a-f]{64}$/.test(name);
+}
+
+export function noteNameOf(path: string): string {
+  return NAME_PREFIX + crc32(path).toString(16).padStart(8, "0");
+}
+
+export function encodeNote(note: Note): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(note));
+}
+
+/** @returns undefined if the file is missing or damaged. */
+export async function readNote(file: string): Promise<Note | undefined> {
+  const json = await Deno.readTextFile(file).catch(() => "");
+  return readStored(NOTE, attempt(() => JSON.parse(json)));
+}
+
+/**
+ * Deletes the notes that are out of date, as after a move of the snapshot.
+ * @returns the path of another agent that has a note in this directory.
+ */
+export async function findOtherUser(directory: string, ownPath: string): Promise<string | undefined> {
+  const ownName = noteNameOf(ownPath);
+  for await (const { name } of Deno.readDir(directory)) {
+    if (!isNoteName(name) || name === ownName) continue;
+    const path = (await readNote(`${directory}/${name}`))?.path;
+    if (path && await mayLeadTo(path, directory) && !await isSameEntry(path, ownPath)) return path;
+    await removeQuietly(Deno, `${directory}/${name}`);
+  }
+  return undefined;
+}
+
+/** True also if the path cannot be followed now, because the other agent may still be able to. */
+function mayLeadTo(path: string, directory: string): Promise<boolean> {
+  return isSameDirectory(path, directory).catch((error) => !(error instanceof Deno.errors.NotFound));
+}
+
+/** True if both paths are two ways to write the path of one agent. */
+async function isSameEntry(a: string, b: string): Promise<boolean> {
+  const { basename, dirname } = process.getBuiltinModule("node:path");
+  return basename(a) === basename(b) && await isSameDirectory(dirname(a), dirname(b)).catch(() => false);
+}
+
+async function isSameDirectory(a: string, b: string): Promise<boolean> {
+  return await identityOf(a) === await identityOf(b);
+}
+
+/** Only the inode shows that a bind mount is the same directory. Windows may tell none. */
+async function identityOf(path: string): Promise<string> {
+  const { dev, ino } = await Deno.stat(path);
+  return ino ? `${dev} ${ino}` : await Deno.realPath(path);
+}
