@@ -1,4 +1,5 @@
 /** Removes directories in which a handler may have left anything: links, mounts, and entries of other users. */
+import { attempt } from "../../base/attempt.ts";
 import { systemErrorText } from "../go_errors.ts";
 import { lstatOrUndefined } from "./file_writing.ts";
 import { isOwn, PRIVATE_DIRECTORY_MODE } from "./private_directory.ts";
@@ -13,6 +14,13 @@ export async function removeTree(path: string): Promise<void> {
   if (!info?.isDirectory) return await removeEntry(path, false);
   const directory = await Deno.realPath(path);
   await removeExcept(directory, await mountPointsIn(directory));
+}
+
+/** For the end of a process, and a directory that no handler has got. It stays if Linux has a mount point there. */
+export function removeTreeNow(path: string): void {
+  const directory = `${Deno.realPathSync(path)}/`;
+  if (mountTable()?.some((point) => `${point}/`.startsWith(directory))) return;
+  Deno.removeSync(path, { recursive: true });
 }
 
 async function removeExcept(path: string, mountPoints: readonly string[]): Promise<void> {
@@ -52,11 +60,14 @@ async function removeEntry(path: string, recursive: boolean): Promise<void> {
 async function mountPointsIn(directory: string): Promise<string[]> {
   // Windows mounts a volume with a junction, which counts as a link.
   if (Deno.build.os === "windows") return [];
-  // Only this table of Linux shows a bind mount of the same file system. See proc_pid_mountinfo(5).
-  const table = await Deno.readTextFile("/proc/self/mountinfo").catch(() => undefined);
-  if (table === undefined) return await otherDevicesIn(directory, (await Deno.stat(`${directory}/..`)).dev);
+  return mountTable() ?? await otherDevicesIn(directory, (await Deno.stat(`${directory}/..`)).dev);
+}
+
+/** All mount points, on Linux. Only this table shows a bind mount of the same file system. See proc_pid_mountinfo(5). */
+function mountTable(): string[] | undefined {
+  const lines = attempt(() => Deno.readTextFileSync("/proc/self/mountinfo"))?.split("\n");
   const unescape = (_: string, octal: string) => String.fromCharCode(parseInt(octal, 8));
-  return table.split("\n").flatMap((line) => line.split(" ")[4]?.replace(/\\([0-7]{3})/g, unescape) ?? []);
+  return lines?.flatMap((line) => line.split(" ")[4]?.replace(/\\([0-7]{3})/g, unescape) ?? []);
 }
 
 async function otherDevicesIn(directory: string, device: number): Promise<string[]> {

@@ -6,7 +6,7 @@ import { attempt } from "../../base/attempt.ts";
 import { isFileLocked } from "../process/c_library.ts";
 import { lstatOrUndefined } from "./file_writing.ts";
 import { isOwn } from "./private_directory.ts";
-import { removeTree } from "./remove_tree.ts";
+import { removeTree, removeTreeNow } from "./remove_tree.ts";
 
 const PREFIX = "serf-files-";
 const MARKER = "agent.lock";
@@ -29,13 +29,10 @@ export class TemporaryDirectory {
     this.#marker = marker;
   }
 
-  /** Waits for the disk, because the process may be about to end. It has no subdirectories of the agent. Never throws. */
+  /** Waits for the disk, because the process may be about to end. Never throws. */
   remove(): void {
     attempt(() => this.#marker.close());
-    for (const { name } of attempt(() => [...Deno.readDirSync(this.path)]) ?? []) {
-      attempt(() => Deno.removeSync(`${this.path}/${name}`));
-    }
-    attempt(() => Deno.removeSync(this.path));
+    attempt(() => removeTreeNow(this.path));
   }
 }
 
