@@ -1,6 +1,8 @@
 /** Corrects the result of a run by what its checks show afterwards. */
+import { versionIn } from "../model/entry.ts";
 import { causeOf, type Failure, relapseOf } from "../model/failure.ts";
-import { begunRuns, type NameRecord } from "../records/record.ts";
+import { identityOf, isCompatible } from "../model/version_identity.ts";
+import { begunRuns, type NameRecord, type RecordedRun } from "../records/record.ts";
 import { countedChecks, countedServices } from "./counted_checks.ts";
 import type { Explanations } from "./explanations.ts";
 import { checkedBy, drainedBy } from "./handler_scope.ts";
@@ -71,7 +73,8 @@ export class PostRunMonitor {
 
   /**
    * Handles a last run that has failed only because its checks did not pass in time. If they pass now, the host may
-   * serve. A catch-up then counts as a success. A roll-out stays failed, as its leader has reported.
+   * serve. A catch-up then counts as a success, and so does a rollback to the retained version, which has nothing left
+   * to do here. Any other roll-out stays failed, as its leader has reported.
    * @returns true while the host still waits for such checks.
    */
   notePass(record: NameRecord): boolean {
@@ -80,16 +83,27 @@ export class PostRunMonitor {
     if (last?.state !== "failed" || causeOf(last) !== "checks") return false;
     const handlers = this.#state.retainedHandlersOf(record.name);
     const drained = countedServices(services, drainedBy(handlers));
-    if (last.way !== "catch-up" && (drained.length === 0 || records.hasServed(drained))) return false;
+    const canSucceed = last.way === "catch-up" ||
+      last.intent === "rollback" && this.#isRetained(record.name, last);
+    if (!canSucceed && (drained.length === 0 || records.hasServed(drained))) return false;
     const isPassing = withoutCheck(services, last.lostServices ?? []).length === 0 &&
       countedChecks(services, checkedBy(handlers)).every(({ status }) => status === "passing");
     if (handlers.length === 0 || !isPassing || this.#state.runs.revisionsOf(record.name).length > 0) {
       return handlers.length > 0;
     }
     const { cause: _, ...run } = last;
-    if (last.way === "catch-up") records.put(record, { ...run, state: "ok", failure: "" });
+    if (canSucceed) records.put(record, { ...run, state: "ok", failure: "" });
     records.onServed(drained);
     void records.save();
     return false;
+  }
+
+  #isRetained(name: string, run: RecordedRun): boolean {
+    const { retained, files } = this.#host;
+    const value = retained.table.valueOf(name);
+    if (value === undefined || run.payload === undefined) return false;
+    const version = versionIn({ payload: run.payload }).version;
+    const own = identityOf({ version, files: run.files?.id });
+    return isCompatible(own, identityOf({ ...versionIn(value), ...files.retainedOf(name) }));
   }
 }
