@@ -38,7 +38,8 @@ groups:
 
       - alert: SerfProblemFound
         # Needs the option `diagnosis_interval` on an agent. One `serf doctor` is not enough: its findings last 10 minutes.
-        expr: max by (job, code) (serf_findings{severity="error"}) > 0
+        # SerfServiceDown reports an outage.
+        expr: max by (job, code) (serf_findings{severity="error", code!="service-down"}) > 0
         for: 12m
         labels:
           severity: warning

@@ -19,7 +19,7 @@ import { mergedClusters } from "./rules/merged_clusters.ts";
 import { brokenServices } from "./rules/broken_services.ts";
 import { restarts } from "./rules/restarts.ts";
 import { closedCopies } from "./rules/closed_copies.ts";
-import { drains, reducedServices, undeployedServices } from "./rules/services.ts";
+import { drains, reducedServices, startingServices, undeployedServices } from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
@@ -37,6 +37,7 @@ import { endedMeanwhile, failingReports } from "./rules/failed_requests.ts";
 import {
   advertisedBridge,
   configWarnings,
+  removedServices,
   silentNames,
   unboundCopies,
   unknownNames,
@@ -101,8 +102,10 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
 /** The rules for what is worth knowing, but is no fault. */
 const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
   reducedServices,
+  startingServices,
   undeployedServices,
   longRuns,
+  removedServices,
   vanishedServices,
   removedHandlers,
   unboundCopies,

@@ -116,6 +116,8 @@ export const REMARK_CODES = [
   "rollout-refused",
   "run-long",
   "service-reduced",
+  "service-removed",
+  "service-starting",
   "service-tried",
   "service-undeployed",
   "service-vanished",

@@ -32,9 +32,13 @@ export const SERVICE_CHECK = objectOf({
     NUMBER,
     "If it flaps: how often it has begun to fail within ten minutes. Otherwise missing.",
   ),
+  hasNotPassed: described(
+    FLAG,
+    "True if no run has passed since the agent has read this check. Otherwise missing.",
+  ),
   isStarting: described(FLAG, "True if it fails because its process is starting. Otherwise missing."),
   explanation: described(EXPLANATION, "The output of its command 'explain'. Only while it fails or flaps."),
-}, ["isExcused", "isStarting", "falls", "explanation"]);
+}, ["isExcused", "hasNotPassed", "isStarting", "falls", "explanation"]);
 
 /** A copy that accepts the connections of its check, but not those of its clients. */
 export const CLOSED_COPY = objectOf({

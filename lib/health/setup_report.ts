@@ -6,7 +6,10 @@ import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/sche
 export const SLIPS_MAX = 8;
 export const SLIP_LENGTH_MAX = 256;
 
-const VANISHED_SERVICE = objectOf({ service: TEXT, atMs: described(NUMBER, "When the agent started.") });
+const VANISHED_SERVICE = objectOf({
+  service: TEXT,
+  atMs: described(NUMBER, "When the agent started or reloaded."),
+});
 export type VanishedService = Of<typeof VANISHED_SERVICE>;
 
 const CONFIG_WARNING = objectOf({
@@ -40,6 +43,10 @@ export const SETUP_FIELDS = {
   vanishedServices: described(
     listOf(VANISHED_SERVICE),
     "The services that have lost their checks at a restart of the agent in the last hour.",
+  ),
+  removedServices: described(
+    listOf(VANISHED_SERVICE),
+    "The services that have lost their checks by a reload in the last hour.",
   ),
   unknownNames: described(
     listOf(UNKNOWN_NAME),

@@ -57,6 +57,7 @@ export class Check {
     return {
       ...{ name, kind, tags: Object.fromEntries(tags), status, sinceMs, reason, delayMs, runs, failures },
       ...(isExcused || isStarting) && { isExcused: true },
+      ...this.#passedMs === -Infinity && { hasNotPassed: true },
       ...isStarting && !isExcused && { isStarting },
       ...falls > 0 && { falls },
       ...explanation && { explanation },

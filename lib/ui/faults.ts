@@ -34,8 +34,12 @@ export function isTold(failure: string, findings: readonly Finding[]): boolean {
 }
 
 /** @returns the first of the failed runs, if each member of the finding has one with the same error. */
-function echoedRun({ code, members, text }: Finding, runs: readonly Finding[]): Finding | undefined {
-  if (!ECHO_CODES.includes(code)) return undefined;
+function echoedRun(
+  { code, severity, members, text }: Finding,
+  runs: readonly Finding[],
+): Finding | undefined {
+  // An error must not disappear among the details of a warning.
+  if (!ECHO_CODES.includes(code) || severity === "error") return undefined;
   const same = runs.filter((run) => isTold(splitCause(text).cause, [run]));
   const own = members.map((member) => same.find((run) => run.members.includes(member)));
   return own.includes(undefined) ? undefined : own[0];

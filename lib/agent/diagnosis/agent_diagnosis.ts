@@ -24,6 +24,8 @@ import { DEPLOYED } from "../../deploy/model/inventory.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */
 const LOOK_MS = 1_800;
+/** An agent that has run for less than this time may still be joining. */
+const JOIN_MS = 5_000;
 /** The maximum number of addresses that are asked. */
 const ADDRESSES_MAX = 32;
 /** The maximum number of names that are tried at an agent that tells none. In larger clusters, it is not reported. */
@@ -100,6 +102,7 @@ async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<O
     reportFrom((done) => serf.memberlist.ask({ name, address }, encodeRequest([]), LOOK_MS, done));
   const report = await ask("");
   if (report === null || report !== undefined && isOfMember(report, serf, clock)) return undefined;
+  if (report !== undefined && report.writtenAtMs - report.startedAtMs < JOIN_MS) return undefined;
   if (report === undefined) {
     // HashiCorp's agents and the library send no report, but they answer only a ping with their own name.
     const live = serf.members().filter(({ name }) => serf.memberlist.liveNode(name) !== undefined);

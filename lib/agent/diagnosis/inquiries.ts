@@ -182,7 +182,8 @@ export class Inquiries {
     const isBack = (name: string) =>
       serf.tags.has(name) || hostServices.copies.some(({ service }) => service === name);
     const lists = {
-      vanishedServices: history.vanishedServices.filter(({ service }) => !isBack(service)),
+      vanishedServices: history.lostServices("service-vanished").filter(({ service }) => !isBack(service)),
+      removedServices: history.lostServices("service-removed").filter(({ service }) => !isBack(service)),
       unknownNames: this.unknownNames(),
       silentNames: this.silentNames(),
       configWarnings: this.#warnings.recent ?? [],

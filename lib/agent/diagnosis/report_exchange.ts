@@ -31,8 +31,8 @@ export function encodeReport(report: AgentReport): Uint8Array {
     ...member,
     tags: {},
   }));
-  const serviceChecks = report.serviceChecks?.filter(({ status, falls = 0, isExcused }) =>
-    (status === "failing" || falls > 0) && !isExcused
+  const serviceChecks = report.serviceChecks?.filter(({ status, falls = 0, isExcused, isStarting }) =>
+    (status === "failing" || falls > 0) && (!isExcused || isStarting)
   ).slice(
     0,
     FAILING_MAX,

@@ -98,10 +98,10 @@ export class AgentHistory {
       .map(({ atMs }) => atMs).reverse().slice(0, RESTARTS_MAX);
   }
 
-  /** The services that have lost their checks at a start in the last hour, the newest first. */
-  get vanishedServices(): VanishedService[] {
+  /** The services that have lost their checks in this way in the last hour, the newest first. */
+  lostServices(way: "service-vanished" | "service-removed"): VanishedService[] {
     const nowMs = this.#clock.wallMs();
-    return this.#journal.between(nowMs - HOUR_MS, nowMs).filter(({ kind }) => kind === "service-vanished")
+    return this.#journal.between(nowMs - HOUR_MS, nowMs).filter(({ kind }) => kind === way)
       .map(({ about: service, atMs }) => ({ service, atMs })).reverse();
   }
 

@@ -1,4 +1,5 @@
 /** Reads the lines of a service's log, for the commands and the dashboard. So this file must work in a browser. */
+import { PROCESS_LINE_START } from "../../base/process_line.ts";
 
 /** What systemd writes about a unit, with or without the prefix of `journalctl`. */
 const SYSTEMD_LINE =
@@ -12,7 +13,7 @@ const VARYING = new RegExp(
     /\b\d{10,}(?:\.\d+)?/, // a time since the epoch
     /\b\d+(?:\.\d+)? ?(?:[nu\u00b5m]?s|min)\b/, // a duration
     /\[ *[\d.]+\]|\b\d+#\d+|\b(?:pid|process|node)\W{1,3}\d+/, // a process id
-    /restart counter is at \d+/,
+    /restart counter is at \d+|restarted it \d+ times/,
   ].map(({ source }) => source).join("|"),
   "gi",
 );
@@ -20,8 +21,14 @@ const VARYING = new RegExp(
 /**
  * Chooses at most `count` consecutive lines that most likely have the cause of a failure. They end with the service's
  * own last line and the next one, which tells how it has exited. The further lines of systemd only tell of restarts.
+ * A first line about the state of the process stays.
  */
 export function excerptOf(lines: readonly string[], count: number): string[] {
+  const [first = "", ...rest] = lines;
+  return first.startsWith(PROCESS_LINE_START) ? [first, ...endOf(rest, count - 1)] : endOf(lines, count);
+}
+
+function endOf(lines: readonly string[], count: number): string[] {
   const lastOwn = lines.findLastIndex((line) => !SYSTEMD_LINE.test(line));
   const end = lastOwn < 0 ? lines.length : Math.max(count, lastOwn + 2);
   return lines.slice(0, end).slice(-count);

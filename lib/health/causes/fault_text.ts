@@ -1,7 +1,7 @@
 /** Describes the fault of a host: the code, the text and the details of its finding. */
 import type { FindingCode } from "../finding.ts";
 import { flapText, isFlapping, STEADY_MS } from "../service_checks.ts";
-import { durationText, listNames } from "../text.ts";
+import { durationText } from "../text.ts";
 import type { BrokenRun, HostFault } from "./host_faults.ts";
 
 export function codeOf(fault: HostFault): FindingCode {
@@ -45,31 +45,21 @@ export function detailsOf(fault: HostFault): string[] {
     const { falls, sinceMs } = checks[0]!;
     const duration = durationText(Math.max(0, report.writtenAtMs - sinceMs));
     return [
-      `It has begun to fail at least ${falls} times within ten minutes.`,
-      `It has passed for ${duration}. This warning ends after ${durationText(STEADY_MS)}.`,
+      `It has begun to fail at least ${falls} times within ten minutes, and has now passed for ${duration}. ` +
+      `This warning ends after ${durationText(STEADY_MS)}.`,
     ];
   }
-  if (run === undefined) {
-    const { tags, runs, failures, delayMs } = checks[0]!;
-    const names = Object.keys(tags);
-    return [
-      ...names.length === 0
-        ? []
-        : [`The member lacks the tag${names.length === 1 ? "" : "s"} ${listNames(names)}.`],
-      `${failures} of ${runs} runs have failed since the agent started.`,
-      ...delayMs === 0 ? [] : [`${flapText(delayMs)}.`],
-    ];
-  }
+  if (run === undefined) return checks[0]!.delayMs === 0 ? [] : [`${flapText(checks[0]!.delayMs)}.`];
   const age = durationText(Math.max(0, report.writtenAtMs - run.atMs));
   const told = reasonOf(fault);
   return [
-    `The run of \`${run.name}\` began ${age} ago, and is ${
-      run.retained?.isRepeated ? "" : "not "
-    }repeated by itself.`,
     ...run.failure.includes(told) ? [] : [`It has failed: ${withoutStop(run.failure)}.`],
     ...run.retained?.isKeptOut ? ["The host stays out of DNS, because it has never served."] : [],
     ...checks.filter(({ reason }) => !told.includes(withoutStop(reason)))
       .map(({ name, reason }) => `The check \`${name}\` fails: ${withoutStop(reason)}.`),
+    `The run of \`${run.name}\` began ${age} ago, and is ${
+      run.retained?.isRepeated ? "" : "not "
+    }repeated by itself.`,
   ];
 }
 

@@ -84,16 +84,11 @@ export function brokenRuns(facts: ReportIndex, report: AgentReport): BrokenRun[]
 export function refusedRuns(facts: ReportIndex, report: AgentReport): (RunFailure & { name: string })[] {
   if (lacksRoom(report)) return [];
   return (report.installations ?? []).flatMap(({ name, failure }) => {
-    if (!failure?.isRollout || !failure.hasNotBegun) return [];
-    // No handler has started, so a command that has failed during the run was `prepare`.
-    const isRefused = report.handlers.some(({ unresolved }) =>
-      unresolved?.event === `user:${name}` && unresolved.atMs >= failure.atMs - ROUNDING_MS &&
-      unresolved.atMs <= failure.failedAtMs + ROUNDING_MS
-    );
+    if (!failure?.isRollout || !failure.isRefused) return [];
     const hasBegun = deploymentNamed(facts, name)?.runs.some(({ version, isLastRelease }) =>
       isLastRelease && version === failure.version
     );
-    return isRefused && !hasBegun ? { ...failure, name } : [];
+    return hasBegun ? [] : { ...failure, name };
   });
 }
 
@@ -130,15 +125,17 @@ function deploymentNamed({ facts }: ReportIndex, name: string | undefined): Surv
   return facts.deployments?.find((each) => each.name === name);
 }
 
-/** False if the failed roll-out is old, was taken back, or was followed by another release. */
+/** False if the failed roll-out is old, was taken back, was followed by another release, or is a rollback that has worked late. */
 function isCurrent(
   deployment: SurveyedDeployment | undefined,
   { writtenAtMs }: AgentReport,
-  { version, atMs, failedAtMs }: RunFailure,
+  { version, atMs, failedAtMs, passedAtMs }: RunFailure,
 ): boolean {
   if (writtenAtMs - failedAtMs > FAILED_ROLLOUT_MS) return false;
   const release = deployment?.release;
   if (release === undefined) return true;
+  const isGone = release.isTakenBack && !deployment!.runs.some(({ isLastRelease }) => isLastRelease);
+  if (isGone && passedAtMs !== undefined) return false;
   return release.version === version ? !release.isTakenBack : release.ageMs > writtenAtMs - atMs;
 }
 

@@ -4,7 +4,8 @@ import { rollbackCommand } from "../deployments.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { durationText, listNames } from "../text.ts";
 import { type HostFault, installationOn, isDiskFull, lacksRoom, precedesRun } from "./host_faults.ts";
-import { hostChangeBefore } from "./last_change.ts";
+import { suspectChange } from "./last_change.ts";
+import { processAdvice, processOf } from "./process_remedy.ts";
 import { repairCommand, retainedCommand } from "./repair_command.ts";
 import { isReleaseAtFault, type Spread, spreadOf } from "./spread.ts";
 import { runsOn } from "./surveyed.ts";
@@ -14,6 +15,9 @@ export const REPAIR_ADVICE =
   "Repair the service, or correct the check. Its tags return by themselves when it passes.";
 
 export const SHARED_ADVICE = "Repair what the copies share, such as a database.";
+
+const FLAP_ADVICE =
+  "`serf history` has the reasons. Repair the service, or raise `timeout` or `threshold` of the check, and reload.";
 
 const MINUTE_MS = 60_000;
 /** Checks that pass later than this after the start of a run were repaired, and not slow. */
@@ -33,14 +37,17 @@ type Rule = (fault: HostFault, spread: Spread, facts: ReportIndex) => Remedy | u
 
 /** The rules that know a cause come before those that infer it from the other hosts. */
 const RULES: readonly Rule[] = [
+  stoppedProcess,
   fullDisk,
   notBegun,
   endedOutage,
   slowStart,
   takesNoFiles,
+  killedProcess,
   changedHost,
   brokenBefore,
   sharedCause,
+  toldProcess,
   firstToFail,
   badRelease,
   badHost,
@@ -53,6 +60,16 @@ export function remedyFor(facts: ReportIndex, fault: HostFault): Remedy {
     if (remedy !== undefined) return remedy;
   }
   return { culprit: "unknown", reasons: [], advice: generalAdvice(fault) };
+}
+
+function stoppedProcess(fault: HostFault, _spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const process = processOf(fault.checks);
+  if (process?.state !== "stopped") return undefined;
+  const change = suspectChange(fault);
+  if (change?.kind !== "boot") return { culprit: "host", reasons: [], advice: processAdvice(facts, fault)! };
+  const advice =
+    advise`Run \`systemctl enable --now ${process.unit}\` on ${fault.report.name}, so that it starts at each boot.`;
+  return { culprit: "host", reasons: [change.text], advice };
 }
 
 function fullDisk(fault: HostFault): Remedy | undefined {
@@ -130,14 +147,24 @@ function takesNoFiles(fault: HostFault, { same }: Spread, facts: ReportIndex): R
   };
 }
 
+function killedProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const state = processOf(fault.checks)?.state;
+  if (state !== "killed" && state !== "out-of-memory") return undefined;
+  const alternative = rollbackAlternative("If the release needs too much memory", fault, spread, facts);
+  return { culprit: "host", reasons: [], advice: processAdvice(facts, fault) + alternative };
+}
+
+/** An edit of the checks ends no process, and a process that runs has started at the boot. */
 function changedHost(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
-  const change = hostChangeBefore(fault);
-  if (!change?.isSuspect) return undefined;
+  const change = suspectChange(fault);
+  const state = processOf(fault.checks)?.state;
+  if (change === undefined) return undefined;
+  if (state === "exited" || state === "running" && change.kind === "boot") return undefined;
   const advice = change.kind === "reload"
     ? "The check has failed since the reload. Correct or undo that edit, and run `serf reload` again."
     : "The service has not passed since the boot. Start it, and let it start at each boot, as with `systemctl enable --now`.";
   const alternative = rollbackAlternative("If that does not help", fault, spread, facts);
-  return { culprit: "host", reasons: [], advice: advice + alternative };
+  return { culprit: "host", reasons: [change.text], advice: advice + alternative };
 }
 
 function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undefined {
@@ -163,6 +190,15 @@ function sharedCause(fault: HostFault, spread: Spread, facts: ReportIndex): Reme
     advice: SHARED_ADVICE + rollbackAlternative("If nothing shared has failed", fault, spread, facts),
     members: same.failing,
   };
+}
+
+/** A release that has passed, and that nothing compares badly with, is only one of the causes that the log can show. */
+function toldProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const advice = processAdvice(facts, fault);
+  const isWorseThanOthers = spread.other.serving.length > 0 && isReleaseAtFault(fault, spread);
+  if (advice === undefined || fault.run !== undefined || isWorseThanOthers) return undefined;
+  const alternative = rollbackAlternative("If the release is the cause", fault, spread, facts);
+  return { culprit: "host", reasons: worksElsewhereTexts(fault, spread), advice: advice + alternative };
 }
 
 /** One failure does not justify a change of the whole fleet while the other hosts with that version pass. */
@@ -198,13 +234,14 @@ function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remed
   };
 }
 
-function badHost(fault: HostFault, { same }: Spread): Remedy | undefined {
-  if (same.serving.length === 0) return undefined;
-  return {
-    culprit: "host",
-    reasons: [`${versionText(fault)} works on ${listNames(same.serving)}, so the fault is on this host.`],
-    advice: hostAdvice(fault),
-  };
+function badHost(fault: HostFault, spread: Spread): Remedy | undefined {
+  const reasons = worksElsewhereTexts(fault, spread);
+  return reasons.length === 0 ? undefined : { culprit: "host", reasons, advice: hostAdvice(fault) };
+}
+
+function worksElsewhereTexts(fault: HostFault, { same: { serving } }: Spread): string[] {
+  if (serving.length === 0) return [];
+  return [`${versionText(fault)} works on ${listNames(serving)}, so the fault is on this host.`];
 }
 
 /** Without a record of the releases, a failed run can be the fault of either. */
@@ -216,9 +253,10 @@ function generalAdvice(fault: HostFault): string {
 }
 
 function hostAdvice(fault: HostFault): string {
-  const { report, run } = fault;
+  const { report, run, checks } = fault;
   if (lacksRoom(report)) return roomAdvice(fault);
   if (run !== undefined) return advise`Repair ${report.name}. ` + thenText(fault);
+  if (checks[0]!.falls) return FLAP_ADVICE;
   const command = repairCommand(fault);
   if (command === undefined) return REPAIR_ADVICE;
   return advise`Repair the service on ${report.name}, or deploy it there again: \`${command}\`.`;

@@ -10,7 +10,9 @@ import {
   withoutStop,
 } from "../causes/fault_text.ts";
 import { faultAgeMs, faultsOn, type HostFault } from "../causes/host_faults.ts";
-import { changeTexts } from "../causes/last_change.ts";
+import { releaseTexts } from "../causes/last_change.ts";
+import { isOutageLasting } from "../causes/outage.ts";
+import { processOf } from "../causes/process_remedy.ts";
 import { type Remedy, remedyFor, REPAIR_ADVICE, SHARED_ADVICE } from "../causes/remedy.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
@@ -19,11 +21,8 @@ import { type ServiceState, stateIn } from "../service_state.ts";
 import { ageText, listNames } from "../text.ts";
 import { awaitedName, failingMembers, flappingChecks, SERVICES_MAX, unexcusedChecks } from "./services.ts";
 
-const EVIDENCE_MAX = 8;
+const EVIDENCE_MAX = 3;
 const FROM_GOSSIP = "This is known from gossip alone. The diagnosis has no report with the reason.";
-
-const FLAP_ADVICE =
-  "`serf history` has the reasons. Repair the service, or raise `timeout` or `threshold` of the check, and reload.";
 
 type Judged = HostFault & { readonly remedy: Remedy };
 
@@ -41,7 +40,9 @@ export function brokenServices(facts: ReportIndex): Finding[] {
   const blamed = new Set(faults.flatMap(({ remedy }) => remedy.members ?? []));
   const isUntold = (member: string) => facts.reportOf(member) === undefined && !blamed.has(member);
   return [
-    ...down.map((service) => outageFinding(service, faults.filter((fault) => isAbout(fault, service)))),
+    ...down.map((service) =>
+      outageFinding(facts, service, faults.filter((fault) => isAbout(fault, service)))
+    ),
     ...Array.from(ofOneCause.values(), (same) => faultFinding(facts, same)),
     ...unaskedChecks(services.filter((service) => ![...down, ...awaited].includes(service)), isUntold),
     ...unaskedRuns(facts, isUntold),
@@ -68,17 +69,16 @@ function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
     severity: "warning",
     text: faultText(first, members.length === 1 ? facts.describe(members[0]!) : listNames(members)),
     evidence: [
-      ...changeTexts(same),
-      ...remedy.reasons,
+      ...reasonsFor(first),
       ...members.length === 1 ? detailsOf(first) : others.map((fault) => faultText(fault, fault.report.name)),
     ].slice(0, EVIDENCE_MAX),
-    advice: flaps(first) && remedy.culprit !== "release" ? FLAP_ADVICE : remedy.advice,
+    advice: remedy.advice,
     members,
     ...attachmentsOf(same, first),
   };
 }
 
-function outageFinding(service: ServiceState, faults: readonly Judged[]): Finding {
+function outageFinding(facts: ReportIndex, service: ServiceState, faults: readonly Judged[]): Finding {
   const members = failingMembers(service);
   const checks = faults.flatMap(({ checks }) => checks).filter(({ tags }) =>
     Object.hasOwn(tags, service.name)
@@ -91,13 +91,13 @@ function outageFinding(service: ServiceState, faults: readonly Judged[]): Findin
   const news = faults.filter((fault) => !isOneReason || !reasonOf(fault).includes(reason));
   return {
     code: "service-down",
-    severity: "warning",
+    severity: isOutageLasting(facts, service) ? "error" : "warning",
     text: `No copy of the service \`${service.name}\` passes.` +
       (members.length === 0 ? "" : ` It fails on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`),
     evidence: [
-      ...changeTexts(faults),
-      ...decisive?.remedy.reasons ?? [],
-      ...faults.length === 0
+      ...decisive === undefined ? releaseTexts(faults[0]?.deployment) : reasonsFor(decisive),
+      // The time shows whether the release or something shared can be the cause.
+      ...faults.length === 0 || decisive?.remedy.culprit === "host"
         ? []
         : [`The first copy began to fail ${ageText(Math.max(...faults.map(faultAgeMs)))}.`],
       ...service.parts.every(({ condition }) => condition === "failing") ? [] : [`${service.trouble}.`],
@@ -107,6 +107,12 @@ function outageFinding(service: ServiceState, faults: readonly Judged[]): Findin
     members,
     ...attachmentsOf(faults, decisive),
   };
+}
+
+/** The release is named only if the advice is about it. */
+function reasonsFor({ remedy: { culprit, reasons, advice }, deployment }: Judged): string[] {
+  const isAboutRelease = culprit === "release" || advice.includes("`serf rollback");
+  return [...isAboutRelease ? releaseTexts(deployment) : [], ...reasons];
 }
 
 function outageAdvice(service: ServiceState, faults: readonly Judged[]): string {
@@ -120,8 +126,11 @@ function attachmentsOf(
   faults: readonly Judged[],
   decisive: Judged | undefined,
 ): Pick<Finding, "explanation" | "deployment"> {
-  const explanation = faults.flatMap(({ checks }) => checks).find((check) => check.explanation)?.explanation
-    ?.lines;
+  const explanations = [decisive ?? [], faults].flat().flatMap(({ checks }) =>
+    checks.flatMap(({ explanation }) => explanation ?? [])
+  );
+  const state = decisive && processOf(decisive.checks)?.state;
+  const explanation = (explanations.find(({ process }) => process === state) ?? explanations[0])?.lines;
   const deployment = decisive?.remedy.culprit === "release" ? decisive.deployment!.name : decisive?.run?.name;
   return { ...explanation && { explanation }, ...deployment !== undefined && { deployment } };
 }

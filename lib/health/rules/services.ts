@@ -1,5 +1,6 @@
 /** Finds the checks that fail or flap, and the copies that are away on purpose. */
 import type { Remark } from "../finding.ts";
+import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { drainTexts, isFlapping, type ServiceCheck } from "../service_checks.ts";
@@ -55,6 +56,16 @@ export function awaitedName(facts: ReportIndex, service: ServiceState): string |
     facts.reportOf(member)?.undeployedServices?.find((each) => each.service === service.name)?.name
   );
   return names.every((name) => name !== undefined && !hasRun(name)) ? names[0] : undefined;
+}
+
+export function startingServices({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, serviceChecks = [] }) =>
+    serviceChecks.filter(({ isStarting }) => isStarting).map(({ name }) => ({
+      member,
+      text: (hosts: string) => `The service ${name} starts on ${hosts}. Its check has a minute to pass.`,
+    }))
+  );
+  return sharedRemarks("service-starting", remarks);
 }
 
 /** A deployment and a leave are on purpose. Drains and restarts have their own notes. */

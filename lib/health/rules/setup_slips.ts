@@ -3,6 +3,7 @@ import { nearestWord } from "../../base/spelling.ts";
 import type { Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
 import type { ReportIndex } from "../report_index.ts";
+import { servicesOf } from "../services.ts";
 import { ageText, listNames } from "../text.ts";
 import { portsOf } from "../../base/service_copy.ts";
 
@@ -16,6 +17,20 @@ export function vanishedServices({ reports }: ReportIndex): Remark[] {
     }))
   );
   return sharedRemarks("service-vanished", remarks);
+}
+
+/** To remove one copy of several is routine. */
+export function removedServices({ self, reports }: ReportIndex): Remark[] {
+  const isLeft = (service: string) => servicesOf(self.members, service).services.length > 0;
+  const remarks = reports.flatMap(({ name: member, removedServices = [] }) =>
+    removedServices.filter(({ service }) => !isLeft(service)).map(({ service }) => ({
+      member,
+      text: (hosts: string) =>
+        `The service ${service} has lost its last copy by a reload on ${hosts} in the last hour. ` +
+        "If you did not want that, repeat 'serf app add' there with its process, or restore its check.",
+    }))
+  );
+  return sharedRemarks("service-removed", remarks);
 }
 
 /** The host's own containers can be the intended members. */

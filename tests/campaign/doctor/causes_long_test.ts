@@ -21,7 +21,7 @@ visit(
     await retainTwo(world);
     await stop(world, w1);
     const { evidence, commands } = await onlyFinding(world, "check-failing w1");
-    match(evidence, /`deploy v2` was released .*\n`deploy v2` works on w2 and w3/);
+    equal(evidence, "`deploy v2` works on w2 and w3, so the fault is on this host.");
     deepEqual(commands, ["rollout -node=w1 deploy v2"]);
     await expectCure(world, commands[0], 3);
     deepEqual(w2.payloads, ["v1", "v2"]);
@@ -133,7 +133,7 @@ visit("a service that does not start at a boot", webHosts(2), async (world, _lb,
   w1.start();
   await world.pass(30_000);
   const { evidence, advice } = await onlyFinding(world, "check-failing w1");
-  match(evidence, /^w1 was booted \d\d s ago\.\n`deploy v2` was released/);
+  match(evidence, /^w1 was booted \d\d s ago\.$/);
   match(advice, /^The service has not passed since the boot/);
   ok(!advice.includes("rollback"));
 });
@@ -216,17 +216,51 @@ visit(
 );
 
 visit(
-  "a rollback that has failed in an outage needs no more time",
+  "a rollback that has failed on all hosts in an outage is complete when the outage ends",
   webHosts(3),
   async (world, lb, ...hosts) => {
     await retainInTurn(world, lb);
     await setDatabase(world, hosts, false);
     await world.run(lb, "rollback -check-timeout=10s deploy");
     await setDatabase(world, hosts, true);
-    const { commands } = await onlyFinding(world, "retained-failed w1,w2,w3");
+    await expectFinishedRollback(world, lb, hosts);
+  },
+);
+
+async function expectFinishedRollback(world, lb, hosts): Promise<void> {
+  deepEqual([(await diagnosis(world)).findings, lb.resolve("web").length], [[], hosts.length]);
+  deepEqual(hosts.map(({ application }) => application.version), hosts.map(() => "v1"));
+  ok(!(await world.run(lb, "services")).output.includes("has failed"));
+}
+
+for (const retains of [true, false]) {
+  const title = `a host that was repaired by hand after its rollback is no finding, ${
+    retains ? "with" : "without"
+  } -retain`;
+  visit(title, webHosts(2), async (world, lb, ...hosts) => {
+    const rollout = `rollout -check-timeout=10s ${retains ? "-retain " : ""}`;
+    equal((await world.run(lb, `${rollout}deploy v1`)).exitCode, 0);
+    hosts[0].application.doomed.add("web");
+    equal((await world.run(lb, `${rollout}-auto-rollback deploy v2`)).exitCode, 1);
+    await world.pass(120_000);
+    equal((await diagnosis(world)).findings.length, 1);
+    await setDatabase(world, [hosts[0]], true);
+    await expectFinishedRollback(world, lb, hosts);
+  });
+}
+
+visit(
+  "a rollback that has not reached all hosts must be finished",
+  webHosts(2),
+  async (world, lb, ...hosts) => {
+    await retainInTurn(world, lb);
+    hosts[0].application.doomed.add("web");
+    await world.run(lb, "rollback -check-timeout=10s deploy");
+    await setDatabase(world, [hosts[0]], true);
+    const { commands } = await onlyFinding(world, "retained-failed w1");
     deepEqual(commands, ["rollback deploy"]);
-    await expectCure(world, commands[0], 3);
-    deepEqual(hosts.map(({ application }) => application.version), ["v1", "v1", "v1"]);
+    await expectCure(world, commands[0], 2);
+    await expectFinishedRollback(world, lb, hosts);
   },
 );
 

@@ -20,6 +20,8 @@ import { FakePlatform } from "../platform/fake_platform.ts";
 /** The two event handlers that a machine has. */
 export const NOTIFY = "/usr/local/bin/notify";
 export const DEPLOY = "/usr/local/bin/deploy";
+/** The command `explain` of a check. */
+export const EXPLAIN = "/usr/local/bin/explain";
 export const APP_PORT = 8_080;
 
 export type ScriptEnd = "well" | "failed" | "never";
@@ -38,6 +40,8 @@ export class Hardware {
   deployEnd: ScriptEnd = "well";
   /** The time that a deployment takes. */
   deployMs = 1_000;
+  /** Returns what the command EXPLAIN prints. */
+  explain: () => string = () => "";
   /** By the monotonic clock. */
   bootedMs = -3_600_000;
 }
@@ -119,6 +123,7 @@ export class ProcessPlatform extends FakePlatform {
   override async runScript(script: string, options: ScriptOptions): Promise<ScriptResult> {
     const { app, notified, notifyEnd, deployEnd, deployMs } = this.#hardware;
     const payload = new TextDecoder().decode(options.input).trim();
+    if (script === EXPLAIN) return await this.#explain(options);
     if (script === NOTIFY) notified.add(payload);
     const end = script === NOTIFY ? notifyEnd : script === DEPLOY ? deployEnd : "well";
     const lengthMs = end === "never" ? Infinity : script === DEPLOY ? deployMs : 0;
@@ -128,6 +133,12 @@ export class ProcessPlatform extends FakePlatform {
       return resultOf("exit status 3");
     }
     if (script === DEPLOY) app.version = payload;
+    return resultOf(undefined);
+  }
+
+  /** It takes a second, as on a busy host. */
+  async #explain({ abort, onOutput }: ScriptOptions): Promise<ScriptResult> {
+    if (await this.#outlasts(1_000, abort)) onOutput(new TextEncoder().encode(this.#hardware.explain()));
     return resultOf(undefined);
   }
 

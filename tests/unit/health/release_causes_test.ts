@@ -56,18 +56,9 @@ Deno.test("doctor: a version that `prepare` has refused is a note, unless anothe
     failure: error,
     isRollout: true,
     hasNotBegun: true,
+    isRefused: true,
   };
-  const unresolved = { event: "user:deploy", error, atMs: failedAtMs };
-  const handler = {
-    command: "deploy.sh",
-    runs: 2,
-    failures: 1,
-    runningSinceMs: 0,
-    failedEvent: "user:deploy",
-    failedAtMs,
-    unresolved,
-  };
-  const b = { installations: [{ ...INSTALLATION, failure }], handlers: [handler] };
+  const b = { installations: [{ ...INSTALLATION, failure }] };
   const { findings, remarks } = examine(fleet("v1", { b }));
   deepEqual([findings, remarks.map(({ code }) => code)], [[], ["rollout-refused"]]);
   match(remarks[0].text, /`deploy v2` was refused on b.*Roll out a corrected version/);

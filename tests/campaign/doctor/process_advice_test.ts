@@ -1,0 +1,154 @@
+/** The findings about an application whose explanation tells the state of its process. Each test follows the advice. */
+import type { Machine } from "../../lab/doctor/machine.ts";
+import { APP_PORT, EXPLAIN } from "../../lab/doctor/process_platform.ts";
+import { reload } from "../../lab/doctor/service_faults.ts";
+import { WEB_CHECK, WEB_FILE } from "../../lab/doctor/world.ts";
+import { HIDDEN } from "../../../lib/base/guest_view.ts";
+import { encodeProcessLine } from "../../../lib/base/process_line.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { codesOf, Site } from "./site.ts";
+
+const CHECKS = { checks: [{ ...WEB_CHECK, interval: "1s", explain: EXPLAIN }] };
+const MINUTE_MS = 60_000;
+
+async function start(): Promise<[Site, ...Machine[]]> {
+  const [site, n1] = await Site.start(2);
+  for (const host of site.members) await site.until(reload(host, CHECKS, WEB_FILE));
+  await site.run(2_000);
+  return [site, site.lb, n1];
+}
+
+/** Closes the port of the application. From now on, its process is in this state. */
+function become(site: Site, host: Machine, state: string, log = "GET / 200"): void {
+  const sinceMs = site.clock.nowMs();
+  host.app.port = undefined;
+  host.explain = () =>
+    `${log}\n${encodeProcessLine({ state, ageMs: site.clock.nowMs() - sinceMs, text: state })}`;
+}
+
+async function expectCure(site: Site, ...hosts: Machine[]): Promise<void> {
+  for (const { app } of hosts) app.port = APP_PORT;
+  await site.run(5_000);
+  deepEqual([await site.codes(), site.reached()], [[], ["n0", "n1"]]);
+}
+
+Deno.test("doctor: a stopped process is started, and its outage is an error after 30 s", async () => {
+  const [site, n0, n1] = await start();
+  become(site, n1, "stopped");
+  await site.run(MINUTE_MS);
+  const [{ code, severity, evidence, advice, explanation }] = (await site.diagnose()).findings;
+  deepEqual([code, severity, evidence], ["check-failing", "warning", []]);
+  deepEqual([explanation[0], advice], ["serf: the process stopped", "Run `systemctl start web` on n1."]);
+  become(site, n0, "stopped");
+  await site.run(20_000);
+  deepEqual(await site.codes(), ["warning service-down n0,n1"]);
+  await site.run(12_000);
+  const forGuest = await site.until(n0.agent.diagnose(false, { forGuest: true }));
+  deepEqual(codesOf(forGuest), ["error service-down n0,n1"]);
+  const [outage] = forGuest.findings;
+  deepEqual([outage.advice, outage.explanation], ["Run `systemctl start web` on n0 and n1.", [HIDDEN]]);
+  await expectCure(site, n0, n1);
+});
+
+Deno.test("doctor: a service that has never served is no error", async () => {
+  const [site, n1] = await Site.start(2);
+  await site.until(reload(n1, { checks: [{ tags: { api: "81" }, tcp: ":81" }] }, "api.json"));
+  await site.run(MINUTE_MS);
+  deepEqual(await site.codes(), ["warning service-down n1"]);
+});
+
+Deno.test("doctor: a process that is killed for its memory again and again needs no deployment", async () => {
+  const [site, _n0, n1] = await start();
+  for (let kills = 1; kills <= 6; kills++) {
+    become(site, n1, "out-of-memory");
+    await site.run(4_000);
+    n1.app.port = APP_PORT;
+    await site.run(22_000);
+    if (kills < 3) continue;
+    const [{ advice, evidence, explanation }, ...others] = (await site.diagnose()).findings;
+    match(advice, /^Let it use less memory, or give it more on n1: `systemctl edit web` sets `MemoryMax`\.$/);
+    deepEqual([explanation[0], others], ["serf: the process out-of-memory", []]);
+    ok(evidence.length <= 3);
+  }
+  await site.run(7 * MINUTE_MS, 1_000);
+  await expectCure(site);
+});
+
+Deno.test("doctor: a check that flaps gets no advice to start a process that runs again", async () => {
+  const [site, _n0, n1] = await start();
+  for (let stops = 1; stops <= 3; stops++) {
+    become(site, n1, "stopped");
+    await site.run(5_000);
+    n1.app.port = APP_PORT;
+    await site.run(10_000);
+  }
+  match((await site.diagnose()).findings[0].advice, /^`serf history` has the reasons/);
+});
+
+Deno.test("doctor: a process that starts is a note, until it crashes or has had a minute", async () => {
+  const [site, n0, n1] = await start();
+  for (const host of [n0, n1]) {
+    become(site, host, "running");
+  }
+  await site.run(5_000);
+  deepEqual(await site.codes(), ["note service-starting n0,n1"]);
+  become(site, n1, "exited", "Address already in use");
+  await site.run(10_000);
+  const diagnosis = await site.diagnose();
+  deepEqual(codesOf(diagnosis), ["warning service-down n1", "note service-starting n0"]);
+  const [{ advice, explanation }] = diagnosis.findings;
+  deepEqual(explanation, ["serf: the process exited", "Address already in use"]);
+  match(advice, /^Remove the cause that its log on n1 shows/);
+  n1.app.port = APP_PORT;
+  await site.run(MINUTE_MS);
+  match((await site.diagnose()).findings[0].advice, /^The process runs on n0.* `systemctl restart web`/);
+  await expectCure(site, n0);
+});
+
+Deno.test("doctor: a young process that has passed does not start any more", async () => {
+  const [site, _n0, n1] = await start();
+  become(site, n1, "running");
+  await site.run(5_000);
+  await expectCure(site, n1);
+  n1.app.port = undefined;
+  await site.run(5_000);
+  deepEqual(await site.codes(), ["warning check-failing n1"]);
+});
+
+Deno.test("doctor: a boot gives no warning while the process starts, and one if it does not", async () => {
+  const [site, _n0, n1] = await start();
+  for (const state of ["running", "stopped"]) {
+    await site.until(n1.agent.leave());
+    n1.shutdown();
+    await site.run(5_000);
+    n1.bootedMs = site.clock.nowMs();
+    become(site, n1, state);
+    site.start(n1);
+    while (state === "running" && site.clock.nowMs() < n1.bootedMs + 20_000) {
+      deepEqual((await site.diagnose()).findings, []);
+    }
+    await site.run(10_000);
+    const { findings, remarks } = await site.diagnose();
+    if (state === "running") equal(remarks[0].code, "service-starting");
+    else match(findings[0].advice, /^Run `systemctl enable --now web` on n1/);
+    await expectCure(site, n1);
+  }
+});
+
+Deno.test("doctor: a service that loses its last copy by a reload is a note for an hour", async () => {
+  const [site, n0, n1] = await start();
+  const remove = (host) =>
+    site.until(reload(host, { checks: undefined, event_handlers: undefined }, WEB_FILE));
+  await remove(n1);
+  deepEqual(await site.codes(), []);
+  await remove(n0);
+  deepEqual(await site.codes(), ["note service-removed n0,n1"]);
+  await site.until(reload(n1, CHECKS, WEB_FILE));
+  await site.run(2_000);
+  deepEqual((await site.codes()).filter((code) => code.includes("service")), []);
+  await remove(n1);
+  await site.run(2_000);
+  equal((await site.codes()).length, 1);
+  for (const { process } of site.members) process.wallSkewMs = 61 * MINUTE_MS;
+  deepEqual(await site.codes(), []);
+});

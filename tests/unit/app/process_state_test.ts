@@ -1,0 +1,63 @@
+import { processFacts } from "../../../lib/app/process_state.ts";
+import { decodeProcessLine, encodeProcessLine } from "../../../lib/base/process_line.ts";
+import { excerptOf } from "../../../lib/deploy/model/log_lines.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+
+const STARTED = { MESSAGE_ID: "39f53479d3a045ac8e11786248231fbf" };
+const STOPPING = { MESSAGE_ID: "de5b426a63be47a7b6ac3eaac82e2f6f" };
+const STOPPED = { MESSAGE_ID: "9d1aaa27d60140bd96365438aad20286" };
+const SUCCEEDED = { MESSAGE_ID: "7ad2d189f7e94e70a38c781354912448" };
+const failed = (UNIT_RESULT) => ({ MESSAGE_ID: "d9b373ed55a64feb8242e02dbe79a49c", UNIT_RESULT });
+const restarted = (N_RESTARTS) => ({ MESSAGE_ID: "5eb03494b6584870a536b337290809b3", N_RESTARTS });
+const exited = (EXIT_STATUS, EXIT_CODE = "exited", COMMAND = "ExecStart") => {
+  return { MESSAGE_ID: "98e322203f7a4ed290d09fe03c09fe15", EXIT_CODE, EXIT_STATUS, COMMAND };
+};
+const AT = "at 1970-01-01T00:01:40Z";
+
+/** All messages are from the second 100. */
+function told(entries, records = {}, nowS = 101): string {
+  const messages = entries.map((entry) => ({ ...entry, __REALTIME_TIMESTAMP: "100000000" }));
+  const { state, text } = processFacts({ messages, ...records }, nowS * 1_000);
+  return `${state}: ${text}`;
+}
+
+Deno.test("the state of a process tells how it has ended, and how often it has restarted", () => {
+  const first = `${AT}. It had not ended before`;
+  equal(told([STARTED, exited("3"), failed("exit-code")]), `exited: exited with code 3 ${first}`);
+  equal(told([STARTED, SUCCEEDED]), `exited: exited with code 0 ${first}`);
+  equal(told([STARTED, exited("139"), failed("exit-code")]), `exited: was ended by signal 11 ${first}`);
+  equal(told([exited("137"), exited("1", "exited", "ExecStop")]), `killed: was killed by SIGKILL ${first}`);
+  equal(told([exited("9", "killed"), failed("signal")]), `killed: was killed by SIGKILL ${first}`);
+  const kill = [exited("137"), failed("oom-kill")];
+  const end = `was killed for lack of memory ${AT}. systemd has restarted it 7 times`;
+  // systemd 252 logs a stop with each restart, and 257 does not.
+  for (const stop of [[STOPPED], []]) {
+    const loop = [...kill, restarted("6"), ...stop, STARTED, ...kill, restarted("7"), ...stop, STARTED];
+    equal(told(loop, { startedAtMs: 100_000 }), `out-of-memory: ${end}`);
+    equal(
+      told(loop, { startedAtMs: 100_000 }, 200),
+      `running: was started ${AT}, and runs. The one before ${end}`,
+    );
+  }
+});
+
+Deno.test("a stop or a start by somebody outdates the earlier ends of a process", () => {
+  const crash = [exited("1"), failed("exit-code"), restarted("1"), STARTED];
+  equal(told([...crash, STOPPING, exited("143"), SUCCEEDED, STOPPED]), `stopped: was stopped ${AT}`);
+  equal(told([...crash, STOPPING], { startedAtMs: 50_000 }), `stopped: was stopped ${AT}`);
+  equal(told([...crash, STOPPED, STARTED], { startedAtMs: 100_000 }), `running: was started ${AT}, and runs`);
+});
+
+Deno.test("a process without messages runs, is about to start, or was never started", () => {
+  equal(told([], { startedAtMs: 100_000 }, 9_000), `running: was started ${AT}, and runs`);
+  equal(told([], { writtenAtMs: 100_000 }), `running: was set up ${AT}, and starts`);
+  equal(told([], { writtenAtMs: 100_000 }, 120), "stopped: has not been started");
+  equal(told([STOPPED], { writtenAtMs: 99_000 }), `stopped: was stopped ${AT}`);
+});
+
+Deno.test("the line about a process can be read again, and stays in an excerpt", () => {
+  const facts = { state: "out-of-memory", ageMs: 1_500, text: "was killed" };
+  deepEqual(decodeProcessLine(encodeProcessLine(facts)), facts);
+  equal(decodeProcessLine("serf: the process is fine [fine 1 ms]"), undefined);
+  deepEqual(excerptOf(["serf: the process runs", "a", "b", "c"], 3), ["serf: the process runs", "b", "c"]);
+});
