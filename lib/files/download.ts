@@ -40,7 +40,7 @@ export class Download {
   readonly #context: TransferContext;
   readonly #stored: StoredSet;
   readonly #window: ReceiveWindow;
-  readonly #isListEnough: () => boolean;
+  readonly #copies: () => number;
   readonly #client: PieceClient;
   /** A request stays here until its piece is stored. */
   readonly #open = new Set<PendingRequest>();
@@ -56,13 +56,13 @@ export class Download {
 
   /**
    * @param window is shared by all downloads of this member, as their link is.
-   * @param isListEnough true if the download may end as soon as it has the list.
+   * @param copies how many the handlers will get. With 0, the download ends as soon as it has the list.
    */
   constructor(
     context: TransferContext,
     stored: StoredSet,
     window: ReceiveWindow,
-    isListEnough: () => boolean,
+    copies: () => number,
   ) {
     const { promise, resolve } = Promise.withResolvers<string>();
     this.ended = promise;
@@ -70,7 +70,7 @@ export class Download {
     this.#context = context;
     this.#stored = stored;
     this.#window = window;
-    this.#isListEnough = isListEnough;
+    this.#copies = copies;
     this.#client = new PieceClient(context, stored.set.digest, window);
     this.progressAtMs = context.clock.nowMs();
     this.#searchAtMs = this.progressAtMs;
@@ -109,13 +109,14 @@ export class Download {
 
   async #begin(): Promise<void> {
     await this.#stored.load();
-    if (this.#stored.list !== undefined && !this.#stored.isWhole) await this.#checkRoom();
+    if (this.#stored.list !== undefined && !this.#stored.isWhole) await this.#makeRoom();
   }
 
   /** A set is of no use without room for a handler's copy. */
-  #checkRoom(): Promise<void> {
-    if (this.#isListEnough()) return Promise.resolve();
-    return this.#context.store.checkRoom(2 * totalBytes(this.#stored.set) - this.#stored.presentBytes);
+  #makeRoom(): Promise<void> {
+    if (this.#copies() === 0) return Promise.resolve();
+    const bytes = totalBytes(this.#stored.set);
+    return this.#context.store.makeRoom(2 * bytes - this.#stored.presentBytes, (this.#copies() - 1) * bytes);
   }
 
   /** An error of `work` is one of this host, such as a full disk, and ends the download. */
@@ -125,7 +126,7 @@ export class Download {
       this.#advance();
     } catch (error) {
       // The user needs to know how much room the whole set needs, not the one piece.
-      this.end(errorText(await this.#checkRoom().then(() => error, (lackOfRoom) => lackOfRoom)));
+      this.end(errorText(await this.#makeRoom().then(() => error, (lackOfRoom) => lackOfRoom)));
     }
   }
 
@@ -133,7 +134,7 @@ export class Download {
   #advance(): void {
     if (this.#isOver) return;
     if (this.#stored.isWhole) return this.end("");
-    if (this.#isListEnough() && this.#stored.firstMissing(1) !== undefined) return this.end("");
+    if (this.#copies() === 0 && this.#stored.firstMissing(1) !== undefined) return this.end("");
     const { clock } = this.#context;
     const nowMs = clock.nowMs();
     if (nowMs >= this.#searchAtMs && !this.#isSearching) void this.#step(() => this.#search());
@@ -259,9 +260,9 @@ export class Download {
     if (this.#isOver) return true;
     if (request.kind === "list") {
       this.#stored.setList(content);
-      await this.#checkRoom();
-    }
-    if (!store.has(hash)) await store.write(hash, content);
+      await this.#makeRoom();
+      await store.writeList(hash, content);
+    } else if (!store.has(hash)) await store.write(hash, content);
     store.syncInBackground(hash);
     return true;
   }

@@ -3,10 +3,10 @@ import type { PieceStore } from "./piece_store.ts";
 import type { StoredSet } from "./stored_set.ts";
 
 /**
- * The first of these sets, as many as are needed to free so many bytes. A piece counts only if no set that stays has it.
- * @returns none if all of them are not enough, because their loss would then be in vain.
+ * How many of these sets, from the first, are needed to free so many bytes. A piece counts only if no set that stays has it.
+ * @returns 0 if all of them are not enough, because their loss would then be in vain.
  */
-export function chooseEvicted(spare: readonly StoredSet[], bytes: number, store: PieceStore): StoredSet[] {
+export function countEvicted(spare: readonly StoredSet[], bytes: number, store: PieceStore): number {
   const unpins = new Map<string, number>();
   let freedBytes = 0;
   for (const [index, { pieces }] of spare.entries()) {
@@ -15,7 +15,7 @@ export function chooseEvicted(spare: readonly StoredSet[], bytes: number, store:
       unpins.set(hash, (unpins.get(hash) ?? 0) + 1);
       if (store.isFreedBy(hash, unpins.get(hash)!)) freedBytes += size;
     }
-    if (freedBytes >= bytes) return spare.slice(0, index + 1);
+    if (freedBytes >= bytes) return index + 1;
   }
-  return [];
+  return 0;
 }

@@ -8,7 +8,7 @@ import type { Clock, Logger, Random } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { ChannelTransport, FileCrypto, FileDisk } from "../platform/platform.ts";
 import { Download } from "./download.ts";
-import { chooseEvicted } from "./eviction.ts";
+import { countEvicted } from "./eviction.ts";
 import { changedNames, type FileList } from "./file_list.ts";
 import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FrameCodec } from "./frames.ts";
@@ -21,7 +21,7 @@ import type { SharedPort } from "./shared_port.ts";
 import { newCopyName } from "./store_layout.ts";
 import { StoredSet } from "./stored_set.ts";
 import type { MemberDirectory, TransferContext } from "./transfer_context.ts";
-import { type SetLimits, Upload } from "./upload.ts";
+import { type SetLimits, Upload, type UploadUse } from "./upload.ts";
 
 /** A copy is given up after so many attempts that have found damaged pieces. */
 const COPY_TRIES = 4;
@@ -76,6 +76,8 @@ export interface ClaimOptions {
   readonly isOrigin?: boolean;
   /** True if it fetches only the list. It still keeps the pieces that are here, and others can fetch them. */
   readonly isListOnly?: boolean;
+  /** How many handlers need a copy at once. No old set is deleted unless all copies fit then. @default {1} */
+  readonly copies?: number;
 }
 
 /** Keeps a set, and fetches what is missing of it. */
@@ -98,8 +100,8 @@ export interface Claim {
 
 interface Entry {
   readonly stored: StoredSet;
-  /** The value is true for a claim that needs only the list. */
-  readonly claims: Map<Claim, boolean>;
+  /** The number of copies for each claim; 0 if it needs only the list. */
+  readonly claims: Map<Claim, number>;
   isKept: boolean;
   download: Download | undefined;
   failure: string;
@@ -134,7 +136,8 @@ export class FileSets {
       onChanged: (hash) => this.#entries.forEach(({ stored }) => stored.onStoreChanged(hash)),
       note: options.note ?? (() => ""),
       onDamaged: (hash) => this.#onDamaged(hash),
-      makeRoom: (bytes) => this.#makeRoom(bytes),
+      canFree: (bytes) => this.#evictedFor(bytes).length > 0,
+      free: (bytes) => this.#free(bytes),
     });
     this.#context = { clock, random, transport, members: options, codec, store: this.#store, reporter };
     this.#port = options.port;
@@ -181,8 +184,13 @@ export class FileSets {
   }
 
   /** Begins a new set. Claim it before the upload is closed. */
-  upload(): Upload {
-    return new Upload(this.#store, this.#context.random, this.#limits, () => void this.#sweep());
+  upload(use: UploadUse = {}): Upload {
+    return new Upload(
+      this.#store,
+      this.#context.random,
+      { ...this.#limits, ...use },
+      () => void this.#sweep(),
+    );
   }
 
   /** A directory without files for a handler. */
@@ -192,7 +200,10 @@ export class FileSets {
     return { path, remove: () => this.#store.directory.remove(directory) };
   }
 
-  claim(set: FileSet, { holder = "", isOrigin = false, isListOnly = false }: ClaimOptions = {}): Claim {
+  claim(
+    set: FileSet,
+    { holder = "", isOrigin = false, isListOnly = false, copies = 1 }: ClaimOptions = {},
+  ): Claim {
     const entry = this.#entryOf(set);
     if (this.#context.members.addressOf(holder) !== undefined) entry.stored.peers.addHolder(holder);
     // A download that has long found no holder searches rarely. The new claim may know of a holder.
@@ -215,7 +226,7 @@ export class FileSets {
         void this.#sweep();
       },
     };
-    entry.claims.set(claim, isListOnly);
+    entry.claims.set(claim, isListOnly ? 0 : Math.max(1, copies));
     entry.stored.isOrigin ||= isOrigin;
     void this.#fetch(entry);
     return claim;
@@ -273,8 +284,8 @@ export class FileSets {
     if (entry.download?.isOver === false) return await entry.download.ended;
     entry.failure = this.#isClosed ? STOPPED_TEXT : this.#refusal(stored);
     if (entry.failure !== "") return entry.failure;
-    const isListEnough = () => entry.claims.size > 0 && entry.claims.values().every(Boolean);
-    const download = new Download(this.#context, stored, this.#window, isListEnough);
+    const copies = () => entry.claims.size === 0 ? 1 : Math.max(...entry.claims.values());
+    const download = new Download(this.#context, stored, this.#window, copies);
     entry.download = download;
     const failure = await download.ended;
     if (entry.download === download) entry.failure = failure;
@@ -323,15 +334,16 @@ export class FileSets {
     }
   }
 
-  /** Deletes spare sets, if that frees so many bytes. */
-  #makeRoom(bytes: number): Promise<void> {
+  /** The spare sets that free so many bytes; none if all of them do not. */
+  #evictedFor(bytes: number): Entry[] {
     const candidates = [...this.#spare].filter(({ claims, stored }) =>
       claims.size === 0 && stored.presentBytes > 0
     );
-    const evicted = bytes > 0
-      ? chooseEvicted(candidates.map(({ stored }) => stored), bytes, this.#store)
-      : [];
-    for (const entry of candidates.filter(({ stored }) => evicted.includes(stored))) {
+    return candidates.slice(0, countEvicted(candidates.map(({ stored }) => stored), bytes, this.#store));
+  }
+
+  #free(bytes: number): Promise<void> {
+    for (const entry of this.#evictedFor(bytes)) {
       entry.isKept = false;
       this.#spare.delete(entry);
       this.#context.reporter.warn(

@@ -25,8 +25,10 @@ export interface StoreObserver {
   note(): string;
   /** This piece was missing or changed when it was read. */
   onDamaged(hash: string): void;
-  /** The disk lacks so many bytes. Resolves when the sets that can be spared are deleted. */
-  makeRoom(bytes: number): Promise<void>;
+  /** True if the deletion of the sets that can be spared would free so many bytes. */
+  canFree(bytes: number): boolean;
+  /** Resolves when enough of those sets are deleted. */
+  free(bytes: number): Promise<void>;
 }
 
 export class PieceStore {
@@ -48,6 +50,7 @@ export class PieceStore {
   #protected: ReadonlySet<string> = new Set();
   #uncheckedBytes = Infinity;
   #syncing: Promise<void> = Promise.resolve();
+  #roomMade: Promise<void> = Promise.resolve();
   #sweep: Promise<void> = Promise.resolve();
 
   constructor(disk: FileDisk, crypto: FileCrypto, clock: Clock, reporter: Reporter, observer: StoreObserver) {
@@ -109,10 +112,19 @@ export class PieceStore {
     return undefined;
   }
 
-  /** The caller must have verified the hash, and pinned it. @throws {Error} without room. */
-  async write(hash: string, bytes: Uint8Array): Promise<void> {
+  /**
+   * The caller must have verified the hash, and pinned it.
+   * @param laterBytes see {@linkcode checkRoom}.
+   * @throws {Error} without room.
+   */
+  async write(hash: string, bytes: Uint8Array, laterBytes = 0): Promise<void> {
     // This can wait for a sweep. So it is not a part of the change, because a sweep waits for all changes.
-    await this.#reserveRoom(bytes.length);
+    await this.#reserveRoom(bytes.length, laterBytes);
+    await this.writeList(hash, bytes);
+  }
+
+  /** Like {@linkcode write}, but it may use the reserve. A dry run needs lists too, and must delete nothing for them. */
+  async writeList(hash: string, bytes: Uint8Array): Promise<void> {
     if (!this.#pins.has(hash)) return;
     await this.#change(hash, async () => {
       await this.disk.write(hash, bytes);
@@ -137,17 +149,34 @@ export class PieceStore {
     this.#syncing = this.#syncing.then(() => this.#syncPiece(hash));
   }
 
-  /** @throws {Error} without room. */
-  async checkRoom(bytes: number): Promise<void> {
-    const needed = bytes + RESERVE_BYTES;
-    if (await this.disk.freeBytes() >= needed) return;
+  /**
+   * Deletes nothing.
+   * @param laterBytes what these bytes need besides to be of use here. No old set is deleted unless that fits too.
+   * @returns the number of bytes that old sets would have to free.
+   * @throws {Error} if they cannot.
+   */
+  async checkRoom(bytes: number, laterBytes = 0): Promise<number> {
+    if (await this.disk.freeBytes() >= bytes + RESERVE_BYTES) return 0;
     await this.#sweep;
-    await this.#observer.makeRoom(needed - await this.disk.freeBytes());
     const free = await this.disk.freeBytes();
-    if (free >= needed) return;
+    if (free >= bytes + RESERVE_BYTES) return 0;
+    const needed = bytes + laterBytes + RESERVE_BYTES;
+    if (this.#observer.canFree(needed - free)) return needed - free;
     throw new Error(
       `the files need ${sizeText(needed)} on its disk. Free at least ${sizeText(needed - free)} there`,
     );
+  }
+
+  /** Deletes old sets as far as {@linkcode checkRoom} finds it necessary. Calls take turns, or each would delete one. */
+  makeRoom(bytes: number, laterBytes = 0): Promise<void> {
+    const made = this.#roomMade.then(async () => {
+      const lacking = await this.checkRoom(bytes, laterBytes);
+      if (lacking === 0) return;
+      await this.#observer.free(lacking);
+      await this.checkRoom(bytes, laterBytes);
+    });
+    this.#roomMade = made.catch(() => {});
+    return made;
   }
 
   /** Protects a piece from {@linkcode sweep}, until as many calls of {@linkcode unpin}. */
@@ -195,10 +224,10 @@ export class PieceStore {
   }
 
   /** Asks the disk only once for several pieces. @throws {Error} without room. */
-  async #reserveRoom(bytes: number): Promise<void> {
+  async #reserveRoom(bytes: number, laterBytes: number): Promise<void> {
     this.#uncheckedBytes += bytes;
     if (this.#uncheckedBytes < UNCHECKED_BYTES_MAX) return;
-    await this.checkRoom(bytes);
+    await this.makeRoom(bytes, laterBytes);
     this.#uncheckedBytes = 0;
   }
 

@@ -25,7 +25,7 @@ export async function makeCopy(
   const remove = () => store.directory.remove(directory);
   let path: string | undefined;
   try {
-    await store.checkRoom(totalBytes(list));
+    await store.makeRoom(totalBytes(list));
     path = await writeFiles(store, list, directory, isWanted);
     return path === undefined ? undefined : { path, remove };
   } finally {

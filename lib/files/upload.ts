@@ -3,12 +3,19 @@ import { compareBytewise } from "../base/go_text.ts";
 import type { Random } from "../base/ports.ts";
 import { freeBuffer } from "./free_buffer.ts";
 import { encodeFileList, type FileList, type ListedFile, type Piece, PIECES_MAX } from "./file_list.ts";
-import { faultOfFiles, type FileSet, type NamedSize, newSetId } from "./file_set.ts";
+import { faultOfFiles, type FileSet, type NamedSize, newSetId, totalBytes } from "./file_set.ts";
 import { DISK_CONCURRENCY, type PieceStore } from "./piece_store.ts";
 
 export interface SetLimits {
   readonly pieceBytes: number;
   readonly setBytesMax: number;
+}
+
+export interface UploadUse {
+  /** True if the set needs only its list. The pieces are hashed, and not stored. */
+  readonly isDryRun?: boolean;
+  /** How many copies the handlers of this host will get. @default {0} */
+  readonly copies?: number;
 }
 
 interface UploadedFile {
@@ -22,7 +29,7 @@ interface UploadedFile {
 export class Upload {
   readonly #store: PieceStore;
   readonly #random: Random;
-  readonly #limits: SetLimits;
+  readonly #options: SetLimits & UploadUse;
   readonly #onClosed: () => void;
   readonly #files: UploadedFile[] = [];
   /** The pieces that are being stored, the oldest first. */
@@ -35,18 +42,18 @@ export class Upload {
   #isClosed = false;
 
   /** @param onClosed called when the upload no longer pins its pieces. */
-  constructor(store: PieceStore, random: Random, limits: SetLimits, onClosed: () => void) {
+  constructor(store: PieceStore, random: Random, options: SetLimits & UploadUse, onClosed: () => void) {
     this.#store = store;
     this.#random = random;
-    this.#limits = limits;
+    this.#options = options;
     this.#onClosed = onClosed;
-    this.#piece = new Uint8Array(limits.pieceBytes);
+    this.#piece = new Uint8Array(options.pieceBytes);
   }
 
-  /** Refuses files before their content is sent. @param files with the size 0 where it is unknown. */
+  /** Refuses files before their content is sent, and deletes nothing. @param files with the size 0 where it is unknown. */
   async announce(files: readonly NamedSize[]): Promise<void> {
     this.#check(files);
-    await this.#store.checkRoom(files.reduce((sum, { bytes }) => sum + bytes, 0));
+    await this.#store.checkRoom(totalBytes({ files }), this.#bytesOfCopies(files));
   }
 
   /** Adds bytes to the last file, or begins the next one. @param bytes must not change until the promise settles. */
@@ -71,14 +78,14 @@ export class Upload {
    * @param base its files with other names join the set, without their pieces. A further call can have another base.
    */
   async finish(base?: FileList): Promise<FileSet> {
-    const { pieceBytes } = this.#limits;
+    const { pieceBytes } = this.#options;
     await this.#endPiece();
     const uploaded = await Promise.all(
       this.#files.map(async (file) => ({ ...file, pieces: await Promise.all(file.pieces) })),
     );
     const files = [...uploaded, ...this.keptOf(base)].sort((a, b) => compareBytewise(a.name, b.name));
     this.#check(files);
-    const { hash: digest } = await this.#storePiece(encodeFileList({ pieceBytes, files }));
+    const { hash: digest } = await this.#storePiece(encodeFileList({ pieceBytes, files }), "list");
     this.#check(files);
     return { id: newSetId(this.#random), digest, files: files.map(({ name, bytes }) => ({ name, bytes })) };
   }
@@ -86,7 +93,7 @@ export class Upload {
   /** The files of a base that no uploaded file replaces. */
   keptOf(base: FileList | undefined): ListedFile[] {
     if (base === undefined) return [];
-    if (base.pieceBytes !== this.#limits.pieceBytes) {
+    if (base.pieceBytes !== this.#options.pieceBytes) {
       throw new Error("the kept files have pieces of another size");
     }
     return base.files.filter(({ name }) => !this.#files.some((file) => file.name === name));
@@ -104,10 +111,14 @@ export class Upload {
   }
 
   #check(files: readonly NamedSize[]): void {
-    const { setBytesMax, pieceBytes } = this.#limits;
+    const { setBytesMax, pieceBytes } = this.#options;
     const fault = faultOfFiles(files, Math.min(setBytesMax, PIECES_MAX * pieceBytes));
     if (fault !== "") this.#error ??= new Error(fault);
     if (this.#error !== undefined) throw this.#error;
+  }
+
+  #bytesOfCopies(files: readonly NamedSize[]): number {
+    return (this.#options.copies ?? 0) * totalBytes({ files });
   }
 
   async #collect(part: Uint8Array): Promise<void> {
@@ -125,22 +136,27 @@ export class Upload {
 
   /** Waits only if several pieces are still being stored. */
   async #addPiece(bytes: Uint8Array): Promise<void> {
-    this.#files.at(-1)!.pieces.push(this.#storePiece(bytes));
+    this.#files.at(-1)!.pieces.push(this.#storePiece(bytes, "piece"));
     if (this.#storing.length < DISK_CONCURRENCY) return;
     await this.#storing[0];
     this.#storing.shift();
   }
 
   /** If the store already has the piece, it is verified. It could be damaged, and the upload can be its only source. */
-  #storePiece(bytes: Uint8Array): Promise<Piece> {
+  async #keep(hash: string, bytes: Uint8Array, kind: "piece" | "list"): Promise<void> {
     const store = this.#store;
+    store.pin(hash);
+    this.#pinned.push(hash);
+    const kept = await store.read(hash, bytes.length);
+    if (kept !== undefined) freeBuffer(kept);
+    else if (kind === "list") await store.writeList(hash, bytes);
+    else await store.write(hash, bytes, this.#bytesOfCopies(this.#files));
+  }
+
+  #storePiece(bytes: Uint8Array, kind: "piece" | "list"): Promise<Piece> {
     const work = async () => {
-      const hash = await store.hashOf(bytes);
-      store.pin(hash);
-      this.#pinned.push(hash);
-      const kept = await store.read(hash, bytes.length);
-      if (kept === undefined) await store.write(hash, bytes);
-      else freeBuffer(kept);
+      const hash = await this.#store.hashOf(bytes);
+      if (kind === "list" || !this.#options.isDryRun) await this.#keep(hash, bytes, kind);
       const piece = { hash, bytes: bytes.length };
       freeBuffer(bytes);
       return piece;

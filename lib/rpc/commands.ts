@@ -175,8 +175,12 @@ export const RPC_COMMANDS = {
   "upload-begin": {
     role: "write",
     since: "1.5.0",
-    request: single("Files", list(record({ name: ["Name", text], bytes: ["Size", int] }))),
-    audit: (files: readonly unknown[]) =>
+    request: record({
+      files: ["Files", list(record({ name: ["Name", text], bytes: ["Size", int] }))],
+      name: ["Name", text],
+      dryRun: ["DryRun", flag],
+    }),
+    audit: ({ files }: { files: readonly unknown[] }) =>
       `upload of ${files.length === 1 ? "1 file" : `${files.length} files`}`,
     ...JSON_FLAG,
   },

@@ -8,8 +8,8 @@ import type { RpcSession } from "./rpc_session.ts";
 import type { Handlers } from "./served_commands.ts";
 
 export const DEPLOY_HANDLERS = {
-  async "upload-begin"(session, files) {
-    await beginUpload(session).announce(files);
+  async "upload-begin"(session, { files, ...rollout }) {
+    await beginUpload(session, rollout).announce(files);
     return true;
   },
 
@@ -21,8 +21,9 @@ export const DEPLOY_HANDLERS = {
 
   async rollout(session, request) {
     const upload = session.upload?.isOver ? undefined : session.upload;
+    if (upload?.isDryRun && !request.dryRun) throw new Error("the files were sent for a dry run");
     if (request.keepFiles) {
-      const named = upload ?? beginUpload(session);
+      const named = upload ?? beginUpload(session, request);
       return await plan(session, request.dryRun, (deployments) => deployments.plan(request, named));
     }
     const files = await upload?.finish(request.name, versionOf(request.payload));
@@ -63,9 +64,12 @@ export const DEPLOY_HANDLERS = {
 } satisfies Partial<Handlers>;
 
 /** Replaces the upload of a session. */
-function beginUpload(session: RpcSession): CommandUpload {
+function beginUpload(
+  session: RpcSession,
+  { name, dryRun }: { name: string; dryRun: boolean },
+): CommandUpload {
   session.upload?.close();
-  session.upload = session.context.backend.deployments.files.upload();
+  session.upload = session.context.backend.deployments.files.upload(name, dryRun);
   return session.upload;
 }
 

@@ -103,6 +103,11 @@ testOurs(
         /^Warning: .* named '\d+'\. To name it, write -file=NAME=<\(COMMAND\).*\n(?!Warning)/,
       );
       await type("serf rollout -dry-run deploy v1");
+      // The agent has taken the first file when the command reads the pipe. It must not have stored it.
+      await type(
+        `(head -c 900000 /dev/zero; find tmp -size +500k > stored) | serf rollout -dry-run -file=build/app -file=b=- deploy v3`,
+      );
+      equal(await type("cat stored"), "");
       // The command has opened all files when it reads the pipe. It reads `changing` after that.
       match(
         await type(

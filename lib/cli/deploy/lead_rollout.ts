@@ -33,7 +33,7 @@ export async function leadRollout(context: CommandContext): Promise<number> {
   }
   const files = await openFiles(context);
   return await withClient(context, async (client) => {
-    await uploadFiles(context, client, files);
+    await uploadFiles(context, client, files, request);
     const plan = await orFailIfOlder("Error planning the roll-out", client.ask("rollout", request));
     checkOptions(request, capabilityOf(plan));
     checkPlan(context, request, plan);

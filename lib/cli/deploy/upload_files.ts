@@ -66,12 +66,13 @@ export async function uploadFiles(
   { platform: { ui } }: CommandContext,
   client: RpcClient,
   files: readonly NamedInput[],
+  { name, dryRun }: { readonly name: string; readonly dryRun: boolean },
 ): Promise<void> {
   if (files.length === 0) return;
   const status = new StatusLine(ui);
   try {
     const announced = files.map(({ name, input }) => ({ name, bytes: input.size ?? 0 }));
-    await orFailIfOlder(PREFIX, client.ask("upload-begin", announced));
+    await orFailIfOlder(PREFIX, client.ask("upload-begin", { files: announced, name, dryRun }));
     for (const file of files) {
       const show = (bytes: number) =>
         ui.isTerminal && status.show(`Reading ${file.name} (${sizeText(bytes)})`);

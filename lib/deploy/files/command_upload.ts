@@ -4,7 +4,7 @@ import type { Clock } from "../../base/ports.ts";
 import type { FileList } from "../../files/file_list.ts";
 import type { FileSet, NamedSize } from "../../files/file_set.ts";
 import type { Claim } from "../../files/file_sets.ts";
-import type { Upload } from "../../files/upload.ts";
+import type { Upload, UploadUse } from "../../files/upload.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { FileClaims } from "./file_claims.ts";
@@ -19,6 +19,8 @@ export interface Base extends VersionIdentity {
 }
 
 export class CommandUpload {
+  /** True if no roll-out can have the set, because its pieces are not stored. */
+  readonly isDryRun: boolean;
   readonly #clock: Clock;
   readonly #claims: FileClaims;
   readonly #search: SetSearch;
@@ -29,11 +31,12 @@ export class CommandUpload {
   #isOver = false;
   #isClosed = false;
 
-  constructor(clock: Clock, claims: FileClaims, search: SetSearch) {
+  constructor(clock: Clock, claims: FileClaims, search: SetSearch, use: UploadUse) {
+    this.isDryRun = use.isDryRun ?? false;
     this.#clock = clock;
     this.#claims = claims;
     this.#search = search;
-    this.#upload = claims.open().then((sets) => sets.upload());
+    this.#upload = claims.open().then((sets) => sets.upload(use));
   }
 
   /** True once a roll-out has taken the files. */
@@ -63,7 +66,7 @@ export class CommandUpload {
    */
   async finish(name: string, version: string): Promise<string> {
     const claim = await this.#makeSet(name, version, undefined);
-    if (claim.progress.isWhole) return claim.set.id;
+    if (claim.progress.isWhole || this.isDryRun) return claim.set.id;
     throw new Error(
       "the agent's disk has damaged the files. Check the disk, or ask another agent with -rpc-addr",
     );
@@ -96,7 +99,7 @@ export class CommandUpload {
     ];
     const set = known.find(({ set }) => set.digest === made.digest)?.set ?? made;
     if (this.#isClosed) throw new Error("the upload has ended");
-    const claim = this.#claims.claim(set, "", { isListOnly: base !== undefined });
+    const claim = this.#claims.claim(set, "", { isListOnly: base !== undefined || this.isDryRun });
     this.#made.push(claim);
     this.#isOver = true;
     await claim.loaded;

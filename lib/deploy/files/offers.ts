@@ -19,20 +19,21 @@ interface Offer {
 export class Offers {
   readonly #clock: Clock;
   readonly #claims: FileClaims;
-  readonly #takesFiles: (name: string) => boolean;
+  readonly #copiesFor: (name: string) => number;
   /** By the id of the roll-out. */
   readonly #open = new Map<number, Offer>();
 
-  /** @param takesFiles tells whether a handler for this name has `files`. */
-  constructor(clock: Clock, claims: FileClaims, takesFiles: (name: string) => boolean) {
+  /** @param copiesFor counts the handlers for this name that have `files`. */
+  constructor(clock: Clock, claims: FileClaims, copiesFor: (name: string) => number) {
     this.#clock = clock;
     this.#claims = claims;
-    this.#takesFiles = takesFiles;
+    this.#copiesFor = copiesFor;
   }
 
   /** Begins, renews or ends the offer of a roll-out. @returns how far the transfer has come. */
   answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
-    if (set === undefined || !isValidSet(set) || !this.#takesFiles(name)) {
+    const copies = this.#copiesFor(name);
+    if (set === undefined || !isValidSet(set) || copies === 0) {
       if (!this.#open.get(id)?.isLasting) this.#end(id);
       return refusal("it takes no files");
     }
@@ -41,7 +42,7 @@ export class Offers {
       return refusal(`it fetches ${OFFERS_MAX} other sets`);
     }
     const offer = this.#open.get(id) ??
-      { claim: this.#claims.claim(set, from), timer: new Timer(() => this.#end(id)) };
+      { claim: this.#claims.claim(set, from, { copies }), timer: new Timer(() => this.#end(id)) };
     this.#open.set(id, offer);
     this.#clock.arm(offer.timer, OFFER_MS);
     return offer.claim.progress;

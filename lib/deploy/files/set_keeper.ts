@@ -69,7 +69,6 @@ export class SetKeeper {
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
     const open = (kept: () => KeptSets) => openSets(support, options, findHolders, kept);
-    const takesFiles = (name: string) => options.handlersOf(name).some(({ files }) => files);
     this.#options = options;
     this.search = new SetSearch(cluster);
     this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.revision);
@@ -80,11 +79,11 @@ export class SetKeeper {
       records: options.records,
       retained: options.retained,
       retainedSet: (name) => this.#retainedSet(name),
-      takesFiles,
+      takesFiles: (name) => this.#copiesFor(name) > 0,
       review: () => this.#claims.review(),
     });
     this.#claims = new FileClaims(clock, extras, { open, needed: () => this.#retention.update() });
-    this.#offers = new Offers(clock, this.#claims, takesFiles);
+    this.#offers = new Offers(clock, this.#claims, (name) => this.#copiesFor(name));
     calls.serve(FIND, (request) => this.#find(request));
     calls.serve(
       HOLDS,
@@ -115,9 +114,12 @@ export class SetKeeper {
     return set && { version: versionIn(value!).version, files: set.id };
   }
 
-  /** Begins to receive the files of one client. */
-  upload(): CommandUpload {
-    return new CommandUpload(this.#options.cluster.clock, this.#claims, this.search);
+  /** Begins to receive the files of one client. @param name of the roll-out. Clients before version 1.7.0 tell none. */
+  upload(name = "", isDryRun = false): CommandUpload {
+    const { cluster: { clock }, records } = this.#options;
+    const names = name === "" ? records.all.map((record) => record.name) : [name];
+    const copies = Math.max(0, ...names.map((each) => this.#copiesFor(each)));
+    return new CommandUpload(clock, this.#claims, this.search, { copies, isDryRun });
   }
 
   /**
@@ -202,7 +204,7 @@ export class SetKeeper {
    */
   keepSetOfSkippedRun({ name, revision, files = "" }: RunRequest): void {
     const set = this.#claims.claimed(files);
-    if (set === undefined || !this.#options.handlersOf(name).some(({ files }) => files)) return;
+    if (set === undefined || this.#copiesFor(name) === 0) return;
     this.linkSet(name, revision!, set);
     this.#offers.keepUntilExpiry(set);
   }
@@ -237,7 +239,8 @@ export class SetKeeper {
     const claim = async () => {
       const set = await this.#resolve(request);
       if (set === undefined) return undefined;
-      return isEmptySet(set) ? this.#claims.claimEmptySet() : this.#claims.claim(set, request.from);
+      if (isEmptySet(set)) return this.#claims.claimEmptySet();
+      return this.#claims.claim(set, request.from, { copies: this.#copiesFor(request.name) });
     };
     const flags = request.trigger === "catch-up" ? "-retain -file" : "-file";
     const advice = request.trigger === "rollout" && request.intent !== "rollback"
@@ -321,6 +324,11 @@ export class SetKeeper {
     for (const path of await support.platform.removeAbandonedFiles?.() ?? []) {
       logger.log(LogLevel.info, `agent: Deleted ${path}, which has the files of an agent that was killed`);
     }
+  }
+
+  /** Each handler with `files` gets a copy of its own. */
+  #copiesFor(name: string): number {
+    return this.#options.handlersOf(name).filter(({ files }) => files).length;
   }
 
   #hasWhole(set: Pick<FileSet, "digest">): boolean {

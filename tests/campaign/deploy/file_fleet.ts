@@ -54,12 +54,14 @@ export async function planWith(
   letter: string,
   options = {},
 ) {
-  const upload = leader.agent.deployments.files.upload();
+  const upload = leader.agent.deployments.files.upload("deploy", options.dryRun);
   try {
-    await upload.append("app", contentOf(letter));
+    const content = contentOf(letter);
+    await upload.announce([{ name: "app", bytes: content.length }]);
+    await upload.append("app", content);
     const files = await fleet.until(upload.finish("deploy", payload));
     const rollout = await fleet.plan(leader, payload, { observe: "0s", files, ...options });
-    const closeAtEnd = () => rollout.isOver ? upload.close() : leader.after(50, closeAtEnd);
+    const closeAtEnd = () => rollout.isOver || options.dryRun ? upload.close() : leader.after(50, closeAtEnd);
     closeAtEnd();
     return Object.assign(rollout, { files });
   } catch (error) {

@@ -1,8 +1,8 @@
 /** Which sets a host keeps on a small disk, and after its handler is removed. */
 import { PIECE_BYTES } from "../../../lib/files/file_set.ts";
 import { RESERVE_BYTES } from "../../../lib/files/piece_store.ts";
-import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { FILE_HANDLER, keptBy, send, startWithFiles } from "./file_fleet.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
+import { FILE_HANDLER, keptBy, planWith, send, startWithFiles } from "./file_fleet.ts";
 import { HANDLER } from "./fleet.ts";
 
 const RETAIN = { retain: true };
@@ -29,6 +29,70 @@ Deno.test("files: old sets make room, but not the present, the retained or the l
   host.behave = () => ({ ms: 1_000, outcome: "fails" });
   equal(await deploy(4, "v5", "E"), "h1 failed exit: CDE");
   equal(await deploy(4, "v6", "F"), "h1 failed the files need: CDE");
+});
+
+/** A host that has had v1 and v2, and has room for so many sets in all. */
+async function startTight(sets: number, handlers = [FILE_HANDLER]) {
+  const [fleet, leader, host] = await startWithFiles(
+    1,
+    ([host]) => host.configure({ eventHandlers: handlers }),
+  );
+  await send(fleet, leader, "v1", "A");
+  await send(fleet, leader, "v2", "B");
+  await fleet.pass(1_000);
+  host.largeFiles.disk.capacityBytes = RESERVE_BYTES + sets * SET_BYTES;
+  return [fleet, leader, host];
+}
+
+Deno.test("files: a dry run deletes nothing, and tells whether the real one has room", async () => {
+  const [fleet, , host] = await startTight(2.5);
+  const { disk } = host.largeFiles;
+  await rejects(planWith(fleet, host, "v3", "C", { dryRun: true }), /the files need/);
+  disk.capacityBytes += SET_BYTES / 2;
+  deepEqual((await planWith(fleet, host, "v3", "C", { dryRun: true })).plan.targets, ["h1"]);
+  equal(keptBy(host), "AB");
+  // For another name, this host needs no copy. But even the reserve is short now.
+  disk.capacityBytes = RESERVE_BYTES + 1.9 * SET_BYTES;
+  const upload = host.agent.deployments.files.upload("other", true);
+  await upload.append("app", new Uint8Array(10 * PIECE_BYTES));
+  await fleet.until(upload.finish("other", "v3"));
+  upload.close();
+  await fleet.pass(1_000);
+  equal(keptBy(host), "AB");
+});
+
+Deno.test("files: a leader that is a target deletes an old set only if its own copy fits too", async () => {
+  const [fleet, , host] = await startTight(2.5);
+  await rejects(send(fleet, host, "v3", "C"), /the files need 34 MB on its disk. Free at least 1.6 MB there/);
+  await fleet.pass(1_000);
+  equal(keptBy(host), "AB");
+  host.largeFiles.disk.capacityBytes += SET_BYTES / 2;
+  deepEqual(await send(fleet, host, "v3", "C"), ["h1 ok"]);
+  await fleet.pass(1_000);
+  equal(keptBy(host), "BC");
+});
+
+Deno.test("files: so does a leader that reads a pipe, whose size is unknown", async () => {
+  const [fleet, , host] = await startTight(3.5);
+  const upload = host.agent.deployments.files.upload("deploy");
+  const pipe = async () => {
+    await upload.announce([{ name: "app", bytes: 0 }]);
+    for (let piece = 0; piece < 20; piece++) {
+      await upload.append("app", new Uint8Array(PIECE_BYTES).fill(piece));
+    }
+    await upload.finish("deploy", "v3");
+  };
+  await rejects(fleet.until(pipe()), /the files need/);
+  upload.close();
+  await fleet.pass(1_000);
+  equal(keptBy(host), "AB");
+});
+
+Deno.test("files: a target with two handlers deletes an old set only if both copies fit", async () => {
+  const [fleet, leader, host] = await startTight(3, [FILE_HANDLER, { ...FILE_HANDLER, command: "other" }]);
+  match((await send(fleet, leader, "v3", "C"))[0], /^h1 failed the files need/);
+  await fleet.pass(1_000);
+  equal(keptBy(host), "AB");
 });
 
 Deno.test("files: they go once the value is deleted and the handler is gone, in either order", async () => {
