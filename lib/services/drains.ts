@@ -25,8 +25,8 @@ export class Drains {
 
   /** The hold that decides the state of this copy. A drain comes before a failure. */
   holdOf(service: string, value: string): Hold | undefined {
-    const holds = this.holds.filter(({ targets }) =>
-      targets.some((target) => covers(target, service, value))
+    const holds = this.holds.filter(({ targets, except = [] }) =>
+      !except.includes(service) && targets.some((target) => covers(target, service, value))
     );
     return holds.find(({ failure }) => failure === "") ?? holds[0];
   }

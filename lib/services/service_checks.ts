@@ -29,6 +29,7 @@ export interface ChecksContext {
 
 export interface CheckResult {
   readonly name: string;
+  readonly services: readonly string[];
   /** "" if the check has passed. */
   readonly failure: string;
   readonly threshold: number;
@@ -267,7 +268,7 @@ export class ServiceChecks {
           ? "a reload or the end of the agent has stopped it"
           : state.reason;
         return this.#isRequiredFor(spec, targets)
-          ? [{ name: spec.name, failure, threshold: spec.threshold }]
+          ? [{ name: spec.name, services: [...spec.tags.keys()], failure, threshold: spec.threshold }]
           : [];
       }),
     );

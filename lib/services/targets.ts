@@ -5,6 +5,8 @@ export const ALL = "";
 /** A deployment keeps these targets out of DNS. */
 export interface Hold {
   readonly targets: readonly string[];
+  /** The services that it leaves out, although a target includes them. */
+  readonly except?: readonly string[];
   /** Why they count as failing; "" if they count as drained. */
   readonly failure: string;
 }

@@ -4,9 +4,11 @@ import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import type { AdmittedRun } from "../../handlers/event_handlers.ts";
+import { hashScript } from "../../handlers/saved_records.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import { ALL, type Hold } from "../../services/targets.ts";
+import { sleep } from "../../support/timing.ts";
 import { whenSpare } from "../leases/catch_up_lease.ts";
 import { encodePayload, NAME_BYTES_MAX, type RetainedEntry, versionIn } from "../model/entry.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
@@ -15,6 +17,7 @@ import { DEFAULT_LIMITS, type RunLimits } from "../model/limits.ts";
 import { isOrdered, isSameRevision, revisionOf } from "../model/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import { type Cluster, isAlone, peersOf } from "../peers/cluster.ts";
+import { emptyNote } from "../records/older_agents.ts";
 import { isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
 import { Explanations } from "./explanations.ts";
 import { checkMsOf, deploys, drainedBy } from "./handler_scope.ts";
@@ -37,6 +40,9 @@ const RETRY_MS = 1_000;
  * they pass, because its services are held.
  */
 const LATE_CHECKS_MS = 1_000;
+/** A killed script gets SIGKILL after 5 s, and its run then repeats the checks. */
+const KILL_MS = 30_000;
+const KILL_POLL_MS = 100;
 
 export class Deployer {
   /**
@@ -148,6 +154,27 @@ export class Deployer {
     this.review();
   }
 
+  /**
+   * Forgets what a name has installed here, so that the host catches up like a new one. Its open runs are killed first.
+   * @param command the handler whose work is gone. Nothing is forgotten unless that one has run.
+   * @returns false if nothing was forgotten. @throws {Error} if a run does not end.
+   */
+  async forget(name: string, command: string): Promise<boolean> {
+    const { clock, handlers, records } = this.#host;
+    const open = () => this.#state.runs.all.filter(({ request }) => request.name === name);
+    if (!records.of(name).cursors.some(({ script }) => script === hashScript(command))) return false;
+    for (const endMs = clock.nowMs() + KILL_MS; open().length > 0; await sleep(clock, KILL_POLL_MS)) {
+      if (clock.nowMs() > endMs) throw new Error(`A run of '${name}' does not end`);
+      for (const run of open()) run.kill(failureOf("it was removed from this host", "killed"));
+      handlers.startAll();
+    }
+    records.forget(name);
+    handlers.notes?.append(emptyNote(name));
+    this.review();
+    await records.save();
+    return true;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#host.clock.disarm(this.#timer);
@@ -203,7 +230,11 @@ export class Deployer {
     );
     return services.hold([
       ...this.holds,
-      ...draining.map(({ scope }) => ({ targets: scope.drains, failure: "" })),
+      ...draining.map(({ scope, returned }) => ({
+        targets: scope.drains,
+        except: [...returned],
+        failure: "",
+      })),
     ], {
       deploying: draining.flatMap(({ scope }) => scope.checks),
       failed: this.#state.failures.map(({ name }) => name),

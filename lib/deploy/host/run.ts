@@ -38,6 +38,8 @@ export class Run {
   readonly request: RunRequest;
   readonly output = new RunOutput();
   readonly files: HandlerCopyProvider;
+  /** The services that have left its drain before its end. */
+  readonly returned = new Set<string>();
   readonly #host: Host;
   readonly #owner: RunOwner;
   readonly #record: RunRecord;

@@ -16,9 +16,8 @@ import { checkedBy, deploys, drainedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import { lostServices, serviceFailure, targetsToProve, withoutCheck } from "./lost_services.ts";
 import type { Run } from "./run.ts";
+import { CHECK_PAUSE_MS, ServiceReturns } from "./service_returns.ts";
 
-/** The time from one run of the checks to the next. */
-const CHECK_PAUSE_MS = 1_000;
 /** The command `explain` of a failing check runs after this time, and then again at this interval. */
 const EXPLAIN_MS = 5_000;
 /** The time limit for the test of whether the agent would start again, and for the checks of a skipped host. */
@@ -41,6 +40,7 @@ export class RunSteps {
   readonly #explanations: Explanations;
   readonly #publishHolds: () => Promise<void>;
   readonly #run: Run;
+  readonly #returns: ServiceReturns;
   /** The handlers whose `only_if` has said that they need not run, by their commands. */
   readonly #unneeded = new Set<string>();
   /** The checks that failed before a roll-out whose handlers do not name their services. */
@@ -52,6 +52,7 @@ export class RunSteps {
     this.#explanations = explanations;
     this.#publishHolds = publishHolds;
     this.#run = run;
+    this.#returns = new ServiceReturns(host, run, publishHolds);
   }
 
   /** If no handler needs to run, the run is in the phase `skipped` afterwards. */
@@ -251,7 +252,7 @@ export class RunSteps {
     const runs = handlers.map((handler) => ({
       handler,
       event,
-      watcher: run.watch(handler),
+      watcher: this.#returns.watch(handler, run.watch(handler)),
       tags,
       isDeployment: true,
     }));
@@ -307,6 +308,7 @@ export class RunSteps {
       failed = results.find(({ failure }) => failure !== "");
       passes = failed === undefined && lost === undefined ? passes + 1 : 0;
       if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
+      this.#returns.count(results);
       if (lost !== undefined) fault = lostServiceText(lost);
       if (failed !== undefined) fault = `the check '${failed.name}' fails: ${failed.failure}`;
       run.waitForCheck(passes === 0 ? failureOf(fault) : undefined);

@@ -2,6 +2,7 @@
  * Keeps the records right over an upgrade from an older agent, and over a downgrade to one. Version 1.3.0 has its
  * records as notes in `SNAPSHOT.events`. Version 1.2.0 only knows the newest delivered event of each name.
  */
+import { isObject } from "../../base/go_json.ts";
 import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
@@ -54,11 +55,19 @@ export function noteOf(record: NameRecord): Note | undefined {
   };
 }
 
+/** Cancels the earlier notes of a name, which would bring its forgotten record back. */
+export function emptyNote(name: string): Pick<Note, "name"> {
+  return { name };
+}
+
 /** Adds what older agents have run. Call it at each start. */
 export function mergeOlderState(records: Records, older: OlderState): void {
-  const valid = older.notes.map((note) => repair(NOTE, note))
-    .filter(({ any, all }) => isValidRevision(any) && isValidRevision(all ?? any));
-  const notes = new Map(valid.map((note) => [note.name, note]));
+  const notes = new Map<string, Note>();
+  for (const stored of older.notes) {
+    const note = repair(NOTE, stored);
+    if (isObject(stored) && !("any" in stored)) notes.delete(note.name);
+    else if (isValidRevision(note.any) && isValidRevision(note.all ?? note.any)) notes.set(note.name, note);
+  }
   for (const note of notes.values()) mergeNote(records, note, older.valueOf(note.name));
   for (const [name, revision] of older.delivered) {
     // Version 1.2.0 drops the notes.

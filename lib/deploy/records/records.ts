@@ -145,6 +145,12 @@ export class Records {
     this.#options.onChanged(this.of(record.name));
   }
 
+  /** Deletes the runs and the cursors of a name. */
+  forget(name: string): void {
+    this.#remove(name);
+    this.#file?.outdate();
+  }
+
   /**
    * The last run that has ended, also while a repetition has replaced it in the record. A roll-out that has not begun
    * does not count, because it has left the host as it was.

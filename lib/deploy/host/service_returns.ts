@@ -1,0 +1,102 @@
+/**
+ * Ends the drain of a run for each service on its own, so that a slow service does not keep the others out of DNS. A
+ * service returns once it is known to run the new version, and its checks have passed `threshold` times since.
+ */
+import { serviceInNotice } from "../../base/restart_notice.ts";
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import type { RunWatcher } from "../../handlers/script_queue.ts";
+import type { CheckResult } from "../../services/service_checks.ts";
+import { checkedBy } from "./handler_scope.ts";
+import type { Host } from "./host.ts";
+import type { Run } from "./run.ts";
+
+/** The time from one run of the checks to the next. */
+export const CHECK_PAUSE_MS = 1_000;
+/** A longer line is no notice, because all tags together have at most 512 bytes. */
+const LINE_LENGTH_MAX = 1_000;
+
+export class ServiceReturns {
+  readonly #host: Host;
+  readonly #run: Run;
+  readonly #publishHolds: () => Promise<void>;
+  /** For each handler that has not succeeded: its services that it may still interrupt. */
+  readonly #unfinished: Set<string>[] = [];
+  /** For each drained service: how often in a row all its checks have passed. */
+  readonly #passes = new Map<string, number>();
+  #runningHandlers = 0;
+  #isChecking = false;
+
+  constructor(host: Host, run: Run, publishHolds: () => Promise<void>) {
+    this.#host = host;
+    this.#run = run;
+    this.#publishHolds = publishHolds;
+  }
+
+  /** Follows a handler of the run. It is done with a service when it succeeds, or prints a notice for that service. */
+  watch(handler: EventHandler, watcher: RunWatcher): RunWatcher {
+    const unfinished = new Set(this.#host.services.namesOf(checkedBy([handler])));
+    const decoder = new TextDecoder();
+    let rest = "";
+    this.#unfinished.push(unfinished);
+    this.#runningHandlers++;
+    return {
+      ...watcher,
+      onOutput: (chunk) => {
+        watcher.onOutput(chunk);
+        const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
+        rest = lines.pop()!.slice(0, LINE_LENGTH_MAX);
+        const restarted = lines.flatMap((line) => serviceInNotice(line) ?? []);
+        for (const service of restarted) unfinished.delete(service);
+        if (restarted.length > 0) void this.#checkDuringHandlers();
+      },
+      onEnd: (end) => {
+        this.#runningHandlers--;
+        if (end.failure === "") unfinished.clear();
+        watcher.onEnd({
+          ...end,
+          lines: () => end.lines().filter((line) => serviceInNotice(line) === undefined),
+        });
+        void this.#checkDuringHandlers();
+      },
+    };
+  }
+
+  /** Counts a run of the checks that has begun when these services were known to run the new version. */
+  count(results: readonly CheckResult[], services: readonly string[] = this.#due): void {
+    for (const service of services) {
+      const own = results.filter((result) => result.services.includes(service));
+      const hasPassed = own.length > 0 && own.every(({ failure }) => failure === "");
+      const passes = hasPassed ? (this.#passes.get(service) ?? 0) + 1 : 0;
+      this.#passes.set(service, passes);
+      if (!hasPassed || own.some(({ threshold }) => passes < threshold)) continue;
+      this.#run.returned.add(service);
+      void this.#publishHolds();
+    }
+  }
+
+  /** The drained services with which all handlers are done. */
+  get #due(): string[] {
+    return this.#host.services.namesOf(this.#run.scope.drains).filter((service) =>
+      !this.#run.returned.has(service) && !this.#unfinished.some((services) => services.has(service))
+    );
+  }
+
+  /** After the handlers, the run itself checks. A restart of the agent or the host would interrupt each service again. */
+  get #mayCheck(): boolean {
+    const { interruption, restart } = this.#run;
+    return this.#runningHandlers > 0 && interruption === undefined && restart === undefined;
+  }
+
+  async #checkDuringHandlers(): Promise<void> {
+    const { clock, services } = this.#host;
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    for (let due = this.#due; due.length > 0 && this.#mayCheck; due = this.#due) {
+      const beganMs = clock.nowMs();
+      const results = await services.rerunChecks(due);
+      if (this.#mayCheck) this.count(results, due);
+      await this.#run.wait(Math.max(0, beganMs + CHECK_PAUSE_MS - clock.nowMs()));
+    }
+    this.#isChecking = false;
+  }
+}
