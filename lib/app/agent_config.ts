@@ -1,43 +1,128 @@
 /** The configuration file that gives the agent the checks and the handlers of an application. */
-import { type App, logsQueryOf, type Process, scriptDirectory, serviceOf } from "./app.ts";
+import { isObject, type JsonObject } from "../base/go_json.ts";
+import { type App, logsQueryOf, type Process, publicPortOf, scriptDirectory, serviceOf } from "./app.ts";
+
+/** A check or a handler. The keys that the file has for it replace the defaults. */
+interface Entry {
+  /** Recognises it in the file. */
+  matches(present: JsonObject): boolean;
+  readonly defaults: JsonObject;
+  /** The keys that follow from the arguments of `serf app add`. An undefined value removes its key. */
+  fixed?(present: JsonObject): JsonObject;
+}
+
+/** The agent's limit for the name of a check. */
+const CHECK_NAME_LENGTH_MAX = 64;
 
 /** @param agentUnit such as `serf` or `serf@cache`. */
 export function configPath(app: string, agentUnit: string): string {
   return `/etc/${agentUnit}/app-${app}.json`;
 }
 
-export function configText({ name, processes }: App): string {
-  const scripts = scriptDirectory(name);
+/**
+ * @param present what the file has now. It stays, as far as it fits the processes.
+ * @param stopped the services that the application loses.
+ */
+export function configText(app: App, present: JsonObject, stopped: readonly string[]): string {
+  const isObsolete = (check: unknown) =>
+    isObject(check) && (isAddressCheck(check, app) || stopped.some((service) => hasTag(check, service)));
+  const checks = app.processes.flatMap((process) => [mainCheck(app, process), ...addressCheck(app, process)]);
   const config = {
-    checks: processes.map((process) => checkOf(name, process)),
-    event_handlers: [
-      {
-        events: [`user:${name}`],
-        prepare: `${scripts}/prepare`,
-        command: `${scripts}/switch`,
-        services: processes.map((process) => serviceOf(name, process.name)),
-        files: true,
-        drain: "2s",
-        retained: true,
-        retries: 10,
-        timeout: "30m",
-      },
-      { events: [`query:${logsQueryOf(name)}`], command: `${scripts}/logs`, timeout: "10s" },
-    ],
+    ...present,
+    checks: merge(checks, listIn(present["checks"]), isObsolete),
+    event_handlers: merge(handlers(app, stopped), listIn(present["event_handlers"])),
   };
   return `${JSON.stringify(config, null, 2)}\n`;
 }
 
-function checkOf(app: string, process: Process): object {
+/** @returns the entries with their present keys, and then the other items. */
+function merge(
+  entries: readonly Entry[],
+  items: readonly unknown[],
+  isObsolete = (_item: unknown) => false,
+): unknown[] {
+  const found = entries.map(({ matches }) => items.filter(isObject).find(matches) ?? {});
+  const merged = entries.map(({ defaults, fixed }, index) => {
+    const present = found[index]!;
+    return { ...fixed?.(present), ...defaults, ...present, ...fixed?.(present) };
+  });
+  return [...merged, ...items.filter((item) => !found.some((each) => each === item) && !isObsolete(item))];
+}
+
+function mainCheck(app: App, { name, port, path }: Process): Entry {
+  const scripts = scriptDirectory(app.name);
+  const service = serviceOf(app.name, name);
+  const address = `127.0.0.1:${port}`;
   return {
-    tags: { [serviceOf(app, process.name)]: String(process.port ?? "up") },
-    ...probeOf(app, process),
-    explain: `${scriptDirectory(app)}/explain ${process.name}`,
+    matches: (check) => hasTag(check, service) && !isAddressCheck(check, app),
+    defaults: { interval: port === undefined ? "2s" : "1s", explain: `${scripts}/explain ${name}` },
+    fixed: ({ tags, headers }) => ({
+      tags: { ...objectIn(tags), [service]: String(port ?? "up") },
+      command: port === undefined ? `${scripts}/check ${name}` : undefined,
+      tcp: port !== undefined && path === undefined ? address : undefined,
+      http: path === undefined ? undefined : `http://${address}${path}`,
+      headers: path === undefined ? undefined : headersOf(app, objectIn(headers)),
+    }),
   };
 }
 
-function probeOf(app: string, { name, port, path }: Process): object {
-  if (port === undefined) return { command: `${scriptDirectory(app)}/check ${name}`, interval: "2s" };
-  if (path === undefined) return { tcp: `127.0.0.1:${port}`, interval: "1s" };
-  return { http: `http://127.0.0.1:${port}${path}`, interval: "1s" };
+/** They are those of a proxy that has received the request by HTTPS. */
+function headersOf({ host }: App, present: JsonObject): JsonObject {
+  return { "X-Forwarded-Proto": "https", ...present, ...host !== undefined && { Host: host || undefined } };
+}
+
+/** The main check connects to 127.0.0.1, so it cannot see whether other hosts can connect. */
+function addressCheck(app: App, process: Process): Entry[] {
+  const port = publicPortOf(process);
+  if (port === undefined) return [];
+  const service = serviceOf(app.name, process.name);
+  return [{
+    matches: (check) => hasTag(check, service) && isAddressCheck(check, app),
+    defaults: { name: `${service} address`.slice(-CHECK_NAME_LENGTH_MAX), interval: "10s", timeout: "10s" },
+    fixed: () => ({
+      tags: { [service]: String(port) },
+      command: `${scriptDirectory(app.name)}/address ${process.name} ${port}`,
+    }),
+  }];
+}
+
+function handlers({ name, processes }: App, stopped: readonly string[]): Entry[] {
+  const scripts = scriptDirectory(name);
+  const own = processes.map((process) => serviceOf(name, process.name));
+  const runs = (script: string) => (handler: JsonObject) =>
+    JSON.stringify(handler).includes(`${scripts}/${script}`);
+  const isKept = (service: unknown) => !stopped.includes(String(service));
+  return [{
+    matches: (handler) => runs("prepare")(handler) || runs("switch")(handler),
+    defaults: {
+      events: [`user:${name}`],
+      prepare: `${scripts}/prepare`,
+      command: `${scripts}/switch`,
+      files: true,
+      drain: "2s",
+      retained: true,
+      retries: 10,
+      timeout: "30m",
+    },
+    fixed: ({ services }) => ({ services: [...new Set([...own, ...listIn(services).filter(isKept)])] }),
+  }, {
+    matches: runs("logs"),
+    defaults: { events: [`query:${logsQueryOf(name)}`], command: `${scripts}/logs`, timeout: "10s" },
+  }];
+}
+
+function isAddressCheck({ command }: JsonObject, app: App): boolean {
+  return String(command).startsWith(`${scriptDirectory(app.name)}/address `);
+}
+
+function hasTag({ tags }: JsonObject, service: string): boolean {
+  return service in objectIn(tags);
+}
+
+function objectIn(value: unknown): JsonObject {
+  return isObject(value) ? value : {};
+}
+
+function listIn(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
 }

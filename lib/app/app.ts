@@ -12,11 +12,15 @@ export interface Process {
   readonly port?: number | undefined;
   /** The path of its HTTP check. Without it, the check only connects to the port. */
   readonly path?: string | undefined;
+  /** True if it is meant to listen only on loopback. */
+  readonly isLocal?: boolean;
 }
 
 export interface App {
   readonly name: string;
   readonly processes: readonly Process[];
+  /** The header Host of its HTTP checks: "" for the default, and undefined for the present one. */
+  readonly host?: string | undefined;
 }
 
 /** What the agent asks of systemd. Each step has a socket, which starts it with other rights than the agent's. */
@@ -36,7 +40,8 @@ export const RUNTIME_PARENT = "serf-apps";
 const APP_NAME = /^[a-z](?:[a-z0-9-]{0,26}[a-z0-9])?$/;
 /** It has no hyphen, so that two applications never have a service of the same name. */
 const PROCESS_NAME = /^[a-z][a-z0-9_]{0,31}$/;
-const PROCESS = /^([^=]*)(?:=(\d+)(\/[!-~]*)?)?$/;
+const PROCESS = /^([^=]*)(?:=(127\.0\.0\.1:)?(\d+)(\/[!-~]*)?)?$/;
+const HOST = /^(?:[\w.-]{1,253}(?::\d{1,5})?)?$/;
 const PORT_MAX = 65_535;
 
 /** @throws {AppError} */
@@ -50,8 +55,8 @@ export function parseAppName(name: string): string {
 }
 
 /** @param processes such as `web=8080/health` and `worker`. @throws {AppError} */
-export function parseApp(name: string, processes: readonly string[]): App {
-  const app = { name: parseAppName(name), processes: processes.map(parseProcess) };
+export function parseApp(name: string, processes: readonly string[], host?: string): App {
+  const app = { name: parseAppName(name), processes: processes.map(parseProcess), host };
   if (processes.length === 0) {
     throw new AppError(`Name the processes that this host runs: serf app add ${name} web=8080/health worker`);
   }
@@ -64,11 +69,15 @@ export function parseApp(name: string, processes: readonly string[]): App {
       throw new AppError(`Two processes have the port ${port}. Give each its own`);
     }
   });
+  if (!HOST.test(host ?? "")) throw new AppError("-host takes one domain, such as shop.example.com");
+  if (host && app.processes.every(({ path }) => path === undefined)) {
+    throw new AppError("-host needs a check by HTTP. Give a process a path, as in web=8080/health");
+  }
   return app;
 }
 
 function parseProcess(text: string): Process {
-  const [, name, digits, path] = PROCESS.exec(text) ?? [];
+  const [, name, loopback, digits, path] = PROCESS.exec(text) ?? [];
   const port = digits === undefined ? undefined : Number(digits);
   // A name with these characters is a slip in the form, such as `web:8080/health`.
   if (name === undefined || /[:/ ]/.test(name) || port !== undefined && (port < 1 || port > PORT_MAX)) {
@@ -88,7 +97,12 @@ function parseProcess(text: string): Process {
   if (ONE_OFF_COMMANDS.includes(name)) {
     throw new AppError(`Leave out ${name}: each host runs that line of the Procfile by itself`);
   }
-  return { name, port, path };
+  return { name, port, path, isLocal: loopback !== undefined };
+}
+
+/** The port to which other hosts are meant to connect. */
+export function publicPortOf({ port, isLocal }: Process): number | undefined {
+  return isLocal ? undefined : port;
 }
 
 export function userOf(app: string): string {
@@ -112,6 +126,16 @@ export function scriptDirectory(app: string): string {
 /** It belongs to the application's user, so root must not follow the links in it. */
 export function stateDirectory(app: string): string {
   return `${STATE_PARENT}/${app}`;
+}
+
+/** This link exists if an earlier version of the process has listened beyond loopback, and no rollback has followed. */
+export function publicLink(root: string, process: string): string {
+  return `${root}/public-${process}`;
+}
+
+/** This link gets a new target whenever systemd has to kill the process. */
+export function killedLink(root: string, process: string): string {
+  return `${root}/killed-${process}`;
 }
 
 export function socketPath(app: string, step: Step): string {

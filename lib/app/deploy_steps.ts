@@ -1,10 +1,13 @@
 /** The two steps of a deployment. systemd starts them as the application's user, one at a time. */
 import { Buffer } from "node:buffer";
+import { dirname } from "node:path";
 import { attempt } from "../base/attempt.ts";
 import { NO_BYTES } from "../base/bytes.ts";
+import { errorText } from "../base/error_text.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError, type Process } from "./app.ts";
-import { ENV_FILE, parseEnvFile } from "./env_file.ts";
+import { ENV_FILE, notesOnEnvFile, parseEnvFile } from "./env_file.ts";
+import { REACH_FUNCTION } from "./listeners.ts";
 import { parseProcfile } from "./procfile.ts";
 import { checkTextSize } from "./saved_text.ts";
 import { DEPLOYMENT, type Deployment } from "./sent_files.ts";
@@ -27,19 +30,22 @@ interface Work extends StepContext {
 
 /** How much of a command's output is searched for its last line, in characters. */
 const TAIL_LENGTH_MAX = 1_000;
+const DISK_FULL = /no space left|quota exceeded|wrote only \d+ of/i;
+/** The last lines of tar, which do not tell the cause. */
+const TAR_SUMMARY =
+  /Exiting with failure status|Error is not recoverable|Child (?:returned|died)|Skipping to next/;
 
 /** Unpacks, builds and releases a version, as far as that has not succeeded before. @throws {AppError} */
 export async function prepare(context: StepContext): Promise<void> {
   const { caller, versions } = context;
   const deployment = await caller.request(DEPLOYMENT);
   checkSecrets(deployment, versions);
-  const variables = parseEnvFile(Buffer.from(deployment.env, "base64"));
   const known = versions.find(deployment.digest);
   const path = known?.path ?? versions.nextPath();
   for (const surplus of versions.surplus(path)) await removeTree(surplus, context);
-  if (known === undefined) await receiveArchive(path, deployment.archiveBytes, caller);
+  if (known === undefined) await receiveArchive(path, deployment.archiveBytes, context);
   const work = { ...context, signal: caller.watch() };
-  const version = known ?? await build(path, deployment, variables, work);
+  const version = known ?? await build(path, deployment, work);
   checkPorts(path, work);
   if (deployment.trigger !== "rollout" || version.isReleased) return;
   await runLine(path, "release", work);
@@ -47,16 +53,26 @@ export async function prepare(context: StepContext): Promise<void> {
 }
 
 /** Makes a prepared version the running one. The step's unit then restarts the processes. @throws {AppError} */
-export async function switchVersion({ caller, processes, versions }: StepContext): Promise<void> {
-  const { digest, label } = await caller.request(DEPLOYMENT);
+export async function switchVersion(context: StepContext): Promise<void> {
+  const { caller, processes, versions } = context;
+  const { digest, label, trigger } = await caller.request(DEPLOYMENT);
   const version = versions.find(digest);
   if (version === undefined) {
     throw new AppError("Another deployment has replaced this version on the disk. Roll it out again");
   }
+  for (const process of processes) await recordReach(process, trigger, context);
   await versions.switchTo(version, label);
   const idle = processes.filter(({ name }) => !hasLine(version.path, name))
     .map(({ name }) => `The Procfile has no ${name}, so that service does nothing`);
   caller.say([`installed ${label}`, ...idle, ...version.notes].join(". "));
+}
+
+/** The check `address` requires of a version what the one before has done. A rollback may return to any version. */
+async function recordReach({ name, port }: Process, trigger: string, context: StepContext): Promise<void> {
+  if (port === undefined) return;
+  if (trigger === "rollback") return await context.versions.setPublic(name, false);
+  const reach = await outputOf(`${REACH_FUNCTION}; reach ${port}`, context.platform);
+  if (reach === "public") await context.versions.setPublic(name, true);
 }
 
 function checkSecrets({ hasEnv, trigger }: Deployment, versions: Versions): void {
@@ -74,23 +90,30 @@ function checkPorts(path: string, { processes }: StepContext): void {
   );
 }
 
-async function receiveArchive(path: string, bytes: number, caller: Caller): Promise<void> {
-  await Deno.mkdir(path);
-  await Deno.writeFile(`${path}/archive`, ReadableStream.from(caller.receive(bytes)));
+/** After a failure, no part of the archive stays on the disk, which the running version shares. */
+async function receiveArchive(path: string, bytes: number, context: StepContext): Promise<void> {
+  const { caller } = context;
+  try {
+    await Deno.mkdir(path);
+    for await (const chunk of caller.receive(bytes)) {
+      await Deno.writeFile(`${path}/archive`, chunk, { append: true });
+    }
+  } catch (error) {
+    await removeTree(path, context);
+    await caller.skipRest();
+    throw DISK_FULL.test(errorText(error)) ? new AppError(diskFullText(path)) : error;
+  }
 }
 
 /** It works in the final directory, because a virtualenv and other products of a build cannot move. */
-async function build(
-  path: string,
-  { digest, hasEnv }: Deployment,
-  variables: ReadonlyMap<string, string>,
-  work: Work,
-): Promise<Version> {
+async function build(path: string, { digest, hasEnv, env }: Deployment, work: Work): Promise<Version> {
   try {
-    await run("tar", `cd ${quote(path)} && mkdir app && tar -xf archive -C app && rm archive`, work);
+    const envFile = Buffer.from(env, "base64");
+    const variables = parseEnvFile(envFile);
+    await unpack(path, work);
     await writeScripts(path, readProcfile(`${path}/app/Procfile`), variables);
     checkPorts(path, work);
-    const notes = notesOn(path, variables);
+    const notes = [...notesOnEnvFile(envFile), ...notesOnArchive(path, hasEnv)];
     await runLine(path, "build", work);
     // After a power failure, the record must not promise files that are lost.
     await run("sync", `sync --file-system ${quote(path)}`, work);
@@ -101,6 +124,21 @@ async function build(
     await removeTree(path, work);
     throw error;
   }
+}
+
+async function unpack(path: string, work: Work): Promise<void> {
+  // macOS packs the files of a directory after other directories, when tar has already made that one read-only.
+  const tar = "LC_ALL=C tar --delay-directory-restore -xf archive -C app";
+  await run("tar", `cd ${quote(path)} && mkdir app && ${tar} && rm archive`, work, (lines) => {
+    if (lines.some((line) => DISK_FULL.test(line))) return diskFullText(path);
+    const missing = /(\w+): Cannot exec/.exec(lines.join("\n"))?.[1];
+    if (missing !== undefined) return `This host lacks ${missing}. Install it, or compress with gzip`;
+    return lines.findLast((line) => !TAR_SUMMARY.test(line));
+  });
+}
+
+function diskFullText(path: string): string {
+  return `The disk of ${dirname(path)} is too full for this version. Make room there`;
 }
 
 function readProcfile(path: string): Map<string, string> {
@@ -122,18 +160,25 @@ async function writeScripts(
   // Without `command`, a name that the shell protects, such as UID in bash, would end the script.
   const exports = [...variables].filter(([name]) => name !== "PORT")
     .map(([name, value]) => `command export ${name}=${quote(value)}\n`);
+  const shell = shellCommand();
   await Deno.mkdir(`${path}/run`, { mode: 0o700 });
   await Deno.writeTextFile(`${path}/run/.env`, `cd ${quote(`${path}/app`)} || exit\n${exports.join("")}`);
   for (const [name, command] of commands) {
-    const script = `. ${quote(`${path}/run/.env`)}\nexec /bin/sh -c ${quote(command)}\n`;
+    const script = `. ${quote(`${path}/run/.env`)}\nexec ${shell} -c ${quote(command)}\n`;
     await Deno.writeTextFile(`${path}/run/${name}`, script);
   }
 }
 
-function notesOn(path: string, variables: ReadonlyMap<string, string>): string[] {
+/** Procfiles are written for bash, as on Heroku. Earlier ones can rely on the `echo` of dash, which reads escapes. */
+function shellCommand(): string {
+  if (!exists("/bin/bash")) return "/bin/sh";
+  return `/bin/bash --norc${Deno.realPathSync("/bin/sh").endsWith("/dash") ? " -O xpg_echo" : ""}`;
+}
+
+function notesOnArchive(path: string, hasEnv: boolean): string[] {
+  if (!exists(`${path}/app/${ENV_FILE}`)) return [];
   return [
-    ...variables.has("PORT") ? ["PORT in .env is ignored"] : [],
-    ...exists(`${path}/app/${ENV_FILE}`) ? ["The .env in the archive is ignored: send it with -file"] : [],
+    `The .env in the archive is ignored: ${hasEnv ? "only the one of -file counts" : "send it with -file"}`,
   ];
 }
 
@@ -152,8 +197,16 @@ async function runLine(path: string, name: string, work: Work): Promise<void> {
   await run(name, `exec /bin/sh ${quote(`${path}/run/${name}`)}`, work);
 }
 
-/** @throws {AppError} with the last line of the output, because screens with little room show only that message. */
-async function run(what: string, command: string, { caller, platform, signal }: Work): Promise<void> {
+/**
+ * @param causeIn finds the cause of a failure in the last lines of the output.
+ * @throws {AppError} with that cause, because screens with little room show only this message.
+ */
+async function run(
+  what: string,
+  command: string,
+  { caller, platform, signal }: Work,
+  causeIn = (lines: string[]) => lines.at(-1),
+): Promise<void> {
   const decoder = new TextDecoder();
   let tail = "";
   const onOutput = (chunk: Uint8Array) => {
@@ -166,15 +219,16 @@ async function run(what: string, command: string, { caller, platform, signal }: 
   signal.throwIfAborted();
   if (tail !== "" && !tail.endsWith("\n")) caller.say("");
   if (failure === undefined) return;
-  const lastLine = tail.trim().split(/[\r\n]/).at(-1)!;
-  throw new AppError(`${what} has ended with ${failure}${lastLine === "" ? "" : `: ${lastLine}`}`);
+  const cause = causeIn(tail.trim().split(/[\r\n]+/));
+  throw new AppError(`${what} has ended with ${failure}${cause ? `: ${cause}` : ""}`);
 }
 
-/** Archives and builds can make read-only directories. */
+/** Archives and builds can make read-only directories. A version stays while `serf app run` has a lock on it. */
 async function removeTree(path: string, { platform }: StepContext): Promise<void> {
   // A version that is half deleted must not count as built.
-  const command = `rm -f ${quote(`${path}/record.json`)}; chmod -fR u+rwX ${quote(path)}; rm -rf ${
+  const remove = 'rm -f "$0/record.json"; chmod -fR u+rwX "$0"; rm -rf "$0"';
+  const locked = `flock --nonblock --conflict-exit-code=0 ${quote(path)} sh -c ${quote(remove)} ${
     quote(path)
   }`;
-  await outputOf(command, platform);
+  if (exists(path)) await outputOf(locked, platform);
 }

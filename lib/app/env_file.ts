@@ -3,7 +3,7 @@
  * value at `#`, both in silence. So it gets only entries that have a clear form.
  */
 import { parse } from "npm:dotenv@18.0.10";
-import { decodeSavedText, lineError } from "./saved_text.ts";
+import { decodeSavedText, lineAt, lineError } from "./saved_text.ts";
 
 export const ENV_FILE = ".env";
 
@@ -12,11 +12,47 @@ const NAME = /(?:export[ \t]+)?([A-Za-z_]\w*)[ \t]*=[ \t]*/y;
 /** It can have several lines. It cannot have its own quote, because dotenv would keep the backslash of `\"`. */
 const QUOTED_VALUE = /(?:'[^']*'|"[^"]*"|`[^`]*`)[ \t]*(?:#[^\n]*)?(?=\n|$)/y;
 const PLAIN_VALUE = /[^#\n]*/y;
+const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
+/** A note names at most this many lines. */
+const NOTED_LINES_MAX = 5;
+
+interface Entry {
+  readonly name: string;
+  readonly value: string;
+  readonly hasSingleQuotes: boolean;
+  /** Where it begins in the file. */
+  readonly index: number;
+}
 
 /** @throws {AppError} */
 export function parseEnvFile(bytes: Uint8Array): Map<string, string> {
+  const entries = entriesOf(decodeSavedText(ENV_FILE, bytes));
+  return new Map(entries.map(({ name, value }) => [name, value]));
+}
+
+/** What the file does in another way than its author may expect. No note quotes a value. @throws {AppError} */
+export function notesOnEnvFile(bytes: Uint8Array): string[] {
   const text = decodeSavedText(ENV_FILE, bytes);
-  const variables = new Map<string, string>();
+  const entries = entriesOf(text);
+  const known = new Set(["PATH", "DATA_DIR", ...entries.map(({ name }) => name)]);
+  const hasReference = ({ value, hasSingleQuotes }: Entry) =>
+    !hasSingleQuotes && value.matchAll(REFERENCE).some(([, name]) => known.has(name!));
+  const noteOn = (found: readonly Entry[], what: string) => {
+    const lines = found.slice(0, NOTED_LINES_MAX).map(({ index }) => lineAt(text, index)).join(", ");
+    const more = found.length > NOTED_LINES_MAX ? " and more" : "";
+    return found.length === 0
+      ? []
+      : [`${ENV_FILE}, line${found.length > 1 ? "s" : ""} ${lines}${more}: ${what}`];
+  };
+  return [
+    ...entries.some(({ name }) => name === "PORT") ? ["PORT in .env is ignored"] : [],
+    ...noteOn(entries.filter(hasReference), "$NAME stays as it is, so write its value"),
+    ...noteOn(entries.filter(({ name }) => name === "DATA_DIR"), "it replaces this host's DATA_DIR"),
+  ];
+}
+
+function entriesOf(text: string): Entry[] {
+  const entries: Entry[] = [];
   let index = 0;
   while (index < text.length) {
     const skipped = matchAt(SPACE_OR_COMMENT, text, index);
@@ -29,11 +65,12 @@ export function parseEnvFile(bytes: Uint8Array): Map<string, string> {
       throw lineError(ENV_FILE, text, index, "write NAME=VALUE. A name has letters, digits and '_'");
     }
     index += start[0].length;
-    const value = valueAt(text, index);
-    index += value.length;
-    variables.set(start[1]!, parse(`NAME=${value}`)["NAME"]!);
+    const written = valueAt(text, index);
+    const value = parse(`NAME=${written}`)["NAME"]!;
+    entries.push({ name: start[1]!, value, hasSingleQuotes: written.startsWith("'"), index });
+    index += written.length;
   }
-  return variables;
+  return entries;
 }
 
 /** @returns the value as it is written. */

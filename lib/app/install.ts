@@ -1,5 +1,6 @@
 /** Adds an application to this host, or removes it. This runs as root, and opens no file of the application. */
 import { attempt } from "../base/attempt.ts";
+import { decodeFirstValue, isObject, type JsonObject } from "../base/go_json.ts";
 import type { Platform } from "../platform/platform.ts";
 import { configPath, configText } from "./agent_config.ts";
 import {
@@ -8,45 +9,48 @@ import {
   scriptDirectory,
   STATE_PARENT,
   stateDirectory,
-  STEPS,
   UNIT_DIRECTORY,
   userOf,
 } from "./app.ts";
+import { oneOffUnitName } from "./one_off.ts";
 import { scriptsOf } from "./scripts.ts";
 import { outputOf } from "./shell.ts";
-import {
-  type AgentService,
-  processUnitName,
-  readUnit,
-  socketUnitName,
-  type UnitFacts,
-  unitsOf,
-} from "./units.ts";
+import { type AgentService, processUnitName, readUnit, type UnitFacts, unitsOf } from "./units.ts";
 
 type Host = Pick<Platform, "files" | "runScript" | "listeningPorts">;
 
 interface PresentUnit extends UnitFacts {
   readonly name: string;
+  readonly path: string;
 }
 
 export interface HostFile {
   readonly path: string;
   readonly text: string;
+  /** For a new file. One that exists keeps its mode, which may protect a secret. */
   readonly mode: number;
 }
 
 /** The time in which load balancers notice that a service has left DNS. */
 const DRAIN_S = 2;
 
-/** All that {@linkcode addApp} writes. The first one is the agent's configuration. */
-export function filesOf(app: App, agent: AgentService): HostFile[] {
+/** All that {@linkcode addApp} writes. The first one is the agent's configuration. @throws {AppError} */
+export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
   const inside = (directory: string, texts: ReadonlyMap<string, string>, mode: number) =>
     Array.from(texts, ([name, text]) => ({ path: `${directory}/${name}`, text, mode }));
+  const path = configPath(app.name, agent.unit);
   return [
-    { path: configPath(app.name, agent.unit), text: configText(app), mode: 0o644 },
+    { path, text: configText(app, readConfig(path, host), servicesLostBy(app, host)), mode: 0o644 },
     ...inside(UNIT_DIRECTORY, unitsOf(app, agent), 0o644),
-    ...inside(scriptDirectory(app.name), scriptsOf(app.name, agent.program), 0o755),
+    ...inside(scriptDirectory(app.name), scriptsOf(app, agent.program), 0o755),
   ];
+}
+
+/** The services of the application that this host runs now, and that `app` lacks. */
+export function servicesLostBy(app: App, host: Host): string[] {
+  const kept = app.processes.map((process) => processUnitName(app.name, process));
+  return ownUnits(app.name, host).filter((unit) => isProcess(unit) && !kept.includes(unit.name))
+    .map(({ name }) => name.replace(/\.service$/, ""));
 }
 
 /** @param unit such as `serf@cache`. */
@@ -55,53 +59,114 @@ export async function findAgentService(unit: string, host: Host): Promise<AgentS
   return { unit, program: /\bpath=([\w./-]+\/serf) /.exec(command)?.[1] ?? "/usr/bin/serf" };
 }
 
-/** Can be repeated, also after a failure. It restarts only a process whose port changes. @throws {AppError} */
+/**
+ * Can be repeated. It restarts only a process whose port changes. After a failure, the host is as it was.
+ * @throws {AppError}
+ */
 export async function addApp(app: App, agent: AgentService, host: Host): Promise<void> {
-  const present = presentUnits(host);
-  const own = present.filter((unit) => unit.app === app.name);
+  const own = ownUnits(app.name, host);
   await checkNames(app, agent, own, host);
-  await checkPorts(app, present, host);
-  const [config, ...others] = filesOf(app, agent);
-  await writeConfig(config!, agent, host);
-  await provideUser(app.name, host);
-  await host.files.ownDirectory(scriptDirectory(app.name), 0o755);
-  for (const file of others) await writeFile(file, host);
-
-  const sockets = STEPS.map((step) => socketUnitName(app.name, step));
-  const processes = app.processes.map((process) => processUnitName(app.name, process));
-  const hasMoved = (name: string, index: number) =>
-    own.some((unit) => unit.name === name && unit.port !== app.processes[index]!.port);
-  await systemctl("enable --quiet", [...sockets, ...processes], host);
-  await systemctl("start", sockets, host);
-  await reloadAgent(agent.unit, host);
-  const wanted = unitsOf(app, agent);
-  await removeUnits(own.filter(({ name }) => !wanted.has(name)), host);
-  await systemctl("try-restart", processes.filter(hasMoved), host);
-  await systemctl("start", processes, host);
+  await checkPorts(app, host);
+  const files = filesOf(app, agent, host);
+  const paths = new Set([...files.map(({ path }) => path), ...own.map(({ path }) => path)]);
+  const earlier = [...paths].flatMap((path) => readFile(path, host) ?? []);
+  const root = stateDirectory(app.name);
+  const hasHadRoot = host.files.stat(root) !== undefined;
+  const hasHadUser = await homeOf(userOf(app.name), host) !== undefined;
+  await writeConfig(files[0]!, agent, host);
+  try {
+    await provideUser(app.name, host);
+    await install(app.name, files, agent.unit, host);
+  } catch (error) {
+    const patient = ignoringFailures(host);
+    if (own.length === 0) await uninstall(app.name, [agent.unit], patient);
+    else await install(app.name, earlier, agent.unit, patient);
+    if (!hasHadRoot) await outputOf(`rm -r ${root}`, patient);
+    if (!hasHadUser) await outputOf(`userdel ${userOf(app.name)}`, patient);
+    throw error;
+  }
 }
 
 /** Keeps the user and its directory. @throws {AppError} */
 export async function removeApp(app: string, host: Host): Promise<void> {
-  const own = presentUnits(host).filter((unit) => unit.app === app);
+  await uninstall(app, agentUnitsOf(app, host), host);
+}
+
+/** @throws {AppError} if the host does not have the application. */
+export function agentUnitsOf(app: string, host: Host): string[] {
+  const own = ownUnits(app, host);
   if (own.length === 0) throw new AppError(`This host has no application ${app}`);
-  for (const agentUnit of agentUnitsAmong(own)) {
+  return agentUnitsAmong(own);
+}
+
+/** Writes the files, starts their units, and removes the other units of the application. */
+async function install(
+  app: string,
+  files: readonly HostFile[],
+  agentUnit: string,
+  host: Host,
+): Promise<void> {
+  const before = ownUnits(app, host);
+  await host.files.ownDirectory(scriptDirectory(app), 0o755);
+  for (const file of files) await writeFile(file, host);
+  const isWanted = (unit: PresentUnit) => files.some(({ path }) => path === unit.path);
+  const units = ownUnits(app, host).filter(isWanted);
+  const sockets = units.filter(({ name }) => name.endsWith(".socket"));
+  const processes = units.filter(isProcess);
+  const hasMoved = ({ name, port }: PresentUnit) =>
+    before.some((old) => old.name === name && old.port !== port);
+  await systemctl("enable --quiet", [...sockets, ...processes], host);
+  await systemctl("start", sockets, host);
+  await reloadAgent(agentUnit, host);
+  await removeUnits(before.filter((unit) => !isWanted(unit)), host);
+  await systemctl("try-restart", processes.filter(hasMoved), host);
+  await systemctl("start", processes, host);
+}
+
+async function uninstall(app: string, agentUnits: readonly string[], host: Host): Promise<void> {
+  for (const agentUnit of agentUnits) {
     await host.files.remove(configPath(app, agentUnit));
     await reloadAgent(agentUnit, host);
   }
-  await removeUnits(own, host);
+  await removeUnits(ownUnits(app, host), host);
+  await systemctl("stop", [{ name: oneOffUnitName(app, "*") }], host);
   await outputOf(`rm -rf ${scriptDirectory(app)}`, host);
+}
+
+/** The command that has failed in a change can fail again while that change is undone. The others must still run. */
+function ignoringFailures(host: Host): Host {
+  return { ...host, runScript: (script, options) => host.runScript(`${script} || true`, options) };
 }
 
 /** The units of all applications. */
 function presentUnits({ files }: Host): PresentUnit[] {
-  return files.listDirectory(UNIT_DIRECTORY).flatMap(({ name }) => {
-    const facts = attempt(() => readUnit(files.readText(`${UNIT_DIRECTORY}/${name}`)));
-    return facts === undefined ? [] : { ...facts, name };
+  return (attempt(() => files.listDirectory(UNIT_DIRECTORY)) ?? []).flatMap(({ name }) => {
+    const path = `${UNIT_DIRECTORY}/${name}`;
+    const facts = attempt(() => readUnit(name, files.readText(path)));
+    return facts === undefined ? [] : { ...facts, name, path };
   });
+}
+
+export function ownUnits(app: string, host: Host): PresentUnit[] {
+  return presentUnits(host).filter((unit) => unit.app === app);
+}
+
+function isProcess({ agentUnit }: PresentUnit): boolean {
+  return agentUnit !== undefined;
 }
 
 function agentUnitsAmong(units: readonly PresentUnit[]): string[] {
   return [...new Set(units.flatMap(({ agentUnit }) => agentUnit ?? []))];
+}
+
+export function readFile(path: string, { files }: Host): HostFile | undefined {
+  return attempt(() => ({ path, text: files.readText(path), mode: 0o644 }));
+}
+
+function readConfig(path: string, host: Host): JsonObject {
+  const config = attempt(() => decodeFirstValue(readFile(path, host)?.text ?? "{}"));
+  if (isObject(config)) return config;
+  throw new AppError(`${path} is no JSON object, so its settings would be lost. Correct it, or delete it`);
 }
 
 /** Nothing that belongs to somebody else is taken over. */
@@ -136,7 +201,8 @@ async function checkNames(
 }
 
 /** Another program at the port would pass the check in place of the application. */
-async function checkPorts(app: App, present: readonly PresentUnit[], host: Host): Promise<void> {
+async function checkPorts(app: App, host: Host): Promise<void> {
+  const present = presentUnits(host);
   const listening = await host.listeningPorts();
   for (const port of app.processes.flatMap(({ port }) => port ?? [])) {
     const owner = present.find((unit) => unit.port === port)?.app;
@@ -148,21 +214,22 @@ async function checkPorts(app: App, present: readonly PresentUnit[], host: Host)
 
 /** If the agent would refuse the file, the earlier state returns. */
 async function writeConfig(config: HostFile, { unit, program }: AgentService, host: Host): Promise<void> {
-  const earlier = attempt(() => host.files.readText(config.path));
+  const earlier = readFile(config.path, host);
   await writeFile(config, host);
   try {
     await outputOf(`${program} validate /etc/${unit}`, host);
   } catch (error) {
     if (earlier === undefined) await host.files.remove(config.path);
-    else await writeFile({ ...config, text: earlier }, host);
+    else await writeFile(earlier, host);
     throw error;
   }
 }
 
 async function writeFile({ path, text, mode }: HostFile, { files }: Host): Promise<void> {
+  const isNew = files.stat(path) === undefined;
   await files.writeText(path, text, mode);
   // With a strict umask, the agent and the application could not read it.
-  await Deno.chmod(path, mode);
+  if (isNew) await Deno.chmod(path, mode);
 }
 
 async function provideUser(app: string, host: Host): Promise<void> {
@@ -192,15 +259,19 @@ async function reloadAgent(unit: string, host: Host): Promise<void> {
 /** Call it after the agent has lost their checks. */
 async function removeUnits(units: readonly PresentUnit[], host: Host): Promise<void> {
   if (units.length === 0) return;
-  const names = units.map(({ name }) => name);
   await outputOf(`sleep ${DRAIN_S}`, host);
   // A step that still runs would start the processes again.
-  await systemctl("stop", names.map((name) => `'${name.replace("@", "@*")}'`), host);
-  await systemctl("disable --quiet --no-reload", names.filter((name) => !name.includes("@")), host);
-  for (const name of names) await host.files.remove(`${UNIT_DIRECTORY}/${name}`);
+  await systemctl("stop", units.map(({ name }) => ({ name: name.replace("@", "@*") })), host);
+  await systemctl("disable --quiet --no-reload", units.filter(({ name }) => !name.includes("@")), host);
+  for (const { path } of units) await host.files.remove(path);
   await outputOf("systemctl daemon-reload", host);
 }
 
-async function systemctl(verb: string, units: readonly string[], host: Host): Promise<void> {
-  if (units.length > 0) await outputOf(`systemctl ${verb} ${units.join(" ")}`, host);
+async function systemctl(
+  verb: string,
+  units: readonly Pick<PresentUnit, "name">[],
+  host: Host,
+): Promise<void> {
+  const words = units.map(({ name }) => name.includes("*") ? `'${name}'` : name);
+  if (units.length > 0) await outputOf(`systemctl ${verb} ${words.join(" ")}`, host);
 }

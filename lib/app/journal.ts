@@ -3,8 +3,8 @@ import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
 import { type App, serviceOf } from "./app.ts";
+import { EXITED_MARK, STARTED_MARK } from "./process_scripts.ts";
 import { explanationLines } from "./process_state.ts";
-import { EXITED_MARK, STARTED_MARK } from "./scripts.ts";
 import { outputOf } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
 

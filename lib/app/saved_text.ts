@@ -22,5 +22,9 @@ export function decodeSavedText(file: string, bytes: Uint8Array): string {
 
 /** The message never quotes the line, which can have a secret. @param index a place in `text`. */
 export function lineError(file: string, text: string, index: number, fault: string): AppError {
-  return new AppError(`${file}, line ${text.slice(0, index).split("\n").length}: ${fault}`);
+  return new AppError(`${file}, line ${lineAt(text, index)}: ${fault}`);
+}
+
+export function lineAt(text: string, index: number): number {
+  return text.slice(0, index).split("\n").length;
 }

@@ -1,29 +1,34 @@
-/** The shell scripts of an application: those that the agent runs, and the one that starts a process. */
-import { RUNTIME_PARENT, stateDirectory } from "./app.ts";
-
-/** The beginnings of the lines that the script `start` adds to the log of a process. */
-export const STARTED_MARK = "serf: starting ";
-export const EXITED_MARK = "serf: exited with code ";
+/** The shell scripts of an application: those that the agent runs, and those of the steps. */
+import { restartNotice } from "../base/restart_notice.ts";
+import { type App, killedLink, publicLink, publicPortOf, RUNTIME_PARENT, stateDirectory } from "./app.ts";
+import { REACH_FUNCTION } from "./listeners.ts";
+import { processScripts } from "./process_scripts.ts";
 
 /** A process without a port passes its check after this time. A process that crashes earlier never does. */
 const UPTIME_S_MIN = 5;
+/** The longest wait for a process to listen. Only a note depends on it. */
+const LISTEN_S_MAX = 30;
 
 /**
  * The agent hides the arguments of a handler in its output, so the handlers are scripts without arguments.
  * @param program the path of `serf`.
  * @returns their texts by their names.
  */
-export function scriptsOf(app: string, program: string): Map<string, string> {
-  const call = (step: string) => `exec ${program} app call ${app} ${step}\n`;
+export function scriptsOf(app: App, program: string): Map<string, string> {
+  const { name } = app;
+  const call = (step: string) => `exec ${program} app call ${name} ${step}\n`;
   const bodies = {
     prepare: call("prepare"),
     switch: call("switch"),
     logs: call("logs"),
-    explain: `test -L ${stateDirectory(app)}/current || exec echo "not deployed yet"\n${call('logs "$1"')}`,
-    check: checkScript(app),
-    start: startScript(app),
+    explain: `test -L ${stateDirectory(name)}/current || exec echo "not deployed yet"\n${call('logs "$1"')}`,
+    check: checkScript(name),
+    address: addressScript(name),
+    restart: restartScript(app),
+    ended: ENDED_SCRIPT,
+    ...processScripts(name),
   };
-  const header = `#!/bin/sh\n# 'serf app add ${app}' overwrites this file.\n`;
+  const header = `#!/bin/sh\n# 'serf app add ${name}' overwrites this file.\n`;
   return new Map(Object.entries(bodies).map(([name, body]) => [name, header + body]));
 }
 
@@ -40,22 +45,51 @@ exit 1
 `;
 }
 
-function startScript(app: string): string {
-  return `version=$(readlink -f ${stateDirectory(app)}/current)
-started=$RUNTIME_DIRECTORY/started
-echo "${STARTED_MARK}$(cat "$version/label") in $version/app"
-if [ ! -e "$version/run/$1" ]; then
-  echo "serf: the Procfile of this version has no process $1"
-  test -z "\${PORT-}" || exit 1
-  touch "$started"
-  exec sleep infinity
-fi
-# systemd sends SIGTERM to all processes, and again when this one has ended. So this one waits for the others.
-trap 'while kill -0 "-$(cat "$started")"; do sleep 0.1; done; exit 0' TERM
-exec 2>/dev/null
-setsid sh -c 'exec 2>&1; echo $$ >"$0" && exec sh "$1"' "$started" "$version/run/$1"
-code=$?
-echo "${EXITED_MARK}$code"
+/** The check that fails if a process is no longer public. Its arguments are the process and its port. */
+function addressScript(app: string): string {
+  return `${REACH_FUNCTION}
+test -L "${publicLink(stateDirectory(app), "$1")}" && test "$(reach "$2")" = loopback || exit 0
+echo "it listens only on loopback, unlike the version before, so no other host can connect." \\
+  "Listen on 0.0.0.0, or repeat 'serf app add' with $1=127.0.0.1:$2"
+exit 1
+`;
+}
+
+/** It runs as root. All processes restart at once, and each is reported when it has, so that none waits for another. */
+function restartScript({ name: app, processes }: App): string {
+  const root = stateDirectory(app);
+  const restarts = processes.map((process) =>
+    `restart ${process.name} "${publicPortOf(process) ?? ""}" & jobs="$jobs $!"`
+  );
+  return `${REACH_FUNCTION}
+note_loopback() {
+  for _ in $(seq ${2 * LISTEN_S_MAX}); do
+    test -z "$(reach "$2")" && systemctl is-active --quiet "${app}-$1" || break
+    sleep 0.5
+  done
+  test "$(reach "$2")" != loopback || echo "$1 listens only on loopback, so no other host can connect"
+}
+restart() {
+  killed=$(readlink "${killedLink(root, "$1")}")
+  # In the usual order, it would wait for an agent that stops, and that agent for its handler.
+  systemctl restart --job-mode=ignore-dependencies "${app}-$1" || return
+  echo "${restartNotice(`${app}-$1`)}"
+  test "$(readlink "${
+    killedLink(root, "$1")
+  }")" = "$killed" || echo "$1 has not stopped in time, and was killed"
+  test -z "$2" || test -L "${publicLink(root, "$1")}" || note_loopback "$@"
+}
+jobs= code=0
+${restarts.join("\n")}
+for job in $jobs; do wait "$job" || code=1; done
 exit "$code"
 `;
 }
+
+/** It runs after a step. A step that ends with 1 has said why. */
+const ENDED_SCRIPT = `case "$SERVICE_RESULT \${EXIT_STATUS-}" in
+  success* | "exit-code 1") ;;
+  oom-kill*) echo "The step $1 was killed for lack of memory" ;;
+  *) echo "The step $1 was killed or has crashed ($SERVICE_RESULT \${EXIT_STATUS-}). See this host's journal" ;;
+esac
+`;

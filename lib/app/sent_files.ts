@@ -48,6 +48,9 @@ export async function* chunksOf(path: string): AsyncGenerator<Uint8Array> {
 function archiveAmong(names: readonly string[]): string {
   const archives = names.filter((name) => ARCHIVE_NAME.test(name));
   const other = names.find((name) => name !== ENV_FILE && !archives.includes(name));
+  if (other?.endsWith(".zip")) {
+    throw new AppError(`${other} is no tar archive. Pack it with: tar -czf app.tar.gz -C DIRECTORY .`);
+  }
   if (other !== undefined) {
     throw new AppError(
       `An application takes a tar archive and .env, but not ${other}. To rename a file, write -file=.env=PATH or -file=app.tar.gz=PATH`,
@@ -59,7 +62,11 @@ function archiveAmong(names: readonly string[]): string {
     );
   }
   if (archives.length > 1) {
-    throw new AppError(`This version has several archives: ${archives.join(", ")}. Send only one`);
+    throw new AppError(
+      `This version has several archives: ${
+        archives.join(", ")
+      }. Send only one. With -keep-files, give it the name of the present one: -file=NAME=PATH`,
+    );
   }
   return archives[0]!;
 }

@@ -65,6 +65,8 @@ export interface Channel extends Pick<StreamConnection, "read"> {
 /** The step's side. */
 export class Caller {
   readonly #channel: Channel;
+  /** How many bytes of the present part have not been read. */
+  #left = 0;
 
   constructor(channel: Channel) {
     this.#channel = channel;
@@ -85,6 +87,7 @@ export class Caller {
       chunks.push(chunk);
       if (chunk.at(-1) === NEWLINE) break;
     }
+    this.#left = 0;
     const text = new TextDecoder().decode(concatBytes(chunks));
     const request = readStored(schema, attempt(() => JSON.parse(text)));
     if (request === undefined) {
@@ -96,12 +99,13 @@ export class Caller {
   /** Asks for the next part. @throws {AppError} */
   async *receive(bytes: number): AsyncGenerator<Uint8Array> {
     this.#channel.write(Uint8Array.of(SEND));
-    for (let left = bytes; left > 0;) {
-      const chunk = await this.#channel.read();
-      if (chunk === null) throw endedError();
-      left -= chunk.length;
-      yield chunk.slice();
-    }
+    this.#left = bytes;
+    while (this.#left > 0) yield await this.#read();
+  }
+
+  /** Call it after a failure in the middle of a part. The handler reads the error only when it has sent all. */
+  async skipRest(): Promise<void> {
+    while (this.#left > 0) await this.#read();
   }
 
   /** Call it after the last part. @returns a signal that is aborted when the connection closes. */
@@ -109,6 +113,13 @@ export class Caller {
     const abort = new AbortController();
     void this.#channel.read().then(() => abort.abort(endedError()));
     return abort.signal;
+  }
+
+  async #read(): Promise<Uint8Array> {
+    const chunk = await this.#channel.read();
+    if (chunk === null) throw endedError();
+    this.#left -= chunk.length;
+    return chunk.slice();
   }
 }
 

@@ -30,6 +30,8 @@ export interface UnitFacts {
 }
 
 const FIRST_UNPRIVILEGED_PORT = 1024;
+/** Without memory, the kernel kills a build before a process that serves. The range ends at 1000. */
+const BUILD_OOM_SCORE = 500;
 
 /** @returns their texts by their names. */
 export function unitsOf(app: App, agent: AgentService): Map<string, string> {
@@ -50,14 +52,18 @@ export function processUnitName(app: string, { name }: Process): string {
   return `${serviceOf(app, name)}.service`;
 }
 
-export function socketUnitName(app: string, step: Step): string {
+function socketUnitName(app: string, step: Step): string {
   return `${app}.${step}.socket`;
 }
 
-/** @returns undefined for a unit that `serf app` has not written. */
-export function readUnit(text: string): UnitFacts | undefined {
+/** @returns undefined for a unit that `serf app` has not written under this name, such as a copy. */
+export function readUnit(name: string, text: string): UnitFacts | undefined {
   const app = /^# 'serf app add ([a-z0-9-]+)' overwrites/.exec(text)?.[1];
-  if (app === undefined) return undefined;
+  const [, kind, part] = /^Description=The (process|step) (\w+) /m.exec(text) ?? [];
+  const names = kind === "step"
+    ? [`${app}.${part}.socket`, `${app}.${part}@.service`]
+    : [`${app}-${part}.service`];
+  if (app === undefined || !names.includes(name)) return undefined;
   const port = /^Environment=PORT=(\d+)$/m.exec(text)?.[1];
   const agentUnit = /^Before=(\S+)\.service$/m.exec(text)?.[1];
   return { app, agentUnit, port: port === undefined ? undefined : Number(port) };
@@ -67,22 +73,30 @@ function header(app: string): string {
   return `# 'serf app add ${app}' overwrites this file. Add your settings with 'systemctl edit'.\n`;
 }
 
-/** It names no file of the application, because systemd would open that as root. */
-function asApplication(app: string): string {
-  return `User=${userOf(app)}
-Environment=DATA_DIR=${stateDirectory(app)}/data PYTHONUNBUFFERED=1
-UMask=0027
-NoNewPrivileges=yes
-PrivateTmp=yes
-ProtectHome=yes
-ProtectSystem=full`;
+/** The settings of all its commands. They name no file of the application, because systemd would open that as root. */
+export function asApplication(app: string): string[] {
+  return [
+    `User=${userOf(app)}`,
+    `Environment=DATA_DIR=${stateDirectory(app)}/data PYTHONUNBUFFERED=1`,
+    "UMask=0027",
+    "NoNewPrivileges=yes",
+    "PrivateTmp=yes",
+    "ProtectHome=yes",
+    "ProtectSystem=full",
+  ];
 }
 
-function processUnit(app: string, { name, port }: Process, agent: AgentService): string {
-  const portLines = port === undefined ? [] : [`Environment=PORT=${port}\n`];
-  if (port !== undefined && port < FIRST_UNPRIVILEGED_PORT) {
-    portLines.push("AmbientCapabilities=CAP_NET_BIND_SERVICE\n");
+/** A server gets SIGTERM in all its processes at once. With the script `stop`, gunicorn loses more requests. */
+function settingsByPort(app: string, { name, port }: Process): string[] {
+  if (port === undefined) {
+    return [`ExecStop=/bin/sh ${scriptDirectory(app)}/stop ${name}`, "TimeoutStopFailureMode=kill"];
   }
+  const capability = port < FIRST_UNPRIVILEGED_PORT ? ["AmbientCapabilities=CAP_NET_BIND_SERVICE"] : [];
+  return [`Environment=PORT=${port}`, ...capability];
+}
+
+function processUnit(app: string, process: Process, agent: AgentService): string {
+  const { name } = process;
   return `[Unit]
 Description=The process ${name} of the application ${app}
 ConditionPathIsSymbolicLink=${stateDirectory(app)}/current
@@ -94,12 +108,13 @@ StartLimitIntervalSec=0
 
 [Service]
 ExecStart=/bin/sh ${scriptDirectory(app)}/start ${name}
+ExecStopPost=-/bin/sh ${scriptDirectory(app)}/stopped ${name}
 SyslogIdentifier=${serviceOf(app, name)}
 RuntimeDirectory=${RUNTIME_PARENT}/${serviceOf(app, name)}
 Restart=always
 RestartSec=2
-${asApplication(app)}
-${portLines.join("")}
+${[...asApplication(app), ...settingsByPort(app, process)].join("\n")}
+
 [Install]
 WantedBy=multi-user.target
 `;
@@ -139,18 +154,25 @@ ExecStart=/bin/sh -c 'printf "\\\\${SUCCESS.toString(8)}"'
 }
 
 function stepCommands({ name, processes }: App, step: Step, { program }: AgentService): string {
+  const scripts = scriptDirectory(name);
   const words = processes.map(({ name, port }) => port === undefined ? name : `${name}=${port}`);
-  const serve = `${program} app serve ${name} ${step} ${words.join(" ")}`;
-  if (step === "logs") {
-    return `# Neither the agent nor the application may read the whole journal.
-DynamicUser=yes
-SupplementaryGroups=systemd-journal
-ExecStart=${serve}`;
-  }
-  const locked = `${asApplication(name)}\nExecStart=flock ${stateDirectory(name)} ${serve}`;
-  if (step === "prepare") return locked;
-  const units = processes.map((process) => processUnitName(name, process));
-  return `${locked}
-# Only this runs as root. In the usual order, it would wait for an agent that stops, and that agent for its handler.
-ExecStart=+systemctl restart --job-mode=ignore-dependencies ${units.join(" ")}`;
+  const serve = `${program} app serve ${name} ${step} $SERF_PROCESSES`;
+  const locked = [
+    ...asApplication(name),
+    `ExecStopPost=-/bin/sh ${scripts}/ended ${step}`,
+    `ExecStart=flock ${stateDirectory(name)} ${serve}`,
+  ];
+  const settings = {
+    prepare: [`OOMScoreAdjust=${BUILD_OOM_SCORE}`, ...locked],
+    switch: [...locked, "# Only this runs as root.", `ExecStart=+/bin/sh ${scripts}/restart`],
+    logs: [
+      "# Neither the agent nor the application may read the whole journal.",
+      "DynamicUser=yes",
+      "SupplementaryGroups=systemd-journal",
+      `ExecStart=${serve}`,
+    ],
+  };
+  return `# If a command changed while the step runs, systemd would skip the later ones.
+Environment="SERF_PROCESSES=${words.join(" ")}"
+${settings[step].join("\n")}`;
 }

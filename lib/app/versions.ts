@@ -3,6 +3,7 @@
  *
  * ```
  * current                  a link to the version that runs
+ * public-NAME              a link that records a fact about a process, as does killed-NAME: see app.ts
  * versions/7/app           the content of the archive
  * versions/7/run/NAME      a script for each line of the Procfile
  * versions/7/run/.env      enters app, and exports the variables of .env
@@ -14,6 +15,7 @@
 import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";
 import type { Files } from "../platform/platform.ts";
+import { publicLink } from "./app.ts";
 
 const RECORD = objectOf({
   digest: TEXT,
@@ -73,6 +75,12 @@ export class Versions {
     await Deno.rename(`${link}.new`, link);
     using directory = await Deno.open(this.#root);
     await directory.sync();
+  }
+
+  async setPublic(process: string, isPublic: boolean): Promise<void> {
+    const link = publicLink(this.#root, process);
+    await this.#files.remove(link);
+    if (isPublic) await Deno.symlink("current", link);
   }
 
   #runningPath(): string | undefined {

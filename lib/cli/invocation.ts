@@ -16,8 +16,9 @@ export interface Invocation {
  * command is `version`.
  */
 export function readInvocation(given: readonly string[]): Invocation {
-  const asksVersion = given.includes("-v") || given.includes("--version");
-  const args = asksVersion ? ["version", ...given] : given;
+  const [own, foreign] = splitOffCommand(given);
+  const asksVersion = own.includes("-v") || own.includes("--version");
+  const args = [...asksVersion ? ["version"] : [], ...own, ...foreign];
   let nameIndex = -1;
   let wantsHelp = false;
   let hasLeadingFlags = false;
@@ -35,4 +36,12 @@ export function readInvocation(given: readonly string[]): Invocation {
     wantsHelp,
     hasLeadingFlags,
   };
+}
+
+/** After `app run NAME`, the arguments are those of another program. @returns them last, with `--` before them. */
+function splitOffCommand(args: readonly string[]): [own: readonly string[], foreign: readonly string[]] {
+  const [command, action, name] = args.flatMap((arg, index) => arg.startsWith("-") ? [] : index);
+  if (name === undefined || args[command!] !== "app" || args[action!] !== "run") return [args, []];
+  const [own, foreign] = [args.slice(0, name + 1), args.slice(name + 1)];
+  return [own, own.includes("--") || foreign[0] === "--" ? foreign : ["--", ...foreign]];
 }

@@ -154,7 +154,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   headers: {
     type: "object of strings",
-    about: "Headers of the HTTP request, such as 'Host' or 'Authorization'. Their values are secrets.",
+    about:
+      "Headers of the HTTP request, such as 'Host' or 'Authorization'. Their values are secrets, except for 'Host' and 'X-Forwarded-Proto'.",
     read(value) {
       check(isObject(value), 'an object of strings, such as {"Host": "shop.example.com"}');
       for (const [name, text] of Object.entries(value)) {

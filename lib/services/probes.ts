@@ -20,6 +20,10 @@ const REASON_LENGTH_MAX = 200;
 /** The longest wait for the rest of an answer. */
 const REST_MS = 100;
 
+/** Django, Rails and RFC 9110 refuse a request for an unknown domain with these. */
+const WRONG_HOST_STATUSES = [400, 403, 421];
+const HOST_ADVICE = "If it needs its domain in the header Host, repeat 'serf app add' with -host=DOMAIN";
+
 /** Matches interim answers such as `103 Early Hints`, which come before the status. See RFC 9110, 15.2. */
 const INTERIM = /^(?:HTTP\/1\.[01] 1(?!01)\d\d\b[^\n]*\n(?:[^\r\n][^\n]*\n)*\r?\n)+/;
 const STATUS = /^HTTP\/1\.[01] (\d{3})[ \r\n]/;
@@ -94,13 +98,23 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
       const status = await readStatus(stream);
       // A connection that is closed with unread bytes is reset, and many servers log that.
       await waitAtMost(platform.clock, skipRest(stream).catch(() => {}), Math.min(REST_MS, timeoutMs / 4));
-      if (status >= 200 && status < 300) return "";
-      return `HTTP status ${status}${status >= 300 && status < 400 ? ": a check follows no redirect" : ""}`;
+      return status >= 200 && status < 300 ? "" : statusFailure(status, headers);
     } finally {
       stream.close();
     }
   },
 };
+
+function statusFailure(status: number, headers: CheckSpec["headers"]): string {
+  const isRedirect = status >= 300 && status < 400;
+  const failure = `HTTP status ${status}${isRedirect ? ": a check follows no redirect" : ""}`;
+  // A check that acts as a proxy, as those of `serf app` do, may also have to name the domain.
+  const names = Object.keys(headers).map((name) => name.toLowerCase());
+  const lacksHost = names.includes("x-forwarded-proto") && !names.includes("host");
+  return lacksHost && (isRedirect || WRONG_HOST_STATUSES.includes(status))
+    ? `${failure}. ${HOST_ADVICE}`
+    : failure;
+}
 
 function requestFor(
   { host, pathname, search, username, password }: URL,

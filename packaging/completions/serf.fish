@@ -48,6 +48,7 @@ complete -c serf -n '__fish_seen_subcommand_from agent' -o log-level -x -a 'trac
 complete -c serf -n '__fish_seen_subcommand_from agent' -o syslog -d 'Also send the log to syslog.'
 complete -c serf -n __fish_use_subcommand -a app -d 'Sets up an application on this host, and shows its logs'
 complete -c serf -n '__fish_seen_subcommand_from app' -o dry-run -d 'With add: print the files, and change nothing.'
+complete -c serf -n '__fish_seen_subcommand_from app' -o host -x -d 'With add: the header Host of the checks by HTTP. It stays until you give another, or an empty one.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o n -x -d 'With logs: the number of lines.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o node -x -d 'With logs: ask only this member. May be repeated.'
 complete -c serf -n '__fish_seen_subcommand_from app' -o cluster -x -a '(__serf_clusters)' -d 'The cluster, if this host is in several. \'default\' is that of the plain service. Overrides SERF_CLUSTER and SERF_RPC_ADDR.'

@@ -11,6 +11,8 @@ Summary: Cluster membership, failure detection and orchestration
 License: MPL-2.0
 AutoReqProv: no
 Requires: glibc >= 2.27
+# For `serf app`. Minimal installations lack it.
+Requires: tar
 Requires(post): (shadow-utils or shadow)
 # Fedora's package of HashiCorp's Serf has /usr/bin/serf too.
 Obsoletes: golang-github-hashicorp-serf < 1

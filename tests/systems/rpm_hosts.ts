@@ -14,7 +14,7 @@ Version: 1
 Release: 1
 Summary: Stands for the packages of the system
 License: none
-Provides: /bin/sh, glibc = 2.41, shadow-utils
+Provides: /bin/sh, glibc = 2.41, shadow-utils, tar
 %description
 %files
 `;

@@ -74,13 +74,16 @@ function readTokens(rpcAuth: string, { readTokens, writeTokens, adminTokens }: S
   return new AccessTokens(tokens);
 }
 
+/** The headers of a check that never have a secret. */
+const PUBLIC_HEADERS = ["host", "x-forwarded-proto"];
+
 /** True if one of the options contains a secret. An option with the path of a secret file does not count. */
 export function hasSecret(layer: ConfigLayer): boolean {
   const headers = (layer.checks ?? []).flatMap(Object.entries).filter(([key]) =>
     key.toLowerCase() === "headers"
   )
     .flatMap(([, value]) => Object.keys(value ?? {}));
-  return headers.some((name) => name.toLowerCase() !== "host") ||
+  return headers.some((name) => !PUBLIC_HEADERS.includes(name.toLowerCase())) ||
     OPTION_ENTRIES.some(([field, { secret }]) => secret === true && (layer[field] ?? "") !== "");
 }
 

@@ -1,42 +1,99 @@
 /** `serf app add` and `serf app remove`. */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE, unitOf } from "../../access/clusters.ts";
-import { parseApp, parseAppName, serviceOf, stateDirectory, userOf } from "../../app/app.ts";
-import { addApp, filesOf, findAgentService, removeApp } from "../../app/install.ts";
+import { type App, parseApp, parseAppName, serviceOf, stateDirectory, userOf } from "../../app/app.ts";
+import {
+  addApp,
+  filesOf,
+  findAgentService,
+  ownUnits,
+  readFile,
+  removeApp,
+  servicesLostBy,
+} from "../../app/install.ts";
 import type { AgentReport } from "../../health/report.ts";
 import { listNames } from "../../health/text.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { sleep } from "../../support/timing.ts";
 import { chosenCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { connectToStartingAgent, withClient } from "../rpc_options.ts";
+import { requireRootAndSystemd } from "./host_rights.ts";
 
 type Context = CommandContext<Platform>;
 
+const ACTION = "add and remove an application";
+const ROLLOUT_POLL_MS = 2_000;
+/** A port below that of HTTP is more likely meant as a number of copies, as on Heroku. */
+const LIKELY_PORT_MIN = 80;
+
 export async function add(context: Context, name: string, processes: readonly string[]): Promise<number> {
   const { flags, platform } = context;
-  const app = parseApp(name, processes);
+  const app = parseApp(name, processes, flags.text("host"));
+  for (const note of notesOnPorts(app)) platform.ui.err(`${note}\n`);
   if (flags.bool("dry-run") === true) {
     const agent = await findAgentService(agentUnit(chosenCluster(context)), platform);
-    platform.ui.out(filesOf(app, agent).map(({ path, text }) => `==> ${path} <==\n${text}`).join("\n"));
+    const files = filesOf(app, agent, platform);
+    platform.ui.out(files.map(({ path, text }) => `==> ${path} <==\n${text}`).join("\n"));
     return 0;
   }
-  requireRootAndSystemd(platform);
+  requireRootAndSystemd(platform, ACTION);
   return await withClient(context, async (client) => {
     const report = await orFail("Error asking the agent", client.report());
     refuseOpenAgent(report);
     const agent = await findAgentService(agentUnit(report.cluster), platform);
+    const isPresent = ownUnits(name, platform).length > 0;
+    if (
+      isPresent &&
+      filesOf(app, agent, platform).some(({ path, text }) => readFile(path, platform)?.text !== text)
+    ) {
+      await orFail("Error asking the agent", awaitDeployments(client, name, report.name, platform));
+    }
+    const stopped = servicesLostBy(app, platform);
     await orFail(`Error adding ${name}`, addApp(app, agent, platform));
-    const services = app.processes.map((process) => serviceOf(name, process.name));
-    platform.ui.out(
-      `This host runs ${listNames(services)} as the user ${userOf(name)}, with the data in ${
-        stateDirectory(name)
-      }/data.\nTo deploy: serf rollout -retain -auto-rollback -file=app.tar.gz ${name} VERSION\n`,
-    );
+    platform.ui.out(addedText(app, stopped));
   }, connectToStartingAgent);
+}
+
+function notesOnPorts({ processes }: App): string[] {
+  return processes.filter(({ port = Infinity, path }) => port < LIKELY_PORT_MIN && path === undefined)
+    .map(({ name, port }) =>
+      `Note: in ${name}=${port}, ${port} is a port. For two copies, give the Procfile the lines ${name} and ${name}2, and name both here`
+    );
+}
+
+/** A deployment fails if one of its processes goes away. */
+async function awaitDeployments(
+  client: RpcClient,
+  name: string,
+  member: string,
+  { clock, ui }: Platform,
+): Promise<void> {
+  const isDeploying = async () => {
+    const { rollouts, deployments } = await client.ask("deployed", { name, withHistory: true });
+    const runs = deployments.flatMap(({ runs }) => runs).filter(({ members }) => members.includes(member));
+    return rollouts.some(({ end }) => end === undefined) ||
+      runs.some(({ state }) => state !== "ok" && state !== "failed");
+  };
+  if (!await isDeploying()) return;
+  ui.err(`Waiting for a deployment of ${name} to end. 'serf rollout -stop -kill ${name}' ends it at once\n`);
+  do await sleep(clock, ROLLOUT_POLL_MS); while (await isDeploying());
+}
+
+function addedText({ name, processes }: App, stopped: readonly string[]): string {
+  const services = listNames(processes.map((process) => serviceOf(name, process.name)));
+  return [
+    ...stopped.length === 0
+      ? []
+      : [`Stopped and removed ${listNames(stopped)}, which this command does not name.`],
+    `This host runs ${services} as the user ${userOf(name)}, with the data in ${stateDirectory(name)}/data.`,
+    `To deploy: serf rollout -retain -auto-rollback -file=app.tar.gz ${name} VERSION\n`,
+  ].join("\n");
 }
 
 export async function remove({ platform }: Context, name: string): Promise<number> {
   const root = stateDirectory(parseAppName(name));
-  requireRootAndSystemd(platform);
+  requireRootAndSystemd(platform, ACTION);
   await orFail(`Error removing ${name}`, removeApp(name, platform));
   platform.ui.out(
     `Removed ${name} from this host. Its data stays in ${root}/data, beside its versions with their secrets.\n` +
@@ -48,15 +105,6 @@ export async function remove({ platform }: Context, name: string): Promise<numbe
 function agentUnit(cluster: string = DEFAULT_CLUSTER): string {
   if (!isClusterName(cluster)) throw new CommandFailure(NAME_RULE);
   return unitOf(cluster);
-}
-
-function requireRootAndSystemd({ files }: Platform): void {
-  if (files.stat("/run/systemd/system") === undefined) {
-    throw new CommandFailure(
-      "'serf app' needs Linux with systemd. Elsewhere, write a handler for 'serf rollout'",
-    );
-  }
-  if (Deno.uid() !== 0) throw new CommandFailure("Only root can add and remove an application. Use sudo");
 }
 
 /** On such an agent, a hole in one application would let an intruder deploy to all hosts. */

@@ -8,6 +8,7 @@ import { Versions } from "../../app/versions.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
+import { serviceInNotice } from "../../base/restart_notice.ts";
 import { repair } from "../../base/schema.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { type CommandContext, CommandFailure, orFail, UsageFailure } from "../command.ts";
@@ -24,7 +25,30 @@ export async function call({ platform }: Context, app: string, args: readonly st
     ? [await logsRequest(args[1], platform), []]
     : await deploymentRequest(platform);
   const connection = await orFail(`Repeat 'serf app add ${app}' on this host`, platform.dialUnix(path));
-  return await callStep(connection, request, archive, (text) => platform.ui.out(text)) ? 0 : 1;
+  const callWith = (print: (text: string) => void) => callStep(connection, request, archive, print);
+  const isOk = step === "switch"
+    ? await callSwitch(callWith, platform.ui)
+    : await callWith((text) => platform.ui.out(text));
+  return isOk ? 0 : 1;
+}
+
+/** The agent gets each notice of a restart at once. The other lines become one, because a host's result has only the last. */
+async function callSwitch(
+  callWith: (print: (text: string) => void) => Promise<boolean>,
+  ui: Platform["ui"],
+): Promise<boolean> {
+  const others: string[] = [];
+  let rest = "";
+  const isOk = await callWith((text) => {
+    const lines = (rest + text).split("\n");
+    rest = lines.pop()!;
+    for (const line of lines) {
+      if (serviceInNotice(line) === undefined) others.push(line);
+      else ui.out(`${line}\n`);
+    }
+  });
+  ui.out(`${others.join(isOk ? ". " : "\n")}${rest}\n`);
+  return isOk;
 }
 
 /** @param args the step, and the processes of this host. */

@@ -2,6 +2,7 @@ import { AppError } from "../../app/app.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { add, remove } from "../app/add_and_remove.ts";
 import { DEFAULT_LINES, logs } from "../app/logs.ts";
+import { run } from "../app/run.ts";
 import { call, serve } from "../app/steps.ts";
 import { type CommandContext, CommandFailure, defineCommand, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
@@ -16,8 +17,9 @@ interface Action {
 }
 
 const ACTIONS: ReadonlyMap<string, Action> = new Map([
-  ["add", { run: add, argsMax: Infinity, flags: ["dry-run"] }],
+  ["add", { run: add, argsMax: Infinity, flags: ["dry-run", "host"] }],
   ["remove", { run: remove, argsMax: 0 }],
+  ["run", { run, argsMax: Infinity }],
   ["logs", { run: logs, argsMax: 1, flags: ["n", "node"] }],
   // Only the files that `add` writes use these two.
   ["call", { run: call, argsMax: 2 }],
@@ -26,21 +28,29 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
 
 const OWN_FLAGS = [
   flag("dry-run", "bool", "", "With add: print the files, and change nothing."),
+  flag(
+    "host",
+    "text",
+    "=DOMAIN",
+    "With add: the header Host of the checks by HTTP. It stays until you give another, or an empty one.",
+  ),
   flag("n", "int", `=${DEFAULT_LINES}`, "With logs: the number of lines."),
   flag("node", "list", "=NAME", "With logs: ask only this member. May be repeated."),
 ];
 
 export default defineCommand<Platform>({
   name: "app",
-  args: "add|logs|remove [options] name [process ...]",
+  args: "add|logs|remove|run [options] name [process ... | command]",
   about: [
     "'serf app add shop web=8080/health worker' prepares this host for the application shop: it writes systemd units, " +
     "and the agent's checks and handlers. Run it as root on each host, and again to change the processes. A process " +
     "is a line of the Procfile: NAME, NAME=PORT, or NAME=PORT/PATH for a check by HTTP. It becomes a service, such " +
-    "as shop-web.",
+    "as shop-web. Write NAME=127.0.0.1:PORT if it is meant to listen only on loopback.",
     "Then deploy a tar archive that has the Procfile, and perhaps a file with variables: " +
     "'serf rollout -retain -auto-rollback -file=app.tar.gz -file=.env shop v1'.",
     "'serf app logs shop' prints the last lines from all hosts, in the order of their times. You can add the name of a process.",
+    "'serf app run shop ./manage.py shell' runs a command on this host, with the user, the directory and the variables " +
+    "of the running version. Without a command, it starts a shell. Flags end at the name.",
     "'serf app remove shop' stops the application on this host, and keeps its data.",
   ],
   flags: [...OWN_FLAGS, ...RPC_FLAGS],

@@ -20,6 +20,8 @@ class Host {
   connection;
   /** Resolves when the step has ended. */
   ended;
+  /** The PATH of all commands. */
+  path;
 
   constructor(readonly root: string) {}
 
@@ -97,12 +99,12 @@ function testHost(name: string, run: (host: Host) => Promise<void>): void {
       const root = await Deno.makeTempDir();
       // The real `sync` would wait for all that other tests have written.
       await Deno.writeTextFile(`${root}/sync`, "#!/bin/sh\n", { mode: 0o755 });
-      const path = Deno.env.get("PATH");
+      const host = new Host(root);
+      host.path = `${root}:${Deno.env.get("PATH")}`;
       const { runScript } = platform;
-      platform.runScript = (script, options) =>
-        runScript(script, { ...options, env: { PATH: `${root}:${path}` } });
+      platform.runScript = (script, options) => runScript(script, { ...options, env: { PATH: host.path } });
       try {
-        await run(new Host(root));
+        await run(host);
       } finally {
         platform.runScript = runScript;
         await outputOf(`chmod -R u+w ${root}; rm -r ${root}`, platform);
@@ -260,7 +262,8 @@ testHost("an archive that is cut, or has no usable Procfile, is refused", async 
 testHost("a version is one archive, and perhaps .env", async (host) => {
   const faults = [
     ["touch .env", /has no archive\. Add -file=app\.tar\.gz, or -keep-files/],
-    ["touch a.tgz b.tar.xz", /several archives: a\.tgz, b\.tar\.xz/],
+    ["touch a.tgz b.tar.xz", /several archives: a\.tgz, b\.tar\.xz\. .* With -keep-files, give it the name/],
+    ["touch app.zip", /app\.zip is no tar archive\. Pack it with: tar /],
     ["touch a.tar prod.env", /but not prod\.env\. To rename a file, write -file=\.env=PATH/],
     ["touch a.tar; truncate -s 129K .env", /\.env is longer than 128 KiB/],
   ];
@@ -268,4 +271,72 @@ testHost("a version is one archive, and perhaps .env", async (host) => {
     await host.sh(`rm -rf files; mkdir files; cd files; ${command}`);
     await rejects(readSentFiles(`${host.root}/files`), fault);
   }
+});
+
+testHost("the failure of tar names its cause", async (host) => {
+  const version = await host.pack("v1");
+  const replace = (command) => host.sh(`${command} >${version.directory}/app.tar.gz`);
+  await replace("{ printf 'PK\\003\\004'; yes | head -c 20000; }");
+  match(await host.refusal(version), /status 2: tar: This does not look like a tar archive\n$/);
+  // This is how zstd begins a file. The PATH of the step has all that it needs, except that program.
+  await replace("{ printf '\\050\\265\\057\\375'; yes | head -c 20000; }");
+  await host.sh("for name in tar mkdir rm chmod flock sh; do ln -s $(command -v $name) .; done");
+  host.path = host.root;
+  match(await host.refusal(version), /status 2: This host lacks zstd\. Install it, or compress with gzip\n$/);
+});
+
+testHost("an archive can have the files of a read-only directory at its end, as on macOS", async (host) => {
+  const version = await host.pack("v1", { edit: "mkdir a b && touch a/file && chmod 555 a" });
+  await host.sh(
+    `cd ${version.directory}/../source; tar -czf ../files/app.tar.gz --no-recursion a b a/file Procfile`,
+  );
+  // Root may write into any directory.
+  const asUser = Deno.uid() === 0 ? "setpriv --reuid=65534" : "";
+  await Deno.writeTextFile(
+    `${host.root}/tar`,
+    `#!/bin/sh\nchmod a+rwx . archive app; PATH=/usr/bin:/bin exec ${asUser} tar "$@"`,
+    {
+      mode: 0o755,
+    },
+  );
+  await host.deploy(version);
+  equal(await host.sh("stat -c %a current/app/a; ls current/app/a"), "555\nfile");
+});
+
+testHost("the lines of a Procfile run with bash, and keep the echo of /bin/sh", async (host) => {
+  const hidden = await host.pack("v1", { procfile: "web: x\nrelease: false &>/dev/null" });
+  match(await host.refusal(hidden), /release has ended with exit status 1\n$/);
+  await host.deploy(
+    await host.pack("v2", { procfile: "web: source vars; echo $A 'b\\tc'", edit: "echo A=a >vars" }),
+  );
+  equal(await host.runWeb(), await host.sh("echo a 'b\\tc'"));
+});
+
+testHost("a note names the lines of .env whose text may be meant as a variable", async (host) => {
+  const notesOn = async (env, edit) =>
+    (await host.deploy(await host.pack("v1", { env, procfile: "web: x\nworker: x", edit }))).slice(
+      "installed v1".length,
+    );
+  equal(await notesOn("A='$B'\nB=pa$$word\nC=\"$HOME\" # $A\n#D=$A"), "\n");
+  equal(
+    await notesOn('SITE="a\nb"\nSENDER="${SITE}"\nPATH=bin:$PATH\nDB=$DATA_DIR/db'),
+    ". .env, lines 3, 4, 5: $NAME stays as it is, so write its value\n",
+  );
+  match(await notesOn("A=$A\n".repeat(99)), /lines 1, 2, 3, 4, 5 and more: /);
+  equal(await notesOn("\nDATA_DIR=/srv"), ". .env, line 2: it replaces this host's DATA_DIR\n");
+  equal(
+    await notesOn("A=1", "touch .env"),
+    ". The .env in the archive is ignored: only the one of -file counts\n",
+  );
+});
+
+testHost("a version stays while a command has a lock on it", async (host) => {
+  await host.deploy(await host.pack("v1"));
+  using directory = await Deno.open(`${host.root}/current`);
+  await directory.lock();
+  for (const name of ["v2", "v3", "v4"]) await host.deploy(await host.pack(name));
+  deepEqual(await host.unpacked(), ["v1", "v2", "v3", "v4"]);
+  await directory.unlock();
+  await host.deploy(await host.pack("v5"));
+  deepEqual(await host.unpacked(), ["v3", "v4", "v5"]);
 });

@@ -1,5 +1,9 @@
-/** The generated check of a process without a port, with its paths moved to a temporary directory. */
+/** The generated checks, with their paths moved to a temporary directory. */
+import { parseApp } from "../../../lib/app/app.ts";
+import { REACH_FUNCTION } from "../../../lib/app/listeners.ts";
 import { scriptsOf } from "../../../lib/app/scripts.ts";
+import { outputOf } from "../../../lib/app/shell.ts";
+import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { equal } from "../../support/assert.ts";
 
 Deno.test({
@@ -7,7 +11,10 @@ Deno.test({
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const root = await Deno.makeTempDir();
-  const script = scriptsOf("shop", "serf").get("check").replace(/\/(?:run|var\/lib)\/serf-apps/g, root);
+  const script = scriptsOf(parseApp("shop", ["worker"]), "serf").get("check").replace(
+    /\/(?:run|var\/lib)\/serf-apps/g,
+    root,
+  );
   const check = async () => {
     const { code, stdout } = await new Deno.Command("sh", { args: ["-c", script, "check", "worker"] })
       .output();
@@ -32,6 +39,35 @@ Deno.test({
     await Deno.mkdir(started);
     await Deno.rename(`${root}/old`, `${started}/old`);
     equal(await check(), "1 the process does not run");
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+});
+
+Deno.test({
+  name: "reach tells the listeners on loopback from the others",
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  const root = await Deno.makeTempDir();
+  const row = (address, state = "0A") =>
+    `   0: ${address} 00000000:0000 ${state} 00000000:00000000 00:00000000\n`;
+  const reach = async (v4, v6 = undefined) => {
+    await Deno.writeTextFile(`${root}/tcp`, `head\n${v4}`);
+    if (v6 !== undefined) await Deno.writeTextFile(`${root}/tcp6`, `head\n${v6}`);
+    return await outputOf(
+      `${REACH_FUNCTION.replaceAll("/proc/self/net", root)}; reach 8080`,
+      createPlatform(),
+    );
+  };
+  try {
+    equal(await reach(row("00000000:0050") + row("0100000A:1F90", "01")), "");
+    equal(await reach(row("0100007F:1F90") + row("00000000:1F91")), "loopback");
+    equal(await reach(row("0100007F:1F90") + row("7F00000A:1F90")), "public");
+    equal(await reach("", row(`${"0".repeat(32)}:1F90`)), "public");
+    equal(
+      await reach("", row(`${"0".repeat(24)}01000000:1F90`) + row(`${"0".repeat(16)}FFFF00000100007F:1F90`)),
+      "loopback",
+    );
   } finally {
     await Deno.remove(root, { recursive: true });
   }

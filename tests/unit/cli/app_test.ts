@@ -1,5 +1,6 @@
 /** `serf app`, as far as it needs no systemd. */
 import { runCli } from "../../../lib/cli/all_commands.ts";
+import { readInvocation } from "../../../lib/cli/invocation.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
@@ -27,6 +28,9 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
     [["shop", "web=0"], /is no process/],
     [["shop", "web=65536"], /is no process/],
     [["shop", "web=80/a\nb"], /is no process/],
+    [["shop", "web=10.0.0.1:80"], /is no process/],
+    [["shop", "web=80/", "-host=https://shop.example.com"], /^-host takes one domain/],
+    [["shop", "web=80", "-host=shop.example.com"], /^-host needs a check by HTTP/],
     [["shop", "api-web"], /is no name for a process/],
     [["shop", "web", "release"], /^Leave out release/],
     [["shop", "web", "web=80"], /^Name the process web only once/],
@@ -47,16 +51,42 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
 });
 
 Deno.test("the handler of an application has no arguments, and only that application's services", async () => {
-  const files = await dryRun("-cluster=eu", "shop", "web=8080/health?a=%20", "admin=81", "worker");
+  const files = await dryRun("-cluster=eu", "shop", "web=8080/health?a=%20", "admin=127.0.0.1:81", "worker");
   const { checks, event_handlers: [handler] } = JSON.parse(files["/etc/serf@eu/app-shop.json"]);
   deepEqual(checks.map(({ tags, http, tcp, command }) => [tags, http ?? tcp ?? command]), [
     [{ "shop-web": "8080" }, "http://127.0.0.1:8080/health?a=%20"],
+    [{ "shop-web": "8080" }, "/etc/serf-apps/shop/address web 8080"],
     [{ "shop-admin": "81" }, "127.0.0.1:81"],
     [{ "shop-worker": "up" }, "/etc/serf-apps/shop/check worker"],
   ]);
   deepEqual(handler.services, ["shop-web", "shop-admin", "shop-worker"]);
   for (const command of [handler.prepare, handler.command]) match(files[command], /^#!\/bin\/sh\n/);
   match(files["/etc/systemd/system/shop-web.service"], /^Before=serf@eu\.service$/m);
+});
+
+Deno.test("a number that looks like a count of copies gets a note", async () => {
+  const noteOn = async (process) => (await run(new FakeAgent(), "add", "-dry-run", "shop", process)).err;
+  match(
+    await noteOn("worker=2"),
+    /^Note: in worker=2, 2 is a port\. For two copies, .* worker and worker2.*\n$/,
+  );
+  for (const process of ["web=80", "web=8080", "web=2/health", "worker"]) equal(await noteOn(process), "");
+});
+
+Deno.test("the flags of serf app run end at the name of the application", () => {
+  for (const foreign of [["-v"], ["--help"], ["ls", "-n", "--version", "--", "-h"], []]) {
+    const expected = {
+      name: "app",
+      args: ["run", "shop", "--", ...foreign],
+      wantsHelp: false,
+      hasLeadingFlags: false,
+    };
+    deepEqual(readInvocation(["app", "run", "shop", ...foreign]), expected);
+    deepEqual(readInvocation(["app", "run", "shop", "--", ...foreign]), expected);
+  }
+  equal(readInvocation(["app", "run", "-h", "shop"]).wantsHelp, true);
+  equal(readInvocation(["app", "logs", "run", "-h"]).wantsHelp, true);
+  equal(readInvocation(["event", "run", "shop", "-v"]).name, "version");
 });
 
 const response = (from: string, lines: [number, string, string][], isCut = false) => ({

@@ -1,0 +1,83 @@
+/** The shell scripts that start and stop a process. They run as the application's user, and take the name of the process. */
+import { killedLink, stateDirectory } from "./app.ts";
+
+/** The beginnings of the lines that the script `start` adds to the log of a process. */
+export const STARTED_MARK = "serf: starting ";
+export const EXITED_MARK = "serf: exited with code ";
+
+export function processScripts(app: string): Record<string, string> {
+  return { start: startScript(app), stop: stopScript(app), stopped: stoppedScript(app) };
+}
+
+function startScript(app: string): string {
+  return `version=$(readlink -f ${stateDirectory(app)}/current)
+started=$RUNTIME_DIRECTORY/started
+printf '${STARTED_MARK}%s in %s\\n' "$(cat "$version/label")" "$version/app"
+if [ ! -e "$version/run/$1" ]; then
+  echo "serf: the Procfile of this version has no process $1"
+  test -z "\${PORT-}" || exit 1
+  touch "$started"
+  exec sleep infinity
+fi
+# The journal is a socket, which no process can open as /dev/stdout. cat ends after the last process that writes.
+output=$RUNTIME_DIRECTORY/output
+if mkfifo -m 600 "$output"; then
+  (trap '' TERM; exec cat <"$output") &
+  exec >"$output"
+fi
+# systemd sends SIGTERM to all processes when this one has ended. So this one waits for the others.
+trap 'while kill -0 "-$(cat "$started")"; do sleep 0.1; done; exit 0' TERM
+exec 2>/dev/null
+setsid sh -c 'exec 2>&1; echo $$ >"$0" && exec sh "$1"' "$started" "$version/run/$1"
+code=$?
+echo "${EXITED_MARK}$code"
+exit "$code"
+`;
+}
+
+/**
+ * Stops a process without a port. If all its processes got SIGTERM, the children of a worker would lose their jobs. If
+ * only the top one did, the children of a shell would never stop. So each gets the signal once its parent has ended. One
+ * that reads a pipe gets it last, because the others may still write to it.
+ */
+function stopScript(app: string): string {
+  return `exec 2>/dev/null
+group=$(grep -m 1 "/${app}-$1.service$" /proc/$$/cgroup)
+# Succeeds if the process runs, and sets parent.
+runs() {
+  read -r stat <"/proc/$1/stat" || return
+  set -- \${stat##*) }
+  parent=$2
+  test "$1" != Z
+}
+has() { case "$1 " in *" $2 "*) ;; *) return 1 ;; esac; }
+all_run() { for pid; do runs "$pid" || return; done; }
+
+# The script start then takes the end of the process for a stop.
+kill "$MAINPID"
+signalled=
+while :; do
+  members= writers= readers=
+  for pid in $(grep -lxF "$group" /proc/[0-9]*/cgroup | cut -d / -f 3); do
+    has " $$ $MAINPID" "$pid" || ! runs "$pid" || members="$members $pid"
+  done
+  test -n "$members" || exit 0
+  for pid in $members; do
+    runs "$pid" && ! has "$members" "$parent" || continue
+    if test -p "/proc/$pid/fd/0"; then readers="$readers $pid"; else writers="$writers $pid"; fi
+  done
+  for pid in \${writers:-$readers}; do
+    has "$signalled" "$pid" || { kill "$pid"; signalled="$signalled $pid"; }
+  done
+  # A search of /proc is expensive, so the next one waits until a process has ended.
+  while all_run $members; do sleep 0.1; done
+done
+`;
+}
+
+function stoppedScript(app: string): string {
+  return `test "$SERVICE_RESULT" = timeout || exit 0
+echo "serf: killed, because it has not stopped in time"
+ln -sfn "$INVOCATION_ID" "${killedLink(stateDirectory(app), "$1")}"
+`;
+}

@@ -1,0 +1,57 @@
+/** What a repeated `serf app add` does with the agent's file. */
+import { hasSecret } from "../../../lib/agent/config/secrets.ts";
+import { configText } from "../../../lib/app/agent_config.ts";
+import { parseApp } from "../../../lib/app/app.ts";
+import { deepEqual, equal } from "../../support/assert.ts";
+
+function added(processes: string, present = {}, { host = undefined, stopped = [] } = {}) {
+  return JSON.parse(configText(parseApp("shop", processes.split(" "), host), present, stopped));
+}
+
+function edited() {
+  const config = added("web=8080/health worker");
+  const [web, address, worker] = config.checks;
+  Object.assign(web, { timeout: "9s", explain: "mine", headers: { ...web.headers, Authorization: "x" } });
+  Object.assign(web.tags, { www: "8080" });
+  address.interval = "1m";
+  worker.threshold = 5;
+  Object.assign(config.event_handlers[0], { drain: "20s", check_timeout: "5m" });
+  config.event_handlers[0].services.push("www");
+  config.event_handlers.push("user:shop=notify");
+  config.checks.push({ tags: { "shop-worker": "up" }, command: "queue-is-short" }, {
+    tags: { db: "1" },
+    tcp: ":1",
+  });
+  return { ...config, log_level: "debug" };
+}
+
+Deno.test("all edits of the file survive a repeated add", () => {
+  deepEqual(added("web=8080/health worker", edited()), edited());
+});
+
+Deno.test("other processes change only what follows from them", () => {
+  const config = added("web=127.0.0.1:81 mail", edited(), { stopped: ["shop-worker"] });
+  deepEqual(config.checks, [
+    {
+      tags: { "shop-web": "81", www: "8080" },
+      tcp: "127.0.0.1:81",
+      interval: "1s",
+      timeout: "9s",
+      explain: "mine",
+    },
+    added("mail").checks[0],
+    { tags: { db: "1" }, tcp: ":1" },
+  ]);
+  const [deploy, ...others] = edited().event_handlers;
+  deepEqual(config.event_handlers, [{ ...deploy, services: ["shop-web", "shop-mail", "www"] }, ...others]);
+});
+
+Deno.test("a check by HTTP acts as a proxy, and keeps its Host until -host is given again", () => {
+  const headersOf = (present, host) => added("web=80/", present, { host }).checks[0].headers;
+  const named = added("web=80/", {}, { host: "shop.example.com" });
+  deepEqual(headersOf({}), { "X-Forwarded-Proto": "https" });
+  deepEqual(headersOf(named), { "X-Forwarded-Proto": "https", Host: "shop.example.com" });
+  deepEqual(headersOf(named, ""), { "X-Forwarded-Proto": "https" });
+  equal(hasSecret({ checks: named.checks }), false);
+  equal(hasSecret({ checks: edited().checks }), true);
+});
