@@ -1,13 +1,107 @@
-/** Plays one sequence. */
+/**
+ * Plays sequences of roll-outs and rollbacks on simulated agents, before a judge that knows none of the product's rules.
+ * tests/lab/rollouts/sequences has the notation, the operations and the invariants.
+ *
+ * ```
+ * deno run -A scripts/check/sequences.ts --hosts 'a b' 'v1 R; v2 R fail=b; rb'
+ * deno run -A scripts/check/sequences.ts --all 3 --save verdicts.jsonl
+ * deno run -A scripts/check/sequences.ts --random 1000 --from 1
+ * ```
+ * The first command prints the output of each step, and what runs after it. The second plays all sequences of three
+ * operations, and the third random ones of up to eight. Both print the shortest `--examples` of each kind of violation.
+ *
+ * `--save FILE` adds each verdict to the file, and plays no sequence that the file has. So a run can be continued.
+ * `--summary` only reads that file. `--family` chooses `plain`, `retained`, `files` or `retained-files`. With
+ * `--shard 1/2` and `--shard 2/2`, two processes share the work of `--all`.
+ *
+ * The exit code is 1 after a violation, or if too many rollbacks refuse.
+ */
 import { parseArgs } from "node:util";
-import { actText, endText } from "../../tests/lab/rollouts/sequences/act.ts";
-import { parseSequence } from "../../tests/lab/rollouts/sequences/notation.ts";
-import { Player } from "../../tests/lab/rollouts/sequences/player.ts";
+import { parseSeed } from "../../tests/lab/arguments.ts";
+import { actText } from "../../tests/lab/rollouts/sequences/act.ts";
+import { FAMILIES } from "../../tests/lab/rollouts/sequences/operations.ts";
+import {
+  allSequences,
+  randomSequence,
+  REFUSED_SHARE_MAX,
+  Tally,
+  type Try,
+} from "../../tests/lab/rollouts/sequences/search.ts";
+import { runTrial, type Verdict } from "../../tests/lab/rollouts/sequences/trial.ts";
 
-const { values, positionals } = parseArgs({ options: { hosts: { type: "string" } }, allowPositionals: true });
-for (const sequence of positionals) {
-  const steps = parseSequence(sequence);
-  const player = await new Player((values.hosts ?? "a b").split(" "), steps).start();
-  for (const step of steps) console.log(actText(await player.play(step)));
-  console.log(endText(player.acts.at(-1)!));
+const TEXT = { type: "string" } as const;
+const { values, positionals } = parseArgs({
+  options: {
+    hosts: { ...TEXT, default: "a b" },
+    all: TEXT,
+    family: { ...TEXT, multiple: true },
+    shard: { ...TEXT, default: "1/1" },
+    random: TEXT,
+    from: { ...TEXT, default: "1" },
+    save: TEXT,
+    summary: { type: "boolean" },
+    examples: { ...TEXT, default: "3" },
+  },
+  allowPositionals: true,
+});
+
+async function show(sequence: string): Promise<boolean> {
+  const { violations } = await runTrial([sequence], {
+    hosts: values.hosts.split(" "),
+    ignoresAdvice: true,
+    onAct(act, found) {
+      console.log(
+        [actText(act), ...found.map(({ kind, text }) => `  VIOLATION ${kind}: ${text}`)].join("\n"),
+      );
+    },
+  });
+  return violations.length === 0;
 }
+
+/** The verdicts in the file, by their sequences. */
+function readSaved(path: string): Map<string, Verdict> {
+  Deno.writeTextFileSync(path, "", { append: true });
+  return new Map(Deno.readTextFileSync(path).split("\n").filter(Boolean).map((line) => JSON.parse(line)));
+}
+
+function savingIn(path: string): Try {
+  const saved = readSaved(path);
+  return async (operations, options) => {
+    const sequence = operations.join("; ");
+    if (saved.has(sequence)) return saved.get(sequence)!;
+    const verdict = await runTrial(operations, options);
+    Deno.writeTextFileSync(path, `${JSON.stringify([sequence, verdict])}\n`, { append: true });
+    return verdict;
+  };
+}
+
+async function* verdicts(): AsyncGenerator<Verdict> {
+  if (values.summary) return yield* readSaved(values.save!).values();
+  const attempt = values.save === undefined ? runTrial : savingIn(values.save);
+  const from = parseSeed(values.from);
+  for (let i = 0; i < Number(values.random ?? 0); i++) yield attempt(randomSequence(from + i), {});
+  if (values.all === undefined) return;
+  const [number = 1, count = 1] = values.shard.split("/").map(Number);
+  for (const family of FAMILIES.filter(({ name }) => values.family?.includes(name) ?? true)) {
+    yield* allSequences(family, Number(values.all), attempt, { index: number - 1, count });
+  }
+}
+
+async function search(): Promise<boolean> {
+  const tally = new Tally();
+  for await (const verdict of verdicts()) {
+    tally.add(verdict);
+    if (tally.sequences % 500 === 0 && !values.summary) console.error(tally.summary);
+  }
+  console.log([...tally.violationLines(Number(values.examples)), tally.summary].join("\n"));
+  return tally.faulty.size === 0 && tally.refusedShare <= REFUSED_SHARE_MAX;
+}
+
+async function main(): Promise<boolean> {
+  if (positionals.length === 0) return search();
+  const results = [];
+  for (const sequence of positionals) results.push(await show(sequence));
+  return results.every(Boolean);
+}
+
+if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

@@ -5,6 +5,7 @@
  * their joins, the retained value, and the exit code of the last command. `v2(2,e1)` is the payload v2 with two files.
  */
 import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
+import { Judge } from "../../lab/rollouts/sequences/invariants.ts";
 import { parseSequence } from "../../lab/rollouts/sequences/notation.ts";
 import { Player } from "../../lab/rollouts/sequences/player.ts";
 import { deepEqual } from "../../support/assert.ts";
@@ -89,6 +90,7 @@ export function testRow(row: string): void {
     const end = `${endText(last)}, exit ${last.exitCode}`.split(", ").slice(0, expected.split(", ").length);
     const story = [`It has ended on ${end.join(", ")}`, ...player.acts.map(actText)].join("\n");
     deepEqual(end.join(", "), expected, story);
-    deepEqual(player.world.crashes, []);
+    const judge = new Judge();
+    deepEqual([...player.acts.flatMap((act) => judge.judge(act)), ...player.world.crashes], []);
   });
 }

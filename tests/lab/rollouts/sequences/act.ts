@@ -1,5 +1,5 @@
 /** What a step of a sequence has truly done. The judge sees nothing else. */
-import type { Step } from "./notation.ts";
+import { isOrder, type Step } from "./notation.ts";
 
 /** What a handler has received. */
 export interface Version {
@@ -46,11 +46,35 @@ export interface Act {
   readonly after: FleetState;
   /** The payload that a new host would get after the step. */
   readonly retained: string | undefined;
+  readonly retainedBefore: string | undefined;
 }
 
 /** True if the command has failed before it asked anything of a host. */
 export function isRefused({ exitCode, runs, hasPrepared }: Act): boolean {
   return exitCode === 1 && runs.length === 0 && !hasPrepared;
+}
+
+export function liveHosts(state: FleetState): [string, HostState][] {
+  return [...state].filter(([, { isUp }]) => isUp);
+}
+
+/** The runs of a command: those that bring its payload, and those of a rollback, also an automatic one. */
+export function partsOf({ step, runs }: Act): { forward: Run[]; back: Run[] } {
+  if (!isOrder(step)) return { forward: [], back: [] };
+  const [first] = runs;
+  const isForward = (run: Run) =>
+    step.kind !== "rollback" && run.version.payload === step.payload &&
+    run.version.text === first!.version.text &&
+    run === runs.find(({ host }) => host === run.host);
+  return { forward: runs.filter(isForward), back: runs.filter((run) => !isForward(run)) };
+}
+
+/** The versions that the hosts had before a rollback gave them others. */
+export function leftBy({ runs, before }: Act): Version[] {
+  return runs.flatMap(({ host, version }) => {
+    const had = before.get(host)!.version;
+    return had === undefined || had.text === version.text ? [] : had;
+  });
 }
 
 /** The words after `serf rollback`, if the last line of the output is such a command. */
@@ -61,8 +85,7 @@ export function adviceOf({ output }: Act): string[] | undefined {
 
 /** Such as `v2 v1, retained v2`: the version that each live host has begun last. */
 export function endText({ after, retained }: Act): string {
-  const live = [...after.values()].filter(({ isUp }) => isUp);
-  const versions = live.map(({ version }) => version?.text ?? "none").join(" ");
+  const versions = liveHosts(after).map(([, { version }]) => version?.text ?? "none").join(" ");
   return `${versions}, ${retained === undefined ? "nothing retained" : `retained ${retained}`}`;
 }
 

@@ -9,7 +9,13 @@ export const LEADER = "lb";
 const STAGING = "s";
 
 /** Thousands of sequences run, so the agents do little besides their deployments. */
-const QUIET = { probe_interval: "10s", log_level: "warn", dns_addr: undefined, retry_interval: "1s" };
+export const PROBE_MS = 10_000;
+const QUIET = {
+  probe_interval: `${PROBE_MS}ms`,
+  log_level: "warn",
+  dns_addr: undefined,
+  retry_interval: "1s",
+};
 const QUICK_CHECK = { interval: "1s", threshold: 1 };
 
 export function takesFiles(steps: readonly Step[]): boolean {

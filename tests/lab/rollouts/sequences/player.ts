@@ -4,15 +4,15 @@ import type { Host, Run as HostRun } from "../world/host.ts";
 import { Program } from "../world/program.ts";
 import { World } from "../world/world.ts";
 import { type Act, adviceOf, type FleetState, type Run, type Version } from "./act.ts";
-import { LEADER, NAME, specsFor, takesFiles } from "./fleet_spec.ts";
+import { LEADER, NAME, PROBE_MS, specsFor, takesFiles } from "./fleet_spec.ts";
 import { type Incident, isOrder, type Order, parseStep, type Step } from "./notation.ts";
 
 const QUICK_RELEASE = { ...GOOD, runMs: 100, startMs: 0 };
 /** The times after which the members have heard of a command's result, and of a host's start or end. */
 const SETTLE_MS = 600;
 const JOIN_MS = 2_000;
-/** A host catches up with a value 5 s after it has learned of it. */
-const CATCH_UP_MS = 5_500;
+/** A host catches up with a value 5 s after it has learned of it, and then needs its files. */
+const CATCH_UP_MS = 7_500;
 /** A file of this size needs 30 s at this speed. */
 const SLOW_FILE = { bytes: 60_000, bytesPerSecond: 2_000 };
 
@@ -37,9 +37,6 @@ export class Player {
   /** The hosts that have begun a run during this step. */
   readonly #begun = new Set<Host>();
   #hasPrepared = false;
-  #hasBooted = false;
-  /** The last time at which a host can have learned of a retained value. */
-  #newsMs = 0;
 
   /** @param steps all that may be played. They decide how the hosts are set up. */
   constructor(names: readonly string[], steps: readonly Step[], seed = 1) {
@@ -70,9 +67,9 @@ export class Player {
     const runCount = this.world.runs.length;
     const metOpenRollout = this.#commands.some(({ exitCode }) => exitCode === undefined);
     this.#begun.clear();
-    this.#hasPrepared = this.#hasBooted = false;
+    this.#hasPrepared = false;
     const typed = isOrder(step) ? await this.#obey(step, metOpenRollout) : await this.#suffer(step);
-    const retained = await this.#settle();
+    const retained = await this.#settle(step);
     const act: Act = {
       step,
       isPasted,
@@ -85,6 +82,7 @@ export class Player {
       before,
       after: this.#state(),
       retained,
+      retainedBefore: this.acts.at(-1)?.retained,
     };
     this.acts.push(act);
     return act;
@@ -119,18 +117,23 @@ export class Player {
   }
 
   async #retained(): Promise<string | undefined> {
+    if (!this.#steps.some((step) => isOrder(step) && step.flags.includes("-retain"))) return undefined;
     const typed = await this.#finish(this.#type(this.#leader, ["retained", NAME]));
     return typed.exitCode === 0 ? typed.output[0] : undefined;
   }
 
   /** Waits until the hosts have caught up, if they do. @returns the retained payload. */
-  async #settle(): Promise<string | undefined> {
+  async #settle(step: Step): Promise<string | undefined> {
     const { world } = this;
     const retained = await this.#retained();
-    const mayCatchUp = ({ isUp, runs, payloads }: Host) =>
-      isUp && (payloads.at(-1) !== retained || runs.at(-1)?.outcome !== "ok" || this.#hasBooted);
-    const mustWait = retained !== undefined && this.#hosts.some(mayCatchUp);
-    let quietMs = Math.max(world.nowMs + SETTLE_MS, mustWait ? this.#newsMs + CATCH_UP_MS : 0);
+    const isBehind = ({ isUp, runs, payloads }: Host) =>
+      isUp && (payloads.at(-1) !== retained || runs.at(-1)?.outcome !== "ok");
+    const mayRetain = isOrder(step) &&
+      (step.kind === "rollback" || step.flags.includes("-auto-rollback") ||
+        this.#commands.at(-1)!.exitCode !== 1 && step.flags.includes("-retain"));
+    const hasBooted = ["join", "up", "forget"].includes(step.kind);
+    const mayCatchUp = retained !== undefined && (hasBooted || mayRetain && this.#hosts.some(isBehind));
+    let quietMs = world.nowMs + (mayCatchUp ? CATCH_UP_MS : hasBooted ? JOIN_MS : SETTLE_MS);
     await world.reach(() => {
       if (this.#hosts.some(({ isBusy }) => isBusy)) quietMs = world.nowMs + JOIN_MS;
       return world.nowMs >= quietMs;
@@ -157,7 +160,6 @@ export class Player {
     else await world.reach(() => observed() === Number(order.upto));
     if (order.kind === "event") await world.pass(5_000);
     this.#order = undefined;
-    this.#newsMs = world.nowMs;
     return typed;
   }
 
@@ -189,7 +191,7 @@ export class Player {
     const { world } = this;
     const host = world.host(subject);
     if (kind === "join") this.#hosts.push(host);
-    if (kind === "join" || kind === "up") await this.#boot(host);
+    if (kind === "join" || kind === "up") host.start();
     if (kind === "break") world.releases.set(subject, { ...QUICK_RELEASE, handler: "fails" });
     if (kind === "only") host.needs = (payload) => payload === version;
     if (kind === "full" || kind === "sick") this.#full.add(subject);
@@ -206,15 +208,10 @@ export class Player {
       const live = this.#hosts.filter(({ isUp }) => isUp);
       this.#leader.rebuild();
       for (const each of live) each.killAgent();
-      await this.#boot(this.#leader, ...live);
+      for (const each of [this.#leader, ...live]) each.start();
+      // A member without a handler learns of the retained value from the ack for a probe.
+      await world.pass(PROBE_MS);
     }
-  }
-
-  async #boot(...hosts: Host[]): Promise<void> {
-    for (const host of hosts) host.start();
-    this.#hasBooted = true;
-    this.#newsMs = this.world.nowMs;
-    await this.world.pass(JOIN_MS);
   }
 
   #type(host: Host, args: readonly string[]): Typed {

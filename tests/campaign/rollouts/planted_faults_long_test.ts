@@ -1,0 +1,54 @@
+/**
+ * Each invariant can fail. In these sequences, `told => played` is a planted fault: the agents get the commands on the
+ * right, and the judge takes what they do for the effect of the one on the left.
+ */
+import { Judge } from "../../lab/rollouts/sequences/invariants.ts";
+import { parseSequence, parseStep } from "../../lab/rollouts/sequences/notation.ts";
+import { Player } from "../../lab/rollouts/sequences/player.ts";
+import { deepEqual } from "../../support/assert.ts";
+
+const FAULTS = [
+  ["1 given-up", "v1; v2; rb; v3; rb => v2"],
+  ["1 given-up", "v1; v2 fail=b; v3; rb => v2 @a"],
+  ["1 retained", "v1 R; v2 R; rb => v1"],
+  ["1 catch-up", "v1 R; v2 R; rb => v1; join c"],
+  ["2 passed-over", "v1; v2; v3; rb => v1"],
+  ["3 bystander", "v1; v2; v3 @a; rb => v2 @a + v1 @b"],
+  ["3 bystander", "v1; v2; v3; rb; rb => v1"],
+  ["4 not-restored", "v1; v2 A fail=b => v2 fail=b"],
+  ["4 not-restored", "v1; v2; join c; v2 S A fail=c => v2 S fail=c + v1"],
+  ["4 wrong-version", "v1; v2; rb fail=a; v3 A fail=b => v3 fail=b + v2"],
+  ["4 wrong-version", "v1; v2; v3 fail=a; v4 A fail=b => v4 fail=b + v1 @a + v2 @b"],
+  ["5 no-change", "v1; v2; rb => v2 S"],
+  ["5 no-change", "v1; v2; rb; rb v2; rb => v2"],
+  ["6 other-code", "v1 app=1 env=e1; v2 K app=2 nobuild; v2 K env=e2 => v2 app=1 env=e2"],
+  ["6 other-code", "v1 app=1 env=e1; v2 K app=2 @a; v2 K => v2 app=2 env=e1 @a + v2 app=1 env=e1 @b"],
+  ["7 secret", "v1 app=1 env=e1; v1 K env=e2; v2 K app=2 => v2 app=2 env=e1"],
+  ["7 secret", "v1 app=1 env=e1; v1 K env=e2 @a; v2 K app=2 => v2 app=2 env=e2"],
+  ["8 refused", "v1; v2 => v2 R @a"],
+  ["8 refused", "v1; v2; rb => rb v9"],
+  ["9 named", "v1; v2; v3; rb v1 => v2"],
+  ["9 named", "v1; v2; rb v1 => v1 @a"],
+  ["advice", "v1; v2; rb v9 => v3 R @a"],
+];
+
+for (const [kind, sequence] of FAULTS) {
+  Deno.test(`The judge finds the fault '${kind}' in: ${sequence}`, async () => {
+    const parts = sequence.split("; ").map((part) => part.split(" => "))
+      .map(([told, played = told]) => ({ told, played: parseSequence(played.replaceAll(" + ", "; ")) }));
+    const player = await new Player(["a", "b"], parts.flatMap(({ played }) => played)).start();
+    const judge = new Judge();
+    const kinds = [];
+    for (const { told, played } of parts) {
+      const acts = [];
+      for (const step of played) acts.push(await player.play(step));
+      const { after, retained } = acts.at(-1);
+      const step = parseStep(told);
+      const selected = step.nodes?.length > 0 ? step.nodes : [...after.keys()];
+      const act = { ...acts[0], step, selected, runs: acts.flatMap(({ runs }) => runs), after, retained };
+      kinds.push(judge.judge(act).map((violation) => violation.kind));
+    }
+    const firstFault = parts.findIndex((_, index) => sequence.split("; ")[index].includes("=>"));
+    deepEqual([kinds.slice(0, firstFault).flat(), kinds.at(-1).includes(kind)], [[], true], `${kinds}`);
+  });
+}

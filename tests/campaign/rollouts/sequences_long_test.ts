@@ -1,0 +1,32 @@
+import { FAMILIES } from "../../lab/rollouts/sequences/operations.ts";
+import {
+  allSequences,
+  randomSequence,
+  REFUSED_SHARE_MAX,
+  Tally,
+} from "../../lab/rollouts/sequences/search.ts";
+import { runTrial } from "../../lab/rollouts/sequences/trial.ts";
+import { deepEqual, ok } from "../../support/assert.ts";
+import { TEST_SEED } from "../../support/property.ts";
+
+function assertNoViolation(tally: Tally): void {
+  const lines = tally.violationLines();
+  deepEqual(
+    lines,
+    [],
+    [...lines, "To see one: deno run -A scripts/check/sequences.ts 'SEQUENCE'"].join("\n"),
+  );
+}
+
+Deno.test("No sequence of two operations violates an invariant, and few rollbacks refuse", async () => {
+  const tally = new Tally();
+  for (const family of FAMILIES) for await (const verdict of allSequences(family, 2)) tally.add(verdict);
+  assertNoViolation(tally);
+  ok(tally.rollbacks > 400 && tally.refusedShare <= REFUSED_SHARE_MAX, tally.summary);
+});
+
+Deno.test("No random sequence of up to eight operations violates an invariant", async () => {
+  const tally = new Tally();
+  for (let i = 0; i < 100; i++) tally.add(await runTrial(randomSequence(TEST_SEED + i)));
+  assertNoViolation(tally);
+});

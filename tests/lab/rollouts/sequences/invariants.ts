@@ -1,0 +1,259 @@
+/**
+ * What an operator expects of every sequence, whatever the product's rules are. Each function judges one step by the
+ * steps before it, and yields a text for each violation.
+ */
+import { type Act, adviceOf, isRefused, leftBy, liveHosts, partsOf, type Version } from "./act.ts";
+import { isOrder, type Order } from "./notation.ts";
+import { hasSelection, Past } from "./past.ts";
+
+type Findings = Generator<string, void>;
+type Invariant = (act: Act, order: Order, past: Past) => Findings;
+
+export interface Violation {
+  /** The name of the invariant. */
+  readonly kind: string;
+  readonly text: string;
+}
+
+export class Judge {
+  readonly #past = new Past();
+
+  /** Call it for each step, in their order. */
+  judge(act: Act): Violation[] {
+    const { step } = act;
+    const past = this.#past;
+    const violations = isOrder(step)
+      ? Object.entries(INVARIANTS).flatMap(([kind, find]) =>
+        [...find(act, step, past)].map((text) => ({ kind, text }))
+      )
+      : [...catchesUpWithTakenBack(act, past)].map((text) => ({ kind: "1 catch-up", text }));
+    past.add(act);
+    return violations;
+  }
+}
+
+const INVARIANTS: Readonly<Record<string, Invariant>> = {
+  "1 given-up": installsGivenUp,
+  "1 retained": leavesTakenBackRetained,
+  "2 passed-over": passesOver,
+  "3 bystander": movesBystander,
+  "4 not-restored": leavesHostChanged,
+  "4 wrong-version": undoesWithWrongVersion,
+  "5 no-change": succeedsWithoutChange,
+  "6 other-code": runsOtherCode,
+  "7 secret": bringsWrongSecret,
+  "8 refused": refusesTheUsual,
+  "9 named": missesNamedVersion,
+  "advice": advisesBadly,
+};
+
+export function isPlainRollback({ step }: Act): boolean {
+  return step.kind === "rollback" && step.payload === undefined;
+}
+
+/** 1. A rollback without a version installs no given-up version. */
+function* installsGivenUp(act: Act, _order: Order, past: Past): Findings {
+  if (!isPlainRollback(act)) return;
+  for (const { host, version } of act.runs) {
+    if (past.givenUp.has(version.text, host)) yield `${host} gets the given-up ${version.text}`;
+  }
+}
+
+/** 1. After its exit code 0, no host catches up with the version that it has taken back. A new host would. */
+function* leavesTakenBackRetained(act: Act, order: Order): Findings {
+  const { exitCode, retained, after } = act;
+  if (!isPlainRollback(act) || exitCode !== 0 || hasSelection(order)) return;
+  const isKept = liveHosts(after).some(([, { version }]) => version?.payload === retained);
+  if (!isKept && leftBy(act).some(({ payload }) => payload === retained)) yield `${retained} stays retained`;
+}
+
+/** 1. The same, for a host that truly catches up. */
+function* catchesUpWithTakenBack({ runs }: Act, past: Past): Findings {
+  const last = past.acts.findLast((act) => isOrder(act.step) && !isRefused(act));
+  if (last === undefined || !isPlainRollback(last) || last.exitCode !== 0) return;
+  for (const { host, version: { text } } of runs) {
+    if (past.givenUp.has(text, host) && leftBy(last).some((left) => left.text === text)) {
+      yield `${host} catches up with ${text}`;
+    }
+  }
+}
+
+/** 2. It passes over no version that has worked and is not given up. */
+function* passesOver(act: Act, _order: Order, past: Past): Findings {
+  if (!isPlainRollback(act)) return;
+  for (const { host, version } of act.runs) {
+    const worked = past.workedOn(host).map(({ text }) => text);
+    const isOut = (text: string) =>
+      text === past.lastChange?.text || text === act.before.get(host)!.version?.text ||
+      [past.givenUp, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
+    const passed = worked.slice(worked.lastIndexOf(version.text) + 1).findLast((text) => !isOut(text));
+    if (passed !== undefined) yield `${host} goes to ${version.text}, past ${passed}`;
+  }
+}
+
+/** 3. It moves no working host that lacks the last change, unless it finishes an earlier rollback. */
+function* movesBystander(act: Act, _order: Order, past: Past): Findings {
+  if (!isPlainRollback(act) || act.metOpenRollout) return;
+  for (const { host, version } of act.runs) {
+    const { isWorking, version: had } = act.before.get(host)!;
+    if (!isWorking || had?.text === version.text || had?.text === past.lastChange?.text) continue;
+    if (had !== undefined && past.takenBack.has(had.text, host)) continue;
+    yield `${host} goes from ${had?.text} to ${version.text}, but the last change is ${past.lastChange?.text}`;
+  }
+}
+
+/** 4. `-auto-rollback` leaves each working host as it was before the command, or before its canaries. */
+function* leavesHostChanged(act: Act, order: Order, past: Past): Findings {
+  if (!order.flags.includes("-auto-rollback") || act.exitCode !== 1) return;
+  // A rollback that fails cannot go on.
+  if (partsOf(act).back.some(({ hasSucceeded }) => !hasSucceeded)) return;
+  for (const [host, { isWorking, version: had }] of liveHosts(act.before)) {
+    const has = act.after.get(host)!.version;
+    if (!isWorking || had === undefined || earlierTexts(host, act, order, past).includes(has!.text)) continue;
+    yield `${host} had ${had.text}, and is left with ${has!.text}`;
+  }
+}
+
+/**
+ * 4. A host that an earlier rollback has taken off a version does not get that back. A broken host may get what has
+ * last worked on it, or what a working host has.
+ */
+function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
+  if (order.kind !== "rollout") return;
+  for (const { host, version: { text } } of partsOf(act).back) {
+    if (earlierTexts(host, act, order, past).includes(text) && act.before.get(host)!.isWorking) continue;
+    const worked = past.workedOn(host).map((version) => version.text);
+    const others = [...act.before, ...act.after].filter(([name, { isWorking }]) =>
+      name !== host && isWorking
+    );
+    const allowed = [
+      worked.at(-1),
+      worked.findLast((each) => !past.takenBack.has(each, host)),
+      ...others.map(([, { version }]) => version?.text),
+    ];
+    if (past.takenOff.has(text, host)) yield `${host} gets ${text}, which a rollback has taken it off`;
+    else if (!allowed.includes(text)) {
+      yield `${host} gets ${text}, which has not worked last, there or elsewhere`;
+    }
+  }
+}
+
+/** 5. A rollback with the exit code 0 has changed a host, or repeats a rollback, or the hosts that it concerns are down. */
+function* succeedsWithoutChange(act: Act, order: Order, past: Past): Findings {
+  const { exitCode, runs, before, selected } = act;
+  if (order.kind !== "rollback" || exitCode !== 0 || act.metOpenRollout) return;
+  const hasChanged = runs.some(({ host, version }) => {
+    const { isWorking, version: had } = before.get(host)!;
+    return !isWorking || had?.text !== version.text;
+  });
+  const last = past.acts.findLast((each) => each.runs.length > 0 && isOrder(each.step))?.step;
+  const isRepeat = past.isChangeUndone || last?.kind === "rollback" && last.payload === order.payload;
+  const isConcerned = (version: Version | undefined) =>
+    order.payload === undefined
+      ? version?.text === past.lastChange?.text
+      : version?.payload !== order.payload;
+  const isDown = selected.map((host) => before.get(host)!).some(({ isUp, version }) =>
+    !isUp && isConcerned(version)
+  );
+  if (!hasChanged && !isRepeat && !isDown) yield "it succeeds, and has changed no host";
+}
+
+/**
+ * 6. A payload that was sent with code to a host never runs with other code there, nor on a host that a later command
+ * selects together with it. A rollback may still restore a version that has run before.
+ */
+function* runsOtherCode(act: Act, _order: Order, past: Past): Findings {
+  const { forward, back } = partsOf(act);
+  for (const { host, version } of [...forward, ...back.filter((run) => past.rankOf(run.version) < 0)]) {
+    const codesSentTo = (hosts: readonly string[]) =>
+      [...past.acts, act].filter((each) =>
+        !isRefused(each) && each.selected.some((name) => hosts.includes(name))
+      )
+        .flatMap(({ step }) => isOrder(step) && step.payload === version.payload ? step.app ?? [] : []);
+    const codes = [codesSentTo([host]), codesSentTo(act.selected)].find(({ length }) => length > 0);
+    if (codes?.includes(version.app!) === false) {
+      yield `${host} runs ${version.text}, sent with the code ${codes}`;
+    }
+  }
+}
+
+/** 7. `-keep-files` brings no replaced secret back, and gives no host a secret that was sent only to other hosts. */
+function* bringsWrongSecret(act: Act, order: Order, past: Past): Findings {
+  if (!order.flags.includes("-keep-files") || order.env !== undefined) return;
+  for (const { host, version: { env } } of partsOf(act).forward) {
+    if (env === undefined || env === act.before.get(host)!.version?.env) continue;
+    if (past.replacedSecrets.has(env)) yield `${host} gets the replaced secret ${env}`;
+    if (!past.secretsSent.has(env, host)) yield `${host} gets the secret ${env} of other hosts`;
+  }
+}
+
+/** 8. After a plain release to all hosts, the next roll-out is accepted, and its rollback succeeds. */
+function* refusesTheUsual(act: Act, order: Order, past: Past): Findings {
+  const earlier = past.acts.filter(({ step }) => step.kind !== "down" && step.kind !== "up");
+  const isNew = (each: Act) =>
+    each.step.kind === "rollout" && each === [...earlier, act].find(hasSamePayload(each));
+  if (isPlainRelease(earlier.at(-1)) && isNew(act) && isRefused(act)) yield "the next roll-out is refused";
+  const [release, next] = [earlier.at(-2), earlier.at(-1)];
+  if (!isPlainRollback(act) || hasSelection(order) || !isPlainRelease(release)) return;
+  const isUndisturbed = act.runs.every(({ hasSucceeded }) => hasSucceeded) && !order.cannotBuild &&
+    liveHosts(act.before).length === act.before.size;
+  if (isNew(next!) && next!.runs.length > 0 && isUndisturbed && act.exitCode !== 0) {
+    yield `the rollback of the next roll-out ends with ${act.exitCode}`;
+  }
+}
+
+/** 9. `rb V` installs only V. After the exit code 0, some host has V, and none has a later version. */
+function* missesNamedVersion(act: Act, order: Order, past: Past): Findings {
+  if (order.kind !== "rollback" || order.payload === undefined) return;
+  const payload = order.payload.split("@")[0];
+  for (const { host, version } of act.runs) {
+    if (version.payload !== payload || version.text !== act.runs[0]!.version.text) {
+      yield `${host} gets ${version.text}`;
+    }
+  }
+  if (act.exitCode !== 0) return;
+  const hosts = liveHosts(act.after).filter(([host]) => act.selected.includes(host));
+  const named = act.runs[0]?.version ??
+    hosts.map(([, { version }]) => version).findLast((version) => version?.payload === payload);
+  if (named === undefined) return yield `no host has ${payload}`;
+  for (const [host, { version }] of hosts) {
+    if (version !== undefined && past.rankOf(version) > past.rankOf(named)) {
+      yield `${host} keeps ${version.text}`;
+    }
+  }
+}
+
+/** A refused rollback ends with a command that is accepted, or says that no earlier version has worked. */
+function* advisesBadly(act: Act, order: Order, past: Past): Findings {
+  if (act.isPasted && isRefused(act)) yield "the advised command is refused";
+  if (act.isPasted) {
+    yield* act.runs.filter(({ host, version }) => past.givenUp.has(version.text, host))
+      .map(({ host, version }) => `the advised command gives ${host} the given-up ${version.text}`);
+  }
+  if (order.kind !== "rollback" || !isRefused(act) || adviceOf(act) !== undefined) return;
+  if (!/no earlier version has worked/i.test(act.output.join(" "))) return yield "the refusal has no advice";
+  const live = liveHosts(act.before).filter(([host]) => act.selected.includes(host));
+  const oldestRank = Math.min(...live.flatMap(([, { version }]) => version ? past.rankOf(version) : []));
+  const isGood = (version: Version) =>
+    past.rankOf(version) < oldestRank &&
+    live.every(([host]) => !past.givenUp.has(version.text, host) && !past.leftBehind.has(version.text, host));
+  const good = live.flatMap(([host]) => past.workedOn(host)).findLast(isGood);
+  if (good !== undefined) yield `the refusal knows no earlier version, but ${good.text} has worked`;
+}
+
+/** What the host had before this roll-out, and before each of its canaries. */
+function earlierTexts(host: string, act: Act, order: Order, past: Past): (string | undefined)[] {
+  const canaries = past.canaries.filter(({ payload }) => payload === order.payload);
+  return [act, ...canaries].map(({ before }) => before.get(host)?.version?.text);
+}
+
+function isPlainRelease(act: Act | undefined): boolean {
+  if (act?.step.kind !== "rollout" || act.exitCode !== 0 || hasSelection(act.step)) return false;
+  return [...act.after.values()].every(({ isUp, version }) =>
+    isUp && version?.payload === (act.step as Order).payload
+  );
+}
+
+function hasSamePayload({ step }: Act): (other: Act) => boolean {
+  return (other) => isOrder(step) && isOrder(other.step) && other.step.payload === step.payload;
+}

@@ -1,0 +1,161 @@
+/** What an operator who has watched all steps knows before the next one. */
+import { type Act, type FleetState, isRefused, leftBy, liveHosts, partsOf, type Version } from "./act.ts";
+import { isOrder, type Order } from "./notation.ts";
+
+/** Stands for all hosts, also those that join later. */
+const ALL = "*";
+
+/** For each key, a set of hosts. */
+class HostSets {
+  readonly #sets = new Map<string, Set<string>>();
+
+  add(key: string, hosts: readonly string[]): void {
+    this.#sets.set(key, new Set([...this.#sets.get(key) ?? [], ...hosts]));
+  }
+
+  has(key: string, host: string): boolean {
+    const hosts = this.#sets.get(key);
+    return hosts !== undefined && (hosts.has(host) || hosts.has(ALL));
+  }
+
+  delete(key: string, host?: string): void {
+    if (host === undefined) this.#sets.delete(key);
+    else this.#sets.get(key)?.delete(host);
+  }
+}
+
+export class Past {
+  readonly acts: Act[] = [];
+  /** The versions that hosts have begun, in the order of their first runs. */
+  readonly versions: Version[] = [];
+  /**
+   * By the text of a version. It is _given up_ for a host if a rollback that selected the host has taken it back, or
+   * if its roll-out has stopped on failures while it was not yet on all hosts.
+   */
+  readonly givenUp = new HostSets();
+  /** The part of {@linkcode givenUp} that rollbacks have caused. */
+  readonly takenBack = new HostSets();
+  /** An older version that a rollback has left for a named one. It may count as given up, or not. */
+  readonly leftBehind = new HostSets();
+  /** The hosts that a rollback has taken off a version, and on which that has not worked again. */
+  readonly takenOff = new HostSets();
+  /** By the content of the file `env`: the hosts that were selected when it was sent. */
+  readonly secretsSent = new HostSets();
+  /** The secrets that a successful roll-out to all hosts has replaced, and that no rollback has restored. */
+  readonly replacedSecrets = new Set<string>();
+  /** The last version that a command has begun on a host on which another one had worked last. */
+  lastChange: Version | undefined;
+  /** True if a rollback has followed that change. */
+  isChangeUndone = false;
+  /** The state before each of the last roll-outs, if these brought one payload to selected hosts. */
+  canaries: { readonly payload: string; readonly before: FleetState }[] = [];
+  readonly #worked = new Map<string, Version[]>();
+  /** The last version that has worked on all live hosts at once. */
+  #common: Version | undefined;
+
+  /** The versions that have worked on a host, one for each run. */
+  workedOn(host: string): readonly Version[] {
+    return this.#worked.get(host) ?? [];
+  }
+
+  /** The version's position in {@linkcode versions}. */
+  rankOf({ text }: Version): number {
+    return this.versions.findIndex((each) => each.text === text);
+  }
+
+  add(act: Act): void {
+    const { step, runs, after } = act;
+    this.acts.push(act);
+    for (const { version } of runs) if (this.rankOf(version) < 0) this.versions.push(version);
+    if (isOrder(step) && !isRefused(act)) {
+      if (step.kind === "rollback") this.#addRollback(act, step);
+      else this.#addRollout(act, step);
+    }
+    for (const run of runs.filter(({ hasSucceeded }) => hasSucceeded)) {
+      const hasCrashed = run === runs.findLast(({ host }) => host === run.host) &&
+        !after.get(run.host)!.isWorking;
+      if (hasCrashed) continue;
+      this.#worked.set(run.host, [...this.workedOn(run.host), run.version]);
+      this.takenOff.delete(run.version.text, run.host);
+    }
+    for (const { host, version } of partsOf(act).back) {
+      const { forward } = partsOf(act);
+      const left = forward.find((run) => run.host === host)?.version ?? act.before.get(host)!.version;
+      if (left !== undefined && left.text !== version.text) this.takenOff.add(left.text, [host]);
+      this.replacedSecrets.delete(version.env ?? "");
+    }
+    const [first, ...others] = liveHosts(after).map(([, state]) =>
+      state.isWorking ? state.version : undefined
+    );
+    if (first !== undefined && others.every((other) => other?.text === first.text)) this.#common = first;
+  }
+
+  #addRollout(act: Act, order: Order): void {
+    const { exitCode, before } = act;
+    const { forward, back } = partsOf(act);
+    const payload = order.payload!;
+    const version = forward[0]?.version ?? this.#present(act, payload);
+    const earlier = this.canaries.filter((canary) => canary.payload === payload);
+    if (hasSelection(order)) this.canaries = [...earlier, { payload, before }];
+    else if (act.runs.length > 0) this.canaries = [];
+    if (order.env !== undefined) this.secretsSent.add(order.env, scopeOf(act, order));
+    if (version === undefined) return;
+    if (forward.some(({ host }) => this.workedOn(host).at(-1)?.text !== version.text)) this.#change(version);
+    if (back.length > 0) this.isChangeUndone = true;
+    if (exitCode === 0) this.#clear(version);
+    if (exitCode === 1 && version.text !== this.#common?.text) this.givenUp.add(version.text, [ALL]);
+    if (exitCode === 0 && !hasSelection(order)) {
+      for (const { env } of this.versions) if (env !== undefined) this.replacedSecrets.add(env);
+      this.replacedSecrets.delete(version.env ?? "");
+    }
+  }
+
+  #addRollback(act: Act, order: Order): void {
+    const scope = scopeOf(act, order);
+    const left = leftBy(act);
+    this.canaries = [];
+    if (order.payload === undefined) {
+      const isAway = ({ text }: Version) =>
+        [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
+      if (this.lastChange !== undefined && isAway(this.lastChange)) left.push(this.lastChange);
+      this.#takeBack(left, scope);
+      this.isChangeUndone = true;
+      return;
+    }
+    const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
+    if (named === undefined) return;
+    const isRevived = act.runs.some(({ host }) => this.givenUp.has(named.text, host)) &&
+      left.some((version) => this.rankOf(version) < this.rankOf(named));
+    for (const { text } of left) this.leftBehind.add(text, scope);
+    this.#takeBack(this.versions.slice(this.rankOf(named) + 1), scope);
+    this.#clear(named);
+    if (isRevived) this.#change(named);
+    else if (act.runs.length > 0) this.isChangeUndone = true;
+  }
+
+  /** The version with this payload that the selected hosts have. */
+  #present({ after, selected }: Act, payload: string): Version | undefined {
+    return selected.map((host) => after.get(host)!.version).find((version) => version?.payload === payload);
+  }
+
+  #change(version: Version): void {
+    this.lastChange = version;
+    this.isChangeUndone = false;
+  }
+
+  #takeBack(versions: readonly Version[], hosts: readonly string[]): void {
+    for (const { text } of versions) for (const sets of [this.givenUp, this.takenBack]) sets.add(text, hosts);
+  }
+
+  #clear({ text }: Version): void {
+    for (const sets of [this.givenUp, this.takenBack, this.leftBehind]) sets.delete(text);
+  }
+}
+
+export function hasSelection({ nodes, tag }: Order): boolean {
+  return nodes.length > 0 || tag !== undefined;
+}
+
+function scopeOf({ selected }: Act, order: Order): readonly string[] {
+  return hasSelection(order) ? selected : [ALL];
+}

@@ -1,0 +1,100 @@
+/** Finds violations: in all sequences of a length, or in random ones. */
+import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
+import { FAMILIES, type Family, patternsOf, Prefix } from "./operations.ts";
+import { runTrial, type TrialOptions, type Verdict } from "./trial.ts";
+
+/** Gives the verdict on a sequence. It may know that from an earlier run. */
+export type Try = (operations: readonly string[], options: TrialOptions) => Promise<Verdict>;
+
+/** The share of the sequences for one of several processes. */
+export interface Shard {
+  readonly index: number;
+  readonly count: number;
+}
+
+const RANDOM_OPERATIONS = { least: 4, most: 8 };
+
+/**
+ * Plays all sequences of `length` operations, each with one more rollback. That includes the shorter ones, because a
+ * rollback is an operation too, and each step is judged.
+ */
+export async function* allSequences(
+  family: Family,
+  length: number,
+  attempt: Try = runTrial,
+  shard: Shard = { index: 0, count: 1 },
+): AsyncGenerator<Verdict> {
+  const patterns = patternsOf(family, "main");
+  /** @returns the number of operations after which the last sequence has ended. */
+  async function* extend(prefix: Prefix): AsyncGenerator<Verdict, number> {
+    const { operations } = prefix;
+    if (operations.length > length) {
+      const verdict = await attempt([...operations, "rb"], { endsWhenIdle: true });
+      yield verdict;
+      return verdict.length;
+    }
+    for (const [index, pattern] of patterns.entries()) {
+      const longer = prefix.followedBy(pattern);
+      if (longer === undefined || operations.length === 1 && index % shard.count !== shard.index) continue;
+      const playedCount = yield* extend(longer);
+      if (playedCount <= operations.length) return playedCount;
+    }
+    return Infinity;
+  }
+  yield* extend(Prefix.first(family));
+}
+
+export function randomSequence(seed: number): string[] {
+  const random = new SeededRandom(seed, "sequence");
+  const family = FAMILIES[seed % FAMILIES.length]!;
+  const patterns = patternsOf(family, "all");
+  const { least, most } = RANDOM_OPERATIONS;
+  const length = least + random.below(most - least + 1);
+  let prefix = Prefix.first(family);
+  while (prefix.operations.length <= length) {
+    prefix = prefix.followedBy(patterns[random.below(patterns.length)]!) ?? prefix;
+  }
+  return [...prefix.operations, "rb"];
+}
+
+/** The share of the plain rollbacks that may refuse. */
+export const REFUSED_SHARE_MAX = 0.15;
+
+export class Tally {
+  sequences = 0;
+  rollbacks = 0;
+  refusals = 0;
+  /** The sequences with a violation, by its kind. */
+  readonly faulty = new Map<string, Verdict[]>();
+
+  get refusedShare(): number {
+    return this.refusals / Math.max(1, this.rollbacks);
+  }
+
+  add(verdict: Verdict): void {
+    this.sequences++;
+    if (verdict.rollback !== undefined) this.rollbacks++;
+    if (verdict.rollback === "refused") this.refusals++;
+    for (const kind of new Set(verdict.violations.map(({ kind }) => kind))) {
+      this.faulty.set(kind, [...this.faulty.get(kind) ?? [], verdict]);
+    }
+  }
+
+  /** For each kind of violation, its number and its shortest sequences. */
+  violationLines(examples = 3): string[] {
+    const stepCount = ({ played }: Verdict) => played.split(";").length;
+    return [...this.faulty].sort(([a], [b]) => a.localeCompare(b)).flatMap(([kind, verdicts]) => [
+      `${kind}: ${verdicts.length} sequences`,
+      ...verdicts.toSorted((a, b) => stepCount(a) - stepCount(b)).slice(0, examples).map((
+        { played, violations },
+      ) => `  '${played}': ${violations.find((violation) => violation.kind === kind)!.text}`),
+    ]);
+  }
+
+  get summary(): string {
+    const faulty = new Set([...this.faulty.values()].flat()).size;
+    const percent = (100 * this.refusedShare).toFixed(1);
+    return `${faulty} of ${this.sequences} sequences have a violation. ` +
+      `${this.refusals} of ${this.rollbacks} final rollbacks refuse (${percent} %)`;
+  }
+}
