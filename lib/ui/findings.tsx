@@ -129,7 +129,7 @@ export function FindingEntry({ group, onMember }: EntryProps) {
         <p class="advice">{withCode(advice)}</p>
         <details>
           <summary>
-            {countText(details.length, "observation")} <code>{code}</code>
+            {details.length > 0 && countText(details.length, "observation")} <code>{code}</code>
           </summary>
           <ul>
             {details.map((each, index) => (
