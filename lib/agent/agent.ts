@@ -29,7 +29,8 @@ import { MemberHistory } from "../health/member_history.ts";
 import type { Services } from "../health/services.ts";
 import type { AgentReport } from "../health/report.ts";
 import type { LogRing } from "./log/log_ring.ts";
-import { type AddressChoice, type Contact, contact } from "./contact.ts";
+import { type AddressChoice, type Contact, contact, type Reached } from "./contact.ts";
+import { SelfJoinWarning } from "./join/self_join.ts";
 import { answerListQuestion } from "./join/shared_search.ts";
 import { joinFaultText } from "./join_fault.ts";
 import { type Invitation, invitationOf } from "./invitation.ts";
@@ -82,6 +83,7 @@ export class Agent {
   readonly #platform: Platform;
   readonly #outlet: EventOutlet;
   readonly #requests: RequestLog;
+  readonly #selfJoin: SelfJoinWarning;
   readonly #stats: AgentStatsReport;
   readonly #finish: () => void;
   #leaving: Promise<void> | undefined;
@@ -144,6 +146,7 @@ export class Agent {
     this.logger = logger;
     this.logRing = logger.ring;
     this.#requests = new RequestLog(platform.clock, logger);
+    this.#selfJoin = new SelfJoinWarning(this, platform);
     this.metrics = metrics;
     this.handlers = new EventHandlers(config.eventHandlers, serf, platform, logger, metrics, serf.events, {
       admit: (...request) => this.deployments.admit(...request),
@@ -246,10 +249,18 @@ export class Agent {
 
   /** Like {@linkcode join}, but logs nothing, is no join of its own in the agent's report, and also returns the failures. */
   async contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
-    const options = { defaultPort: this.transport.bound.port, family: this.config.preferFamily, choice };
+    const reached: Reached[] = [];
+    const onReached = (one: Reached) => void reached.push(one);
+    const options = {
+      defaultPort: this.transport.bound.port,
+      family: this.config.preferFamily,
+      choice,
+      onReached,
+    };
     try {
       const result = await contact(this.serf, contacts, !replay, options, this.#platform, this.logger);
       this.reporter.onAddressesFailed(result.failures);
+      this.#selfJoin.onJoined(reached);
       return result;
     } catch (error) {
       if (error instanceof JoinError) this.reporter.onAddressesFailed(error.failures);

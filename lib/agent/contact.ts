@@ -28,9 +28,17 @@ export interface AddressChoice {
   onContacted(address: Address): void;
 }
 
+/** An address at which a join has succeeded, and the text that has led to it. */
+export interface Reached {
+  readonly text: string;
+  readonly address: Address;
+}
+
 export interface ContactOptions extends JoinAddressOptions {
   /** @default {all addresses} */
   readonly choice?: AddressChoice | undefined;
+  /** Called for each address of a text at which the join has succeeded. */
+  readonly onReached?: (reached: Reached) => void;
 }
 
 /** An address, and the index of the contact that it belongs to. */
@@ -58,8 +66,13 @@ export async function contact(
   const waiting: Found[] = [];
   const joins: Promise<JoinResult>[] = [];
   const unresolved: JoinFailure[] = [];
+  const onContacted = ({ partner, index }: Found) => {
+    const one = contacts[index];
+    options.choice?.onContacted(addressOf(partner));
+    if (typeof one === "string") options.onReached?.({ text: one, address: addressOf(partner) });
+  };
   const joinWaiting = () => {
-    const join = joinFound(serf, waiting.splice(0), ignoreOld, options.choice);
+    const join = joinFound(serf, waiting.splice(0), ignoreOld, onContacted);
     // Its error is thrown below, after the last name.
     join.catch(() => {});
     joins.push(join);
@@ -102,15 +115,13 @@ async function joinFound(
   serf: Pick<Serf, "join">,
   found: Found[],
   ignoreOld: boolean,
-  choice: AddressChoice | undefined,
+  onContacted: (found: Found) => void,
 ): Promise<JoinResult> {
   const partners = found.sort((a, b) => a.index - b.index).map(({ partner }) => partner);
   const { contacted, failures } = await new Promise<JoinResult>((done) =>
     serf.join(partners, ignoreOld, done)
   );
   const failed = new Set(failures.map(({ index }) => index));
-  for (const partner of partners.filter((_, index) => !failed.has(index))) {
-    choice?.onContacted(addressOf(partner));
-  }
+  for (const each of found.filter((_, index) => !failed.has(index))) onContacted(each);
   return { contacted, failures: failures.map((one) => ({ ...one, index: found[one.index!]!.index })) };
 }

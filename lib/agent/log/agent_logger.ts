@@ -62,7 +62,8 @@ export class AgentLogger implements Logger {
 
   log(level: LogLevel, text: string, lines = ""): void {
     const line = printableLine(shortened(text));
-    const shown = lines === "" ? line : line + printableLines(shortened(lines));
+    const whole = lines === "" ? line : line + printableLines(shortened(lines));
+    const shown = whole === text ? text : compact(whole);
     const wallMs = this.#clock.wallMs();
     this.ring.push(wallMs, level, shown);
     // Most lines are not shown. They are not formatted, because formatting a line takes 20 times as long as storing it.
@@ -100,8 +101,14 @@ export class AgentLogger implements Logger {
 
 function shortened(text: string): string {
   if (text.length <= TEXT_CHARS_MAX) return text;
-  // Encoding and decoding creates a copy. A slice would keep the whole string in memory.
-  const bytes = encodeText(text.slice(0, TEXT_CHARS_MAX));
-  const head = decodeText(bytes, 0, bytes.length);
-  return `${head}... (${text.length - TEXT_CHARS_MAX} more characters)`;
+  return `${compact(text.slice(0, TEXT_CHARS_MAX))}... (${text.length - TEXT_CHARS_MAX} more characters)`;
+}
+
+/**
+ * A copy that needs only the memory of its characters. For a slice, V8 keeps the whole string. For the result of a
+ * replacement, it keeps a tree of the parts, which can be 25 times as large as the text.
+ */
+function compact(text: string): string {
+  const bytes = encodeText(text);
+  return decodeText(bytes, 0, bytes.length);
 }

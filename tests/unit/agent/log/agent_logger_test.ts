@@ -1,4 +1,4 @@
-import { deepEqual, equal, match } from "../../../support/assert.ts";
+import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { AgentLogger } from "../../../../lib/agent/log/agent_logger.ts";
 import { formatLogLine, parseLogLevel } from "../../../../lib/agent/log/log_format.ts";
 import { LogRing } from "../../../../lib/agent/log/log_ring.ts";
@@ -164,4 +164,19 @@ Deno.test("LogRing: a listener can unsubscribe itself and others while it is cal
   ring.push(AT, LogLevel.info, "x");
   ring.push(AT, LogLevel.info, "y");
   deepEqual(heard, ["a"]);
+});
+
+Deno.test("The ring keeps the output of a handler in little more memory than its characters", async () => {
+  const module = import.meta.resolve("../../../../lib/agent/log/agent_logger.ts");
+  const program = `
+    const { AgentLogger } = await import("${module}");
+    globalThis.log = new AgentLogger({ wallMs: () => 0 }, Infinity, () => {});
+    const heapBytes = () => (gc(), Deno.memoryUsage().heapUsed);
+    const before = heapBytes();
+    for (let run = 0; run < 512; run++) log.log(0, "output: ", (run + 1000 + "\\n").repeat(200));
+    console.log(String((heapBytes() - before) / 512));`;
+  const args = ["eval", "--v8-flags=--expose-gc", program];
+  const { stdout } = await new Deno.Command(Deno.execPath(), { args }).output();
+  const bytesPerLine = Number(new TextDecoder().decode(stdout));
+  ok(bytesPerLine > 1_000 && bytesPerLine < 3_000, `${bytesPerLine}`);
 });
