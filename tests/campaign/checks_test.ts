@@ -1,5 +1,6 @@
 import { deepEqual, doesNotThrow, equal, ok, throws } from "../support/assert.ts";
 import type { QuerySink } from "../../lib/serf/queries/query_collector.ts";
+import { SimDisk } from "../../lib/sim/sim_storage.ts";
 import { Agreement } from "./agreement.ts";
 import { FAULTS, planOf } from "./plan.ts";
 import { Workload } from "./workload.ts";
@@ -84,6 +85,25 @@ Deno.test("FalsePositiveChecker finds a report that a running, reachable member 
   falsePositives.beginAgreement();
   throws(report, found);
   equal(falsePositives.confirmed, 2);
+});
+
+Deno.test("FalsePositiveChecker excuses a member that has moved only if it cannot join through its snapshot", () => {
+  const reportAfterMove = (prepare: (world: CampaignWorld, moving: Member) => void, faults = []) => {
+    const { world, nodes: [a, b] } = agreedWorld();
+    const atOldAddress = a.life.serf.member(b.name)!;
+    world.cluster.runFor(1_000);
+    b.crash();
+    prepare(world, b);
+    b.address = world.freshAddress();
+    b.start();
+    equal(b.life.serf.members().length, 1);
+    world.falsePositives.beginFaults(["move", ...faults]);
+    return () => world.falsePositives.onEvent(a, { type: "member-failed", members: [atOldAddress] });
+  };
+  throws(reportAfterMove(() => {}), /n0 reports that n1 has failed, although it runs/);
+  doesNotThrow(reportAfterMove((world, { name }) => world.disks.set(name, new SimDisk())));
+  doesNotThrow(reportAfterMove((world) => world.cluster.running.forEach((other) => other.crash())));
+  doesNotThrow(reportAfterMove(() => {}, ["firewall"]));
 });
 
 Deno.test("CampaignWorld accepts that a pruned member is not listed, until it is listed again", () => {

@@ -6,6 +6,7 @@ import type { SimCluster } from "../../lib/sim/sim_cluster.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
 import type { FaultName } from "./plan.ts";
+import type { SnapshotChecker } from "./snapshot_checker.ts";
 
 /** Faults that do not delay running processes, and neither lose nor delay datagrams. */
 const HARMLESS: readonly FaultName[] = [
@@ -23,8 +24,11 @@ const HARMLESS: readonly FaultName[] = [
   "move",
 ];
 
+/** Harmless faults that can make a join fail, because it needs TCP. */
+const TCP_FAULTS: readonly FaultName[] = ["break", "firewall"];
+
 /** Faults that are harmless only while datagrams pass. Without datagrams, a moved member cannot be found in time. */
-const HARMFUL_WITHOUT_UDP: readonly FaultName[] = ["break", "firewall", "move"];
+const HARMFUL_WITHOUT_UDP: readonly FaultName[] = [...TCP_FAULTS, "move"];
 
 /** A report that comes this soon after a restart can be about the end before it, which the death watch checks for 2.6 s. */
 const RESTART_MS = 3_000;
@@ -42,14 +46,17 @@ type Watched = "none" | "settled" | "all";
  */
 export class FalsePositiveChecker {
   readonly #cluster: SimCluster<SerfLife>;
+  readonly #snapshots: SnapshotChecker;
   /** The time of the latest restart of each member. */
   readonly #restartsMs = new Map<SimNode<SerfLife>, number>();
   #watched: Watched = "none";
+  #canJoinsFail = false;
   /** Number of reports that were not false positives. */
   confirmed = 0;
 
-  constructor(cluster: SimCluster<SerfLife>) {
+  constructor(cluster: SimCluster<SerfLife>, snapshots: SnapshotChecker) {
     this.#cluster = cluster;
+    this.#snapshots = snapshots;
   }
 
   /** Starts the checks for the time of these faults. */
@@ -57,6 +64,7 @@ export class FalsePositiveChecker {
     const hasTcp = tcpPings && !faults.some((fault) => HARMFUL_WITHOUT_UDP.includes(fault));
     const isHarmless = (fault: FaultName) => fault === "tcp-only" ? hasTcp : HARMLESS.includes(fault);
     this.#watched = faults.every(isHarmless) ? "settled" : "none";
+    this.#canJoinsFail = faults.some((fault) => TCP_FAULTS.includes(fault));
   }
 
   onRestart(member: SimNode<SerfLife>): void {
@@ -75,7 +83,7 @@ export class FalsePositiveChecker {
       const subject = this.#cluster.nodes.find((node) => node.name === name);
       const isStaying = subject?.running === true && subject.life.serf.state === "alive";
       const isExcused = isStaying && this.#watched === "settled" &&
-        (this.#hasJustRestarted(subject) || isLostElsewhere(subject, Address.fromBytes(ip, port)));
+        (this.#hasJustRestarted(subject) || this.#isLostElsewhere(subject, Address.fromBytes(ip, port)));
       if (!isStaying || isExcused) {
         this.confirmed++;
         continue;
@@ -88,12 +96,17 @@ export class FalsePositiveChecker {
   #hasJustRestarted(member: SimNode<SerfLife>): boolean {
     return this.#cluster.world.clock.nowMs() - (this.#restartsMs.get(member) ?? -Infinity) < RESTART_MS;
   }
-}
 
-/**
- * True if a member has a new address, and knows no other member. It then cannot announce that address. This happens if
- * it crashes before it has written its first snapshot line.
- */
-function isLostElsewhere({ address, life }: SimNode<SerfLife>, reported: Address | undefined): boolean {
-  return reported?.equals(address) === false && life.serf.members().length === 1;
+  /**
+   * True if a member has a new address, and cannot announce it: it knows no other member, and cannot join one at an
+   * address of its snapshot. This happens, for example, if it crashes before it has written its first snapshot line.
+   */
+  #isLostElsewhere(member: SimNode<SerfLife>, reported: Address | undefined): boolean {
+    const hasMoved = reported?.equals(member.address) === false;
+    if (!hasMoved || member.life.serf.members().length > 1) return false;
+    if (this.#canJoinsFail) return true;
+    const others = this.#cluster.running.filter((other) => other !== member);
+    const isInUse = (address: Address) => others.some((other) => other.address.equals(address));
+    return !this.#snapshots.rejoinAddressesOf(member).some(isInUse);
+  }
 }

@@ -15,6 +15,8 @@ import type { SimDisk, SimStorage } from "../../lib/sim/sim_storage.ts";
 interface Model {
   readonly storage: SimStorage;
   readonly disk: SimDisk;
+  /** The addresses in the file when the node started. */
+  readonly rejoinAddresses: readonly Address[];
   /** The address of each alive member, by name. Bounded: the names of the run. */
   readonly alive: Map<string, string>;
   /** Lamport time of the newest delivered event. The snapshot's clock can be higher, because it includes the floor. */
@@ -75,6 +77,7 @@ export class SnapshotChecker {
     this.#models.set(node, {
       storage,
       disk,
+      rejoinAddresses: [...state.alive.values()],
       alive: new Map([...state.alive].map(([name, address]) => [name, address.toString()])),
       eventTime: state.eventClock,
       queryTime: state.queryClock,
@@ -86,6 +89,11 @@ export class SnapshotChecker {
       lastChange: undefined,
     });
     return state.eventClock;
+  }
+
+  /** The addresses that the snapshot of a node had at the node's last start. */
+  rejoinAddressesOf(node: SimNode<SerfLife>): readonly Address[] {
+    return this.#models.get(node)?.rejoinAddresses ?? [];
   }
 
   /** Applies an event that the node has delivered. */

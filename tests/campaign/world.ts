@@ -79,7 +79,7 @@ export class CampaignWorld {
     const { seed, size, family } = plan;
     const options = { seed, size, family, logLevel: LogLevel.warn };
     this.cluster = new SerfCluster(options, (member) => this.#optionsOf(member));
-    this.falsePositives = new FalsePositiveChecker(this.cluster);
+    this.falsePositives = new FalsePositiveChecker(this.cluster, this.snapshots);
     for (const { name } of this.cluster.nodes) this.disks.set(name, new SimDisk());
     const { checker, serfChecker } = this.cluster;
     serfChecker!.forbidUnannouncedDepartures();

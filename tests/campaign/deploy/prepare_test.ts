@@ -50,7 +50,7 @@ Deno.test("A host whose prepare fails keeps its version, also after many attempt
   deepEqual(await versionsOf(fleet, leader, true), ["bad failed not begun h1", "v1 ok h1"]);
   const log = await fleet.until((await leader.agent.deployments.survey()).log("h1", "deploy"));
   deepEqual([log.run.version, log.output], ["bad", "compiling\nsyntax error\n"]);
-  deepEqual(h1.agent.serf.localMember().failedRuns ?? [], []);
+  deepEqual(h1.agent.serf.localMember().news.failedRuns, []);
   deepEqual(await fleet.rollOut(leader, "v1", { skipCurrent: true }), []);
   deepEqual(h1.payloads, ["v1"]);
 });
