@@ -88,14 +88,18 @@ async function runChapter({ document, blocks }: Chapter, ours: string): Promise<
 
 /** Runs a block. @returns undefined after success, or the reason of the failure. */
 async function faultOf(block: CodeBlock, sandbox: Sandbox): Promise<string | undefined> {
-  const { language, text, output } = block;
+  const { language, text, first, output } = block;
   if (language === "json") {
     return await faultOf({ ...block, language: "sh", text: configured(text) }, sandbox);
   }
   if (language !== "sh") return `no test knows how to run ${language}`;
+  if (first !== undefined) {
+    const child = sandbox.run(first);
+    if (await child.ended(LIMIT_MS) !== 0) return `${first} failed:\n${child.stdout}`;
+  }
   const running = RUNNING.find(([command]) => command.test(text));
   if (running !== undefined) {
-    const child = sandbox.run(text);
+    const child = sandbox.run(withPidFile(text));
     return await child.until(running[1], LIMIT_MS) ? undefined : `it ended:\n${child.stdout}`;
   }
   let fault: string | undefined;
@@ -105,6 +109,11 @@ async function faultOf(block: CodeBlock, sandbox: Sandbox): Promise<string | und
     fault = `exit code ${code}, and it printed:\n${child.stdout}`;
     return code === 0 && prints(child.stdout, output ?? "");
   }, 200).then(() => undefined, (error) => `${error.message}\n${fault ?? ""}`);
+}
+
+/** Makes the agent of `serf agent -node=NAME` leave its process id in `NAME.pid`, so that a block can signal it. */
+function withPidFile(commands: string): string {
+  return commands.replace(/^serf agent -node=(\w+)/m, (start, name) => `echo $$ >${name}.pid; exec ${start}`);
 }
 
 /** The shell commands that start an agent with this configuration. */

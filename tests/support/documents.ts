@@ -24,6 +24,8 @@ export interface CodeBlock {
   readonly text: string;
   /** The reason why no test runs the block, from a comment `<!-- not run: REASON -->` before it. */
   readonly notRun: string | undefined;
+  /** Commands for what the reader does by hand before the block, from a comment `<!-- first: COMMANDS -->`. */
+  readonly first: string | undefined;
   /** The expected output, from a `text` block directly after this block. */
   readonly output: string | undefined;
 }
@@ -34,12 +36,14 @@ export async function readDocument(path: string): Promise<string> {
 
 /** Finds all fenced blocks of code in a document. */
 export function codeBlocks(markdown: string): CodeBlock[] {
-  const fence = /(?:<!-- not run: ([^>]*) -->\n\n)?^```(\w*)\n([^]*?)^```\n(?:\n```text\n([^]*?)^```\n)?/gm;
+  const fence =
+    /(?:<!-- (?:not run: ([^>]*)|first: (.*)) -->\n\n)?^```(\w*)\n([^]*?)^```\n(?:\n```text\n([^]*?)^```\n)?/gm;
   return Array.from(markdown.matchAll(fence), (match) => {
-    const [, notRun, language, text, output] = match;
+    const [, notRun, first, language, text, output] = match;
     const before = markdown.slice(0, match.index);
     const chapter = before.match(/^## .*$/gm)?.at(-1)?.slice(3) ?? "";
-    return { line: before.split("\n").length, chapter, language: language!, text: text!, notRun, output };
+    const line = before.split("\n").length;
+    return { line, chapter, language: language!, text: text!, notRun, first, output };
   });
 }
 
