@@ -4,6 +4,7 @@
  */
 import { equal } from "node:assert/strict";
 import { type CommandResult, eventually, PATIENCE_MS, runCommand } from "../agents.ts";
+import { BRIDGE, NetworkNamespaces } from "../network/namespaces.ts";
 
 const HANDLER = { command: "true", events: ["user:deploy"], files: true };
 const KEY = "pUqJrVyVRj5jsiYEkM/tFQ==";
@@ -11,7 +12,7 @@ const ENV = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" };
 const COMMAND_MS_MAX = 900_000;
 
 /** The number of a host, or the namespace with the bridge. */
-type Namespace = number | "bridge";
+type Namespace = number | typeof BRIDGE;
 
 export class BridgedHosts {
   readonly size: number;
@@ -20,7 +21,7 @@ export class BridgedHosts {
   /** The agent of each host. */
   readonly agents: Deno.ChildProcess[] = [];
   readonly #servers: Deno.ChildProcess[] = [];
-  readonly #prefix = `serf-${crypto.randomUUID().slice(0, 8)}`;
+  readonly #namespaces = new NetworkNamespaces();
 
   static async create(size: number): Promise<BridgedHosts> {
     const hosts = new BridgedHosts(size);
@@ -49,7 +50,8 @@ export class BridgedHosts {
   }
 
   tryRun(where: Namespace, commands: string): Promise<CommandResult> {
-    return this.#shell(["ip", "netns", "exec", this.#nameOf(where)], commands);
+    const [program, ...args] = this.#commandLine(where, commands);
+    return runCommand(program!, args, { cwd: this.directory, env: ENV, timeoutMs: COMMAND_MS_MAX });
   }
 
   /** Starts a program that runs until the hosts are disposed. */
@@ -59,7 +61,7 @@ export class BridgedHosts {
 
   /** Limits the link of a host in both directions. @param options of `tbf`, such as `rate 2mbit burst 16kb latency 2s`. */
   async limit(host: number, options: string): Promise<void> {
-    await this.run("bridge", `tc qdisc replace dev h${host} root tbf ${options}`);
+    await this.run(BRIDGE, `tc qdisc replace dev ${nameOf(host)} root tbf ${options}`);
     await this.run(host, `tc qdisc replace dev eth0 root tbf ${options}`);
   }
 
@@ -98,28 +100,14 @@ export class BridgedHosts {
   async [Symbol.asyncDispose](): Promise<void> {
     await killAll(this.agents);
     await killAll(this.#servers);
-    const namespaces = [...Array(this.size).keys(), "bridge" as const];
-    await this.#shell(
-      [],
-      namespaces.map((each) => `ip netns delete ${this.#nameOf(each)} || true`).join("\n"),
-    );
+    await this.#namespaces[Symbol.asyncDispose]();
     await Deno.remove(this.directory, { recursive: true });
   }
 
   async #connect(): Promise<void> {
-    await this.#shell([], `ip netns add ${this.#nameOf("bridge")}`);
-    await this.run("bridge", "ip link add br0 type bridge; ip link set br0 up");
     for (let host = 0; host < this.size; host++) {
-      await this.#shell([], `ip netns add ${this.#nameOf(host)}`);
-      await this.run(
-        "bridge",
-        `ip link add name h${host} type veth peer name eth0 netns ${this.#nameOf(host)}
-        ip link set dev h${host} master br0 up`,
-      );
-      await this.run(
-        host,
-        `ip link set lo up; ip link set eth0 up; ip address add ${this.addressOf(host)}/24 dev eth0`,
-      );
+      await this.#namespaces.add(nameOf(host));
+      await this.#namespaces.connect(nameOf(host), `${this.addressOf(host)}/24`);
     }
   }
 
@@ -138,18 +126,17 @@ export class BridgedHosts {
   }
 
   #spawn(host: number, command: string): Deno.ChildProcess {
-    const args = ["ip", "netns", "exec", this.#nameOf(host), "sh", "-c", `exec ${command}`];
-    return new Deno.Command("/usr/bin/env", { args, cwd: this.directory, env: ENV, stdin: "null" }).spawn();
+    const [program, ...args] = this.#commandLine(host, `exec ${command}`);
+    return new Deno.Command(program!, { args, cwd: this.directory, env: ENV, stdin: "null" }).spawn();
   }
 
-  #shell(prefix: readonly string[], commands: string): Promise<CommandResult> {
-    const options = { cwd: this.directory, env: ENV, timeoutMs: COMMAND_MS_MAX };
-    return runCommand("/usr/bin/env", [...prefix, "sh", "-euc", commands], options);
+  #commandLine(where: Namespace, commands: string): string[] {
+    return [...this.#namespaces.prefixFor(nameOf(where)), "sh", "-euc", commands];
   }
+}
 
-  #nameOf(namespace: Namespace): string {
-    return `${this.#prefix}-${namespace}`;
-  }
+function nameOf(namespace: Namespace): string {
+  return namespace === BRIDGE ? BRIDGE : `h${namespace}`;
 }
 
 /** Empties the list. */

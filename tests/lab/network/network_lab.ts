@@ -8,6 +8,7 @@
  */
 import { type Libc, openLibc } from "./libc.ts";
 import { type LinkConditions, type LinkCounters, LinkTable, PERFECT } from "./link_table.ts";
+import { NetworkNamespaces, SHELL_HOST } from "./namespaces.ts";
 import { runCommand } from "../agents.ts";
 import type { SwitchOrder } from "./switch_worker.ts";
 import { openTun } from "./tun.ts";
@@ -36,6 +37,7 @@ function canMakeNetworks(): boolean {
 export class NetworkLab {
   readonly #libc: Libc;
   readonly #files: readonly number[];
+  readonly #namespaces = new NetworkNamespaces();
   readonly #table: LinkTable;
   readonly #worker: Worker;
   readonly #ended: Promise<void>;
@@ -62,10 +64,14 @@ export class NetworkLab {
   static async create(hosts: number, seed: number): Promise<NetworkLab> {
     const libc = openLibc();
     const files = Array.from({ length: hosts + 1 }, (_, host) => openTun(libc, interfaceOf(host)));
-    const script = files.map((_, host) => hostScript(host)).join("\n");
-    const { code, stderr } = await runCommand("/bin/sh", ["-e", "-c", script], { env: { PATH } });
-    if (code !== 0) throw new Error(`no network: ${stderr}`);
-    return new NetworkLab(libc, files, seed);
+    const lab = new NetworkLab(libc, files, seed);
+    try {
+      for (const host of files.keys()) await lab.#addHost(host);
+    } catch (error) {
+      await lab[Symbol.asyncDispose]();
+      throw error;
+    }
+    return lab;
   }
 
   addressOf(host: number): string {
@@ -74,7 +80,7 @@ export class NetworkLab {
 
   /** Returns the first words of a command line. A command that is appended to these words runs on the host. */
   prefixFor(host: number): string[] {
-    return ["/bin/sh", "-c", 'exec ip netns exec "$@"', "sh", namespaceOf(host)];
+    return this.#namespaces.prefixFor(nameOf(host));
   }
 
   /** Runs a shell script on a host. @returns its output. */
@@ -124,8 +130,12 @@ export class NetworkLab {
       for (const file of this.#files) this.#libc.symbols.close(file);
       this.#libc.close();
     });
-    const script = this.#files.slice(1).map((_, i) => `ip netns del ${namespaceOf(i + 1)}`).join("\n");
-    await runCommand("/bin/sh", ["-c", script], { env: { PATH } });
+    await this.#namespaces[Symbol.asyncDispose]();
+  }
+
+  async #addHost(host: number): Promise<void> {
+    if (host > 0) await this.#namespaces.add(nameOf(host));
+    await this.#namespaces.giveInterface(nameOf(host), interfaceOf(host), `${this.addressOf(host)}/24`);
   }
 
   #forEach(visit: (from: number, to: number) => void): void {
@@ -141,23 +151,6 @@ function interfaceOf(host: number): string {
   return `lab${Deno.pid}h${host}`;
 }
 
-function namespaceOf(host: number): string {
-  return `serf-lab-${Deno.pid}-${host}`;
-}
-
-/**
- * A shell script that configures the interface of a host. The interface of host 0 stays in this process's namespace.
- */
-function hostScript(host: number): string {
-  const device = interfaceOf(host);
-  const address = `addr add ${NETWORK}.${host + 1}/24 dev ${device}`;
-  if (host === 0) return `ip ${address}; ip link set ${device} up`;
-  const name = namespaceOf(host);
-  return [
-    `ip netns add ${name}`,
-    `ip link set ${device} netns ${name}`,
-    `ip -n ${name} link set lo up`,
-    `ip -n ${name} ${address}`,
-    `ip -n ${name} link set ${device} up`,
-  ].join("\n");
+function nameOf(host: number): string {
+  return host === 0 ? SHELL_HOST : `h${host}`;
 }
