@@ -18,6 +18,7 @@ import { makeCopy, type PrivateCopy } from "./private_copy.ts";
 import { ReceiveWindow } from "./receive_window.ts";
 import { type FileCounters, Reporter } from "./reporter.ts";
 import type { SharedPort } from "./shared_port.ts";
+import type { StoreDirectory } from "./store_directory.ts";
 import { newCopyName } from "./store_layout.ts";
 import { StoredSet } from "./stored_set.ts";
 import type { MemberDirectory, TransferContext } from "./transfer_context.ts";
@@ -153,9 +154,8 @@ export class FileSets {
     return this.#entries.values().reduce((sum, { stored }) => sum + stored.presentBytes, 0);
   }
 
-  /** The error for each entry of the directory that could not be deleted, by its name. */
-  get unremoved(): ReadonlyMap<string, string> {
-    return this.#store.directory.unremoved;
+  get directory(): Pick<StoreDirectory, "unremoved"> {
+    return this.#store.directory;
   }
 
   /** Damage is noticed only when a piece is read. */

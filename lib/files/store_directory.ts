@@ -3,16 +3,17 @@ import { errorText } from "../base/error_text.ts";
 import { setNewest } from "../base/newest_entries.ts";
 import type { FileDisk } from "../platform/platform.ts";
 import type { Reporter } from "./reporter.ts";
+import { isCopyName } from "./store_layout.ts";
 
 const UNREMOVED_MAX = 16;
 
 export class StoreDirectory {
-  /** The error for each entry that could not be deleted, by its name. The newest ones stay. */
-  readonly unremoved = new Map<string, string>();
   /** The path of another agent that had sets here at the last {@linkcode isShared}. */
   otherUser: string | undefined = undefined;
   readonly #disk: FileDisk;
   readonly #reporter: Reporter;
+  /** The error for each of the last copies that could not be deleted, by its name. */
+  readonly #unremoved = new Map<string, string>();
   /** Null until this process has written or removed the note. */
   #note: string | undefined | null = null;
 
@@ -34,7 +35,7 @@ export class StoreDirectory {
     return other !== undefined;
   }
 
-  /** See {@linkcode FileDisk.writeNote}. Call it once at a time. Never rejects. */
+  /** See {@linkcode FileDisk.writeNote}. Calls must not overlap. Never rejects. */
   async saveNote(note: string | undefined): Promise<void> {
     if (note === this.#note) return;
     try {
@@ -51,8 +52,15 @@ export class StoreDirectory {
     try {
       await this.#disk.remove(name);
     } catch (error) {
-      setNewest(this.unremoved, name, errorText(error), UNREMOVED_MAX);
+      if (isCopyName(name)) setNewest(this.#unremoved, name, errorText(error), UNREMOVED_MAX);
       this.#reporter.warn(`Unused files stay on the disk: ${errorText(error)}. Unmount or delete them`);
     }
+  }
+
+  /** The copies that could not be deleted, and are still there. */
+  async unremoved(): Promise<{ path: string; failure: string }[]> {
+    const entries = this.#unremoved.size === 0 ? [] : await this.#disk.list().catch(() => []);
+    return entries.filter(({ name }) => this.#unremoved.has(name))
+      .map(({ name }) => ({ path: `${this.#disk.path}/${name}`, failure: this.#unremoved.get(name)! }));
   }
 }

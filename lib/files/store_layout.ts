@@ -25,10 +25,14 @@ export function newCopyName(random: Random): string {
   return COPY_PREFIX + newSetId(random);
 }
 
+export function isCopyName(name: string): boolean {
+  return name.startsWith(COPY_PREFIX) && isSetId(name.slice(COPY_PREFIX.length));
+}
+
 export function roleOf({ name, type, bytes }: DiskEntry): EntryRole {
   if (type === "directory") {
     if (name === LOST_AND_FOUND) return "system";
-    return name.startsWith(COPY_PREFIX) && isSetId(name.slice(COPY_PREFIX.length)) ? "leftover" : "foreign";
+    return isCopyName(name) ? "leftover" : "foreign";
   }
   // Other programs name files by their hashes too, such as container images. No piece is longer than the longest list.
   if (type !== "file" || bytes > LIST_BYTES_MAX) return "foreign";

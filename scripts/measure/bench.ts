@@ -12,6 +12,7 @@ import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
 import { ENCRYPTED_GROUP, EVENT_GROUP } from "./bench/event_cases.ts";
 import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
 import { IN_USE_GROUP } from "./bench/in_use_case.ts";
+import { ROLLOUT_MEMORY_GROUP } from "./bench/rollout_memory_case.ts";
 import { type Group, measureGroup } from "./bench/meter.ts";
 import { READY_GROUP } from "./bench/ready_case.ts";
 import { type BenchOptions, findProgram, parseBenchOptions } from "./bench/options.ts";
@@ -40,7 +41,7 @@ const GROUPS: readonly Group[] = [
   TRAFFIC_GROUP,
 ];
 /** The groups that run only if `--only` has their whole name. Their peer is another version of this program. */
-const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, IN_USE_GROUP];
+const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, ROLLOUT_MEMORY_GROUP, IN_USE_GROUP];
 /** The groups that give each agent a network namespace. */
 const LAB_GROUPS: readonly Group[] = [REPAIR_GROUP, TRAFFIC_GROUP];
 /**

@@ -38,6 +38,8 @@ export class MemoryDisk {
   capacityBytes = Infinity;
   /** If it is not "", each read fails with this text. */
   readFault = "";
+  /** If it is not "", each removal of a handler's copy fails with this text. */
+  removalFault = "";
   /** The sync of each of these files fails. */
   syncFaults: readonly string[] = [];
   /** The text of the agent's note. It counts only while the directory has files. */
@@ -154,6 +156,9 @@ export class MemoryDisk {
   }
 
   #remove(name: string): void {
+    if (this.removalFault !== "" && !this.files.has(name)) {
+      throw new Error(`remove ${this.path}/${name}/inner: ${this.removalFault}`);
+    }
     for (const path of this.files.keys()) {
       if (path === name || path.startsWith(`${name}/`)) this.files.delete(path);
     }

@@ -1,0 +1,63 @@
+/** Measures the memory of agents after many roll-outs with files. The leader is a target too. */
+import { randomBytes } from "node:crypto";
+import { commandAt, sleep } from "../../../tests/lab/agents.ts";
+import { BenchCluster } from "./cluster.ts";
+import { memoryKib } from "./measure.ts";
+import { figure, type Group } from "./meter.ts";
+
+const ROLLOUTS = 200;
+const FILE_BYTES = 5_000_000;
+/** An agent collects its garbage when it has been idle for 4 s. */
+const REST_MS = 15_000;
+/** It prints 1.1 kB in short lines, as a build does. */
+const HANDLER = { command: "/usr/bin/seq 300", events: ["user:deploy"], files: true, retained: true };
+
+export const ROLLOUT_MEMORY_GROUP: Group = {
+  name: "memory-in-use",
+  roles: ["ours", "peer"],
+  figures: ["leader", "target"].map((role) =>
+    figure(`anonymous memory of a ${role} after ${ROLLOUTS} roll-outs`, "MiB", { of: "limit", max: 45 })
+  ),
+  open: async (side, { scale }) => {
+    const directory = await Deno.makeTempDir();
+    await Deno.writeTextFile(`${directory}/config.json`, JSON.stringify(configuration()));
+    const cluster = await BenchCluster.start(side, 2, [`-config-file=${directory}/config.json`]);
+    try {
+      for (let number = 0; number < ROLLOUTS * scale; number++) {
+        await rollOut(cluster, `${directory}/app`, number);
+      }
+    } catch (error) {
+      await cluster.stop();
+      throw error;
+    } finally {
+      await Deno.remove(directory, { recursive: true });
+    }
+    await sleep(REST_MS);
+    const meters = cluster.agents.map(({ pid }) => ({
+      sample: async () => (await memoryKib(pid)).anonymous / 1024,
+    }));
+    return { meters, close: () => cluster.stop() };
+  },
+};
+
+async function rollOut({ side, agents }: BenchCluster, path: string, number: number): Promise<void> {
+  await Deno.writeFile(path, randomBytes(FILE_BYTES));
+  await commandAt(
+    side.binary,
+    agents[0]!,
+    "rollout",
+    "-retain",
+    "-observe=0",
+    `-file=${path}`,
+    "deploy",
+    `v${number}`,
+  );
+}
+
+function configuration(): object {
+  return {
+    encrypt_key: randomBytes(32).toString("base64"),
+    snapshot_path: "snapshot",
+    event_handlers: [HANDLER],
+  };
+}
