@@ -3,5 +3,10 @@ import { assertSeeds } from "../campaign/rollouts/seeds.ts";
 import { TEST_SEED } from "../support/property.ts";
 
 Deno.test("released: rollbacks keep their rules in random histories with an upgrade from 1.5.0", async () => {
-  await assertSeeds(TEST_SEED, 60, ["action upgrades one", "rule way-back", "rule refused"], "upgrade");
+  await assertSeeds(
+    TEST_SEED,
+    60,
+    ["action upgrades one", "rule never-worked", "rule taken-back"],
+    "upgrade",
+  );
 });

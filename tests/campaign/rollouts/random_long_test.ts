@@ -19,7 +19,7 @@ Deno.test("Roll-outs keep their rules in many random fleets", async () => {
     ...rules.map((rule) => `rule ${rule}`),
     "result UNKNOWN",
     "rollout killed",
-    "rule way-back",
+    "rule never-worked",
     "rule toggle",
     "rule green",
   ]);

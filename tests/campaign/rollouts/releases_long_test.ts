@@ -3,13 +3,12 @@ import { assertSeeds } from "./seeds.ts";
 
 Deno.test("Rollbacks keep their rules in many random histories", async () => {
   const rules = [
-    "way-back",
-    "not-back",
-    "repair",
+    "never-worked",
+    "named",
     "auto",
     "toggle",
     "taken-back",
-    "anew",
+    "at-once",
     "bystander",
     "overtaken",
   ];

@@ -1,5 +1,10 @@
 import { assertSeeds } from "./seeds.ts";
 
 Deno.test("Rollbacks keep their rules in random histories", async () => {
-  await assertSeeds(1, 4, ["rule way-back", "rule not-back", "rule refused", "rule value"], "releases");
+  await assertSeeds(
+    1,
+    4,
+    ["rule untouched", "rule never-worked", "rule taken-back", "rule value"],
+    "releases",
+  );
 });

@@ -1,10 +1,9 @@
 /**
- * One seed of the checker for rollbacks: a long history of releases, repairs and rollbacks in a small fleet. One thing
- * happens after the other, so the rules leave little open, and the checker knows where each rollback must end.
+ * One seed of the checker for rollbacks: a long history of releases, repairs and rollbacks in a small fleet. Unlike the
+ * sequences in tests/lab/rollouts/sequences, it has tags, events, open roll-outs, wrong clocks and older agents.
  */
 import { Dice } from "./dice.ts";
-import { JOIN_MS } from "./judge/attempts.ts";
-import { handlerOf, Verdicts } from "./judge/facts.ts";
+import { handlerOf, JOIN_MS, Verdicts } from "./judge/facts.ts";
 import { judge } from "./judge/judge.ts";
 import type { Actions } from "./operator.ts";
 import { ReleaseOperator } from "./release_operator.ts";

@@ -12,24 +12,8 @@ export function sure(isTrue: boolean): Certainty {
   return isTrue ? YES : NO;
 }
 
-export function yesOrMaybe(isSure: boolean): Certainty {
-  return isSure ? YES : MAYBE;
-}
-
-export function maybeIf(isPossible: boolean): Certainty {
-  return isPossible ? MAYBE : NO;
-}
-
-export function not(value: Certainty): Certainty {
-  return YES - value as Certainty;
-}
-
 export function all(values: readonly Certainty[]): Certainty {
   return Math.min(YES, ...values) as Certainty;
-}
-
-export function any(values: readonly Certainty[]): Certainty {
-  return Math.max(NO, ...values) as Certainty;
 }
 
 /** The answer on which several readings agree; else MAYBE. */

@@ -10,6 +10,10 @@ import { all, type Certainty, common, MAYBE, NO, sure, YES } from "./certainty.t
 export const GOSSIP_MS = 2_000;
 /** After a fault of an agent or of the network, members can be wrong about each other for this long. */
 export const CONFUSION_MS = 40_000;
+/** All members know an agent this long after its start. */
+export const JOIN_MS = 8_000;
+/** From the end of its drain, a host needs at most this time to start a handler. */
+const START_MS = 300;
 
 export interface Breach {
   readonly kind: string;
@@ -55,12 +59,12 @@ export function ledRunsOf(world: World): LedRun[] {
   const { rollouts } = world;
   const ledRuns = world.runs.flatMap((run) => {
     const command = rollouts.find((each) => each.hasFollowed(run));
-    return command === undefined ? [] : ledRunOf(run, command, rollouts);
+    return command === undefined ? [] : ledRunOf(world, run, command, rollouts);
   });
   return ledRuns.sort((a, b) => a.goMs - b.goMs);
 }
 
-function ledRunOf(run: Run, command: Command, rollouts: readonly Command[]): LedRun {
+function ledRunOf(world: World, run: Run, command: Command, rollouts: readonly Command[]): LedRun {
   const { host, handler, services, startMs } = run;
   const drainMs = parseGoDuration(handler.drain ?? "0s");
   // The host can have left DNS for its previous run, or for a roll-out or catch-up that this has replaced in its drain.
@@ -72,7 +76,7 @@ function ledRunOf(run: Run, command: Command, rollouts: readonly Command[]): Led
     command.startMs,
     previousMs,
     replaced?.atMs ?? 0,
-    host.abortedCatchUpsMs.findLast((ms) => ms <= startMs) ?? 0,
+    mayCatchUp(world, run) ? startMs - drainMs - START_MS : 0,
     startMs - drainMs - GOSSIP_MS,
   );
   const leftMs = (service: string) =>
@@ -86,6 +90,19 @@ function ledRunOf(run: Run, command: Command, rollouts: readonly Command[]): Led
   const goMs = served.length > 0 ? Math.max(...served.map((service) => leftMs(service)!)) : startMs;
   const interrupts = drains(handler) || parseInt(command.values("min-healthy")[0] ?? "0") > 0;
   return { run, host, command, goMs, served, interrupted: interrupts ? services : [] };
+}
+
+/** True if the host may lack a retained value before this run. A catch-up can then have begun to drain it. */
+function mayCatchUp(world: World, { host, handler, name, number, startMs, image }: Run): boolean {
+  const previous = host.runs.findLast((run) =>
+    run.number < number && run.name === name && run.image === image
+  );
+  const isRetry = Boolean(handler.retries) && previous !== undefined;
+  const mayRetain = (command: Command) =>
+    command.name === name && command.endMs <= startMs &&
+    (command.has("retain") || command.isRollback) && !(previous && command.hasFollowed(previous)) &&
+    (isRetry || command.endMs > (previous?.startMs ?? 0));
+  return handler.retained === true && [...world.commands, ...world.rollouts].some(mayRetain);
 }
 
 /** True if the host was in DNS and has answered, during this whole period. */
@@ -103,6 +120,21 @@ export function isDrained(host: Host, service: string, fromMs: number, untilMs: 
 export function isCalm(world: World, hosts: readonly Host[], fromMs: number, untilMs = fromMs): boolean {
   const faults = [world.cut, ...hosts.map(({ troubled }) => troubled)];
   return !faults.some((spans) => spans.ever(fromMs - CONFUSION_MS, untilMs));
+}
+
+/** True if the host and the leader of the command have surely heard each other all the time. */
+export function takesPart(world: World, host: Host, command: Command): boolean {
+  const { startMs, endMs } = command;
+  const isSettled = ({ up, troubled, runs }: Host) => {
+    // A handler can restart the agent.
+    const untilMs = runs.find((run) => command.hasFollowed(run))?.startMs ?? endMs;
+    // A start ends a fault sooner than the end of a pause does.
+    const healedMs = troubled.lastEnd(startMs - CONFUSION_MS, startMs);
+    return up.always(startMs - JOIN_MS, Math.min(untilMs, world.nowMs)) &&
+      !troubled.ever(startMs - JOIN_MS, endMs) &&
+      (healedMs === undefined || up.changesMs.includes(healedMs));
+  };
+  return isCalm(world, [], startMs, endMs) && isSettled(host) && isSettled(command.host);
 }
 
 /** The handler that does the work for this name; undefined if the host is no target. */

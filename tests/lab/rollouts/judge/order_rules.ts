@@ -32,9 +32,9 @@ export class OrderRules {
    * that one, or not at all.
    */
   #overtaken(command: Command): void {
-    const { label, lines, startMs, output } = command;
+    const { label, lines, startMs } = command;
     if (command.isRollback || command.isOld) return;
-    if (command.values("file").length === 0 || output.includes("Waiting for")) return;
+    if (command.values("file").length === 0) return;
     const sentMs = lines.find(({ text }) => /^Sending .*: done/.test(text))?.atMs ?? 0;
     const rivals = this.ledRuns.filter(({ command: other, run }) =>
       run.name === command.name && !other.isRollback && !other.isOld &&
@@ -44,6 +44,8 @@ export class OrderRules {
       const own = this.ledRuns.findLast((led) => led.command === command && led.host === host)?.run;
       const atMs = own?.startMs ?? sentMs;
       if (own?.agent.isOld || !isCalm(this.world, [host, command.host, rival.host], startMs, atMs)) continue;
+      // A roll-out that waits for the turn of a third one takes a new place.
+      if (this.#othersOpen(command, startMs, atMs).some((other) => other !== rival)) continue;
       const text = `${label} runs on ${host.name} after ${rival.label}, which began later`;
       this.verdicts.expect("overtaken", own === undefined || own.number < number, atMs, text);
     }
@@ -108,10 +110,18 @@ export class OrderRules {
     return sendersOf(this.world, payload).filter(({ startMs }) => startMs <= nowMs);
   }
 
+  /** The other roll-outs that have started a host, and were open at some time in this period. */
+  #othersOpen(command: Command, fromMs: number, untilMs: number): Command[] {
+    const isOpen = ({ command: other, goMs }: LedRun) =>
+      other !== command && other !== command.sequel && goMs <= untilMs && fromMs <= other.endMs;
+    return this.ledRuns.filter(isOpen).map((led) => led.command);
+  }
+
   /** A roll-out takes its place when its turn comes, and again after it has given way. */
   #placedMs(command: Command): number {
-    const own = this.ledRuns.filter((led) => led.command === command);
-    const led = command.isRollback || command.output.includes("Waiting for") ? undefined : own[0];
+    const first = this.ledRuns.find((led) => led.command === command);
+    const mayGiveWay = first !== undefined && this.#othersOpen(command, first.goMs, command.endMs).length > 0;
+    const led = command.isRollback || mayGiveWay ? undefined : first;
     return led?.goMs ??
       (command.exitCode === undefined || command.host.troubled.ever(command.startMs, command.endMs)
         ? Infinity

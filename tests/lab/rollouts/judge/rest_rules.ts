@@ -29,9 +29,7 @@ export class RestRules {
       const rows = shown.filter(({ members }) => members.includes(host.name));
       const last = deploymentsOf(host).at(-1);
       this.#dns(host);
-      // A host has a version for which `only_if` needs no run.
-      const isLast = last !== undefined && !hasSkipped(host, last.startMs, this.world.nowMs);
-      if (isLast && !isForgotten(last, host.agent)) this.#record(last, rows);
+      if (last !== undefined && !isForgotten(last, host.agent)) this.#record(last, rows);
       if (value === undefined || !handlerOf(host, "deploy")?.retained) continue;
       if (hasSkipped(host, host.builtMs, this.world.nowMs, value)) continue;
       const isBehind = last === undefined || order.isOlder(last.payload, value, this.world.nowMs);
@@ -120,12 +118,14 @@ export class RestRules {
   }
 
   /**
-   * Unless `serf deployed` shows a failure, it shows the last version, and that was installed.
+   * Unless `serf deployed` shows a failure, it shows the last version, and that was installed. Or it shows a later
+   * one for which `only_if` has needed no run.
    * @param rows two if the handlers of the host have different versions.
    */
   #record(last: Run, rows: readonly Shown[]): void {
     const isTrue = ({ state, version = last.payload }: Shown) =>
-      state === "failed" || state === "ok" && version === last.payload && last.outcome === "ok";
+      state === "failed" || state === "ok" && version === last.payload && last.outcome === "ok" ||
+      state === "ok" && hasSkipped(last.host, last.startMs, this.world.nowMs, version);
     const shown = rows.map(({ version, state }) => `${version} ${state}`);
     const text =
       `${last.host.name} has run ${last.payload} (${last.outcome}), but 'serf deployed' says ${shown}`;

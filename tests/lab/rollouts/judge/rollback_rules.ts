@@ -1,163 +1,174 @@
-/** Judges each rollback by the true history of the hosts. See "Rollbacks" in docs/deploy-rules.md. */
+/**
+ * What holds for each rollback, also amid faults and other commands. No rule here says which release a rollback takes
+ * back, or where a host goes: tests/lab/rollouts/sequences judges that.
+ */
 import type { Command } from "../world/command.ts";
-import type { Host } from "../world/host.ts";
-import { ASSETS } from "../world/host_spec.ts";
+import type { Host, Run } from "../world/host.ts";
 import type { World } from "../world/world.ts";
-import { takesPart } from "./attempts.ts";
 import { NO, YES } from "./certainty.ts";
 import {
   CONFUSION_MS,
   GOSSIP_MS,
   handlerOf,
   isCalm,
-  mayHaveUnseenSequel,
   selects,
+  sendersOf,
+  serves,
+  takesPart,
   type Verdicts,
 } from "./facts.ts";
-import { Ledger } from "./ledger.ts";
-import { TakeBack } from "./take_back.ts";
-import { WayBackRules } from "./way_back_rules.ts";
+
+/** The handlers of a plain event have begun this long after its command. */
+const EVENT_MS = 5 * GOSSIP_MS;
+/** The leader of a killed command may notice that late. */
+const KILLED_MS = 15 * GOSSIP_MS;
 
 export class RollbackRules {
-  readonly #ledger: Ledger;
+  /** All commands that have sent a version, in the order of their starts. */
+  readonly #commands: readonly Command[];
 
   constructor(readonly world: World, readonly verdicts: Verdicts) {
-    this.#ledger = new Ledger(world);
+    this.#commands = sendersOf(world).sort((a, b) => a.startMs - b.startMs);
   }
 
   judge(): void {
-    const { commands } = this.#ledger;
-    for (const [index, command] of commands.entries()) {
-      if (!command.isRollback) this.#onSending(command);
-      else {
-        this.#onRollback(command);
-        if (index > 0) this.#toggle(commands[index - 1]!, command);
-      }
+    for (const [index, command] of this.#commands.entries()) {
+      const { sequel, exitCode, isRollback, isOld } = command;
+      if (sequel !== undefined) this.#expect(command, "auto", exitCode === 1, `exits with ${exitCode}`);
+      if (!isRollback) continue;
+      for (const run of this.#runsOf(command)) this.#destination(command, run);
+      if (isOld || exitCode === undefined || !takesPart(this.world, command.host, command)) continue;
+      const others = this.#overlapping(command);
+      for (const other of others) this.#stop(command, other);
+      if (others.length > 0) continue;
+      this.#value(command);
+      if (index > 0) this.#toggle(this.#commands[index - 1]!, command);
+      if (command.isRetained) { for (const host of this.world.hosts) this.#atOnce(command, host); }
     }
   }
 
-  /** No rollback is made or advised for a repair. */
-  #onSending(command: Command): void {
-    const { label, sequel, advice, exitCode, endMs } = command;
-    const { isRelease } = this.#ledger.add(command);
-    this.verdicts.count(`sending: ${["repair", "unclear", "release"][isRelease]}`);
-    if (mayHaveUnseenSequel(command)) this.#ledger.doubtAllBefore(endMs + CONFUSION_MS);
-    if (sequel !== undefined) {
-      this.verdicts.expect("auto", exitCode === 1, endMs, `${label} exits with ${exitCode}`);
-    }
-    if (exitCode !== 1 || command.isRefused || !this.#isVisible(command)) return;
-    if (isRelease === YES && command.has("auto-rollback")) this.#due(command);
-    if (isRelease !== NO) return;
-    const text = `${label} is a repair, but ${sequel ? "makes" : "advises"} a rollback`;
-    this.verdicts.expect("repair", sequel === undefined && advice === undefined, endMs, text);
-  }
-
-  /** `-auto-rollback` takes back a release that a failure has stopped, if all targets had one other version. */
-  #due(command: Command): void {
-    const { world } = this;
-    const ledger = this.#ledger;
-    const { label, results, payload, sequel, endMs } = command;
-    const targets = world.hosts.filter((host) => selects(command, host) !== NO);
-    const before = targets.flatMap((host) => ledger.lastSuccesses(host, command));
-    const isPlain = before.every((each) =>
-      each?.version === before[0]?.version && each?.run?.agent.isOld === false
+  /** It runs only on selected hosts. It installs the named version, or else one that has worked or was retained. */
+  #destination(command: Command, { host, payload, startMs }: Run): void {
+    const sends = `sends ${host.name} to ${payload}`;
+    this.#expect(command, "untouched", selects(command, host) !== NO, `${sends}, but has not selected it`);
+    if (command.payload !== "") return this.#expect(command, "named", payload === command.payload, sends);
+    const hasWorked = this.world.hosts.some(({ runs, skips }) =>
+      runs.some((run) => run.payload === payload && run.startMs < startMs && this.#mayHaveWorked(run)) ||
+      skips.some((skip) => skip.payload === payload && skip.atMs < startMs)
     );
-    const hasRun = (member: string) => ledger.runsOf(command).some(({ host }) => host.name === member);
-    const isStopped = results.some(({ member, status }) => status === "FAILED" && hasRun(member)) &&
-      command.values("max-failures").length === 0;
-    if (!isPlain || before[0]?.version === payload || !isStopped || command.askedToStopMs < Infinity) return;
-    if (ledger.overlapping(command).length > 0 || !targets.every((host) => takesPart(world, host, command))) {
-      return;
-    }
-    this.verdicts.expect(
-      "auto",
-      sequel !== undefined,
-      endMs,
-      `${label} does not go back to ${before[0]?.version}`,
+    const wasRetained = this.#commands.some((each) =>
+      each.startMs <= startMs && each.payload === payload && each.has("retain") && each.exitCode !== 1
     );
+    this.#expect(command, "never-worked", hasWorked || wasRetained, `${sends}, which has never worked`);
   }
 
-  #onRollback(command: Command): void {
-    const ledger = this.#ledger;
-    const isClear = this.#isClear(command);
-    this.verdicts.count(`rollback is ${isClear ? "judged by all rules" : "disturbed"}`);
-    this.#neverWorked(command);
-    if (!isClear) {
-      const lateMs = takesPart(this.world, command.host, command) && command.exitCode !== undefined
-        ? 0
-        : CONFUSION_MS;
-      return ledger.doubtAllBefore(command.endMs + lateMs, command);
-    }
-    const restoreMarks = ledger.saveMarks();
-    const takeBack = new TakeBack(ledger, command);
-    takeBack.mark();
-    new WayBackRules(ledger, command, takeBack, this.verdicts).judge();
-    // A rollback that refuses changes nothing.
-    if (command.isRefused) restoreMarks();
-  }
-
-  /** True if the leader was undisturbed, and no other command has come between, except for roll-outs that were open. */
-  #isClear(command: Command): boolean {
+  /** It stops the open roll-outs with a common target, and no others. */
+  #stop(command: Command, other: Command): void {
     const { world } = this;
-    const { startMs, endMs, exitCode, askedToStopMs } = command;
     const isAutomatic = world.rollouts.some(({ sequel }) => sequel === command);
-    const wasOpen = (other: Command) =>
-      !isAutomatic && other.isRollout && !other.isRollback && !other.has("auto-rollback") &&
-      other.startMs + GOSSIP_MS < startMs && takesPart(world, other.host, other);
-    const deletes = world.commands.some((other) =>
+    if (!other.isRollout || other.isRollback || other.isOld || isAutomatic) return;
+    const common = world.hosts.filter((host) => selects(command, host) !== NO && selects(other, host) !== NO);
+    const mayBeOthers = world.commands.some((each) =>
+      each !== command && (each.isRollback || each.has("stop")) && each.startMs <= other.endMs &&
+      other.startMs <= each.endMs
+    );
+    if (common.length === 0 && !mayBeOthers) {
+      const isStopped = /^It was stopped by/m.test(other.output);
+      this.#expect(command, "bystander", !isStopped, `stops ${other.label}, which has other targets`);
+    }
+    const isSure = (host: Host) =>
+      [command, other].every((each) => selects(each, host) === YES && takesPart(world, host, each));
+    const wasOpen = other.startMs + GOSSIP_MS < command.startMs && command.startMs + GOSSIP_MS <= other.endMs;
+    if (common.some(isSure) && wasOpen && !command.isRefused && command.askedToStopMs === Infinity) {
+      this.#expect(command, "unstopped", !other.hasSucceeded, `does not stop ${other.label}`);
+    }
+  }
+
+  /** It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. */
+  #value(command: Command): void {
+    const { valueBefore, valueAfter, startMs, endMs } = command;
+    const deletes = this.world.commands.some((other) =>
       other.values("delete").length > 0 && other.startMs <= endMs && startMs <= other.endMs + GOSSIP_MS
     );
-    return exitCode !== undefined && askedToStopMs === Infinity && this.#isVisible(command) && !deletes &&
-      this.#ledger.overlapping(command).every(wasOpen);
-  }
-
-  /** True if a leader of this version was undisturbed, and no added handler has had runs that the world does not see. */
-  #isVisible(command: Command): boolean {
-    const hasAssets = (host: Host) =>
-      host.specsIn(0, command.endMs).some(({ handlers }) =>
-        handlers.some((each) => each.command === ASSETS.command)
-      );
-    return !command.isOld && takesPart(this.world, command.host, command) &&
-      !this.world.hosts.some(hasAssets);
-  }
-
-  /** Whatever has disturbed it, a rollback installs no version that has never worked, unless it is named or retained. */
-  #neverWorked(command: Command): void {
-    const { attempts, commands } = this.#ledger;
-    if (command.payload !== "") return;
-    for (const { host, version, atMs } of this.#ledger.runsOf(command)) {
-      const hasWorked = attempts.some((each) =>
-        each.version === version && each.atMs < atMs && each.isSuccess !== NO
-      );
-      const wasRetained = commands.some((each) =>
-        each.startMs <= atMs && each.payload === version && each.has("retain") && each.exitCode !== 1
-      );
-      const text = `${command.label} sends ${host.name} to ${version}, which has never worked`;
-      this.verdicts.expect("never-worked", hasWorked || wasRetained, atMs, text);
+    if (valueBefore === undefined || valueAfter === undefined || deletes) return;
+    const has = (host: Host) => lastRunOf(host, endMs)?.payload === valueAfter;
+    const isKept = this.world.hosts.some((host) => has(host) || host.skips.length > 0);
+    if (valueAfter !== valueBefore) {
+      const text = `retains ${valueAfter || "nothing"} in place of ${valueBefore || "nothing"}`;
+      this.#expect(command, "value", isKept && !command.isRefused, text);
     }
+    const runs = this.#runsOf(command);
+    if (command.exitCode !== 0 || command.hasSelection || valueBefore === "" || runs.length === 0) return;
+    const wasLeft = runs.some(({ host }) => lastRunOf(host, startMs)?.payload === valueAfter);
+    this.#expect(command, "taken-back", isKept || !wasLeft, `leaves ${valueAfter} retained`);
   }
 
   /** A rollback that is repeated after its success changes no version. */
   #toggle(earlier: Command, later: Command): void {
     const { world } = this;
-    const ledger = this.#ledger;
     const choiceOf = (each: Command) => `${each.values("node")} ${each.values("tag")} ${each.payload}`;
-    if (
-      !earlier.isRollback || earlier.exitCode !== 0 || later.isOld || choiceOf(earlier) !== choiceOf(later)
-    ) return;
-    const hosts = world.hosts.filter((host) => handlerOf(host, "deploy"));
+    if (!earlier.isRollback || earlier.exitCode !== 0 || choiceOf(earlier) !== choiceOf(later)) return;
     const isSteady = (host: Host) =>
+      !handlerOf(host, "deploy") ||
       host.up.always(earlier.startMs - CONFUSION_MS / 4, later.startMs) &&
-      host.specsIn(earlier.startMs, later.endMs).length === 1;
-    const isAlone = [earlier, later].every((each) => ledger.overlapping(each).length === 0);
-    if (!isAlone || !hosts.every(isSteady) || !isCalm(world, world.hosts, earlier.startMs, later.endMs)) {
-      return;
-    }
-    const moved = ledger.runsOf(later).find(({ host, version }) =>
-      host.skips.length === 0 && ledger.pastOf(host, later).at(-1)?.version !== version
+        host.specsIn(earlier.startMs, later.endMs).length === 1;
+    if (this.#overlapping(earlier).length > 0 || !world.hosts.every(isSteady)) return;
+    if (!isCalm(world, world.hosts, earlier.startMs, later.endMs)) return;
+    const moved = this.#runsOf(later).find(({ host, payload }) =>
+      host.skips.length === 0 && lastRunOf(host, later.startMs)?.payload !== payload
     );
-    const text =
-      `${later.label} repeats ${earlier.label}, but sends ${moved?.host.name} to ${moved?.version}`;
-    this.verdicts.expect("toggle", moved === undefined, later.startMs, text);
+    const text = `repeats ${earlier.label}, but sends ${moved?.host.name} to ${moved?.payload}`;
+    this.#expect(later, "toggle", moved === undefined, text);
   }
+
+  /** The new value makes no healthy host change its version by a catch-up. */
+  #atOnce(command: Command, host: Host): void {
+    const { startMs, endMs } = command;
+    const last = lastRunOf(host, endMs - GOSSIP_MS);
+    if (last?.outcome !== "ok" || host.skips.length > 0 || last.image !== host.image) return;
+    const isWell = last.services.every((service) => serves(host, service, startMs - 2 * GOSSIP_MS, endMs));
+    if (
+      !isWell || !host.up.always(startMs - EVENT_MS, endMs) || !isCalm(this.world, [host], startMs, endMs)
+    ) return;
+    const next = host.runs.find(({ name, number }) => name === "deploy" && number > last.number);
+    const catchesUp = next !== undefined && next.payload !== last.payload && !command.hasFollowed(next) &&
+      !this.#commands.some((each) => each.startMs > startMs && each.startMs <= next.startMs);
+    const text = `makes ${host.name} catch up from ${last.payload} to ${next?.payload}`;
+    this.#expect(command, "at-once", !catchesUp, text);
+  }
+
+  /** False if its handler has failed, or if its roll-out has rightly called it failed. */
+  #mayHaveWorked(run: Run): boolean {
+    const { host, services, outcome } = run;
+    const command = this.#commands.find((each) => each.hasFollowed(run));
+    const failure = command?.results.find(({ member, status }) =>
+      member === host.name && status === "FAILED"
+    );
+    const wasDown = failure !== undefined &&
+      services.some((service) => !host.application.answering.get(service)!.at(failure.atMs));
+    return outcome === "ok" && !(wasDown && takesPart(this.world, host, command!));
+  }
+
+  #runsOf(command: Command): Run[] {
+    return this.world.runs.filter((run) => run.name === "deploy" && command.hasFollowed(run));
+  }
+
+  /** The other commands that were at work at the same time. */
+  #overlapping(command: Command): Command[] {
+    const endOf = ({ exitCode, isEvent, endMs }: Command) =>
+      endMs + (exitCode === undefined ? KILLED_MS : isEvent ? EVENT_MS : 0);
+    return this.#commands.filter((other) =>
+      other !== command && other.sequel !== command && !other.isRefused &&
+      other.startMs < endOf(command) && command.startMs < endOf(other)
+    );
+  }
+
+  #expect({ label, endMs }: Command, kind: string, holds: boolean, text: string): void {
+    this.verdicts.expect(kind, holds, endMs, `${label} ${text}`);
+  }
+}
+
+/** The run of `deploy` that the host has begun last before this time. */
+function lastRunOf({ runs }: Host, ms: number): Run | undefined {
+  return runs.findLast(({ name, startMs }) => name === "deploy" && startMs < ms);
 }

@@ -29,8 +29,6 @@ export class Host implements Computer {
   readonly runs: Run[] = [];
   /** The payloads for which `only_if` has said that no run is needed. */
   readonly skips: { readonly payload: string; readonly atMs: number }[] = [];
-  /** When a catch-up has ended before its handlers. Only the log tells, because the application sees nothing of it. */
-  readonly abortedCatchUpsMs: number[] = [];
   /** When its agent ran. */
   readonly up = new Spans();
   /** When its agent was paused or away, unless a handler had asked for that. */
@@ -317,9 +315,6 @@ export class Host implements Computer {
   #onLog(line: string): void {
     this.#hasLogged = true;
     this.#stage.tell(this.name, line, true);
-    if (/Catching up .* has ended before a handler started/.test(line)) {
-      this.abortedCatchUpsMs.push(this.#stage.nowMs);
-    }
     if (/internal error|TypeError/.test(line)) this.#stage.crashes.push(`${this.name}: ${line}`);
   }
 
