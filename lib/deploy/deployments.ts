@@ -5,7 +5,6 @@
  * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/set_keeper.ts, host/host.ts,
  * rollback/history.ts, leader/leader.ts, status/survey.ts.
  */
-import { errorText } from "../base/error_text.ts";
 import { SizeLimitError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { once } from "../base/once.ts";
@@ -165,13 +164,9 @@ export class Deployments implements RunAdmitter {
   async planRollback(request: RollbackRequest): Promise<Rollout> {
     const { name, dryRun, user = "" } = request;
     checkDeployable(this.#options.serf, name);
-    let hasStopped = false;
-    const stop = async (targets: readonly string[] | undefined) => {
-      if (!dryRun) hasStopped = await (await this.survey()).stopOn(targets, name, user);
-    };
-    return await this.#leader.planRollback(request, stop).catch((cause) => {
-      throw hasStopped ? new Error(`${errorText(cause)}. The running roll-out is stopped`, { cause }) : cause;
-    });
+    const stop = async (targets: readonly string[] | undefined) =>
+      !dryRun && await (await this.survey()).stopOn(targets, name, user);
+    return await this.#leader.planRollback(request, stop);
   }
 
   /** A roll-out that this agent leads, or has led lately. */

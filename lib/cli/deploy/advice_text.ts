@@ -7,7 +7,7 @@ import { causeOf } from "../../deploy/model/failure.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { absentTexts, hasNothingToDo, type Outcome } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutPlan, WayBack } from "../../deploy/model/progress.ts";
-import { versionText } from "../../deploy/model/run_text.ts";
+import { presentText, versionText } from "../../deploy/model/run_text.ts";
 import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
 import { rollbackCommand } from "../../health/deployments.ts";
 import { ageText, listNames } from "../../health/text.ts";
@@ -62,9 +62,15 @@ export function nothingLeftText(plan: RolloutPlan): string {
     : plan.forgotten
     ? "no host with records"
     : "no host that has answered";
-  const text = `Nothing is left to do: ${who} has ${listNames(plan.wayBack!.from.map(versionText))}`;
+  const { from, present } = plan.wayBack!;
+  const text = `Nothing is left to do: ${who} has ${listNames(from.map(versionText))}`;
   return printableLine(
-    [text, ...absent, "To go further back, add a version that 'serf deployed -history' shows"].join(". "),
+    [
+      text,
+      ...present ? [presentText(present)] : [],
+      ...absent,
+      "To go further back, add a version that 'serf deployed -history' shows",
+    ].join(". "),
   );
 }
 
@@ -113,7 +119,10 @@ export async function failureText(
 /** If a build fails, the fault is more often in the version than on the host. */
 function goOnAdvice(failed: readonly HostResult[], { hasPayload }: Typed): string {
   const repair = `repair ${listNames(failed.map(({ member }) => member))} and repeat the roll-out`;
-  if (!hasPayload) return `To go on, ${repair}`;
+  const hasNotBegun = failed.every((result) => result.hasNotBegun || isPrepareFailure(result.failure));
+  if (!hasPayload) {
+    return hasNotBegun ? "To go on, add a version, and its files with -file" : `To go on, ${repair}`;
+  }
   return failed.every(({ failure }) => isPrepareFailure(failure))
     ? `To go on, roll out a corrected version, or ${repair}`
     : `To go on, ${repair}, or roll out a corrected version`;
@@ -127,7 +136,7 @@ export function stillRetainedText(retained: RetainedValue): string {
   );
 }
 
-/** @returns lines, or undefined if there is nothing to go back to, as after a first deployment or a repair. */
+/** @returns lines, or undefined if there is nothing to go back to, as after a first deployment, a repair or a repeat. */
 async function backAdvice(
   plan: RolloutPlan,
   { name, flags }: Typed,
@@ -138,7 +147,7 @@ async function backAdvice(
     const command = plan.previous && rolloutCommand(["-skip-current", ...flags], name, plan.previous);
     return [`To go back, ${command === undefined ? "roll out the earlier version" : `run: ${command}`}`];
   }
-  if (plan.isRepair) return undefined;
+  if (plan.isRepair || plan.isRepeat) return undefined;
   const command = rollbackCommand(name, flags);
   const { refusal, plan: back } = await preview();
   if (refusal !== undefined) return plan.previous && [`'${command}' would refuse: ${refusal}`];

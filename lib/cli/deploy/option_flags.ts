@@ -52,14 +52,6 @@ export function checkOptions(request: SentOptions, capability: number): void {
   );
 }
 
-/** The flags that select the same members again, quoted for a shell. */
-export function selectionFlags({ filterNodes, filterTags }: SentRequest): string[] {
-  return [
-    ...filterNodes.map((name) => `-node=${ownWord(name)}`),
-    ...Array.from(filterTags, ([tag, expression]) => `-tag ${ownWord(`${tag}=${expression}`)}`),
-  ];
-}
-
 function flagFor(name: string, option: Option): FlagSpec {
   if (option.kind === "flag") return flag(name, "bool", "", option.about);
   if (option.kind === "amount") return flag(name, "text", `=${option.default}`, option.about);
@@ -77,9 +69,4 @@ function readOption(flags: ParsedFlags, name: string, option: Option): SentOptio
   }
   const ms = Math.ceil(Number(ns ?? 0n) / 1e6);
   return option.kind === "milliseconds" ? ms : ns === undefined ? "" : `${ms}ms`;
-}
-
-/** Quotes what the user has typed. Unlike the text of another member, it can keep characters such as `^` and `|`. */
-function ownWord(text: string): string {
-  return /^[\w.:/=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

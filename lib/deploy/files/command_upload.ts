@@ -27,7 +27,7 @@ export class CommandUpload {
   readonly #upload: Promise<Upload>;
   /** One for each set that it has made. There is a further one only if the base has changed during a wait. */
   readonly #made: Claim[] = [];
-  #isEmpty = true;
+  readonly #names = new Set<string>();
   #isOver = false;
   #isClosed = false;
 
@@ -44,8 +44,9 @@ export class CommandUpload {
     return this.#isOver;
   }
 
-  get isEmpty(): boolean {
-    return this.#isEmpty;
+  /** The files that the client has sent. */
+  get names(): string[] {
+    return [...this.#names];
   }
 
   async announce(files: readonly NamedSize[]): Promise<void> {
@@ -54,8 +55,8 @@ export class CommandUpload {
 
   /** @param bytes must not change until the promise settles. */
   async append(name: string, bytes: Uint8Array): Promise<void> {
-    this.#isEmpty = false;
     await (await this.#upload).append(name, bytes);
+    this.#names.add(name);
   }
 
   /**

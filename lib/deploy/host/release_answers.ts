@@ -9,8 +9,15 @@ import {
   type Role,
   type TakeBack,
 } from "../model/release.ts";
+import { isValidOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
-import { type HostFacts, type LeaseMessage, MARK_RUNS, RECORD_RELEASE } from "../peers/calls.ts";
+import {
+  type HostFacts,
+  type LeaseMessage,
+  MARK_RUNS,
+  RECORD_OUTCOME,
+  RECORD_RELEASE,
+} from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Deployer } from "./deployer.ts";
 import type { Host } from "./host.ts";
@@ -30,6 +37,13 @@ export class ReleaseAnswers {
     const { calls } = this.#cluster;
     calls.serve(RECORD_RELEASE, ({ name, release, role }) => {
       this.record(name, release, role);
+      return {};
+    });
+    calls.serve(RECORD_OUTCOME, ({ name, outcome }) => {
+      if (isValidName(name) && isValidOutcome(outcome)) {
+        this.#cluster.order.observeStamp(name, revisionOfOutcome(outcome).stamp);
+        this.#host.records.releases.addOutcome(name, outcome);
+      }
       return {};
     });
     calls.serve(MARK_RUNS, ({ name, mark }) => {

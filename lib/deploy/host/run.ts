@@ -111,6 +111,11 @@ export class Run {
     return this.#isOlder;
   }
 
+  /** True if it has failed before its handlers. */
+  get hasNotBegun(): boolean {
+    return this.#record.run?.hasNotBegun === true;
+  }
+
   get hasRetained(): boolean {
     return this.#tasks.some(({ handler }) => handler.retained);
   }

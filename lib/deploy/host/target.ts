@@ -193,7 +193,7 @@ export class RolloutTarget {
     if (release !== undefined) this.#releases.record(name, release, "target");
     const failure = this.#refusal(rollout);
     if (failure !== undefined) {
-      return { step: "failed", failure: failure.text, cause: failure.cause, output: [] };
+      return { step: "failed", failure: failure.text, cause: failure.cause, hasNotBegun: true, output: [] };
     }
     // Any target may be the only one that can tell a later host that the retained version has no files.
     if (intent === "rollback" && files === "") this.#host.files.linkSet(name, revision, EMPTY_SET);
@@ -224,11 +224,16 @@ export class RolloutTarget {
       each.way === "rollout" && isSameRevision(each.revision, revision)
     );
     if (recorded === undefined) return undefined;
-    const { state: result, failure } = recorded;
+    const { state: result, failure, hasNotBegun = false } = recorded;
     const cause = causeOf(recorded);
     // The result is unknown after the end of the agent, because the handler can have outlived it.
     if (cause === "ended") return UNKNOWN;
-    return { step: PHASES[result].step, failure, output: [], ...result === "failed" && { cause } };
+    return {
+      step: PHASES[result].step,
+      failure,
+      output: [],
+      ...result === "failed" && { cause, hasNotBegun },
+    };
   }
 
   #stateOf(run: Run): RunState {
@@ -249,7 +254,11 @@ export class RolloutTarget {
       failure: phase === "waiting" && run.id === undefined ? queued : failure?.text ?? "",
       output,
       ...phase === "failed" &&
-        { cause: failure!.cause, isExplaining: this.#deployer.explanations.isDue(run) },
+        {
+          cause: failure!.cause,
+          hasNotBegun: run.hasNotBegun,
+          isExplaining: this.#deployer.explanations.isDue(run),
+        },
       ...failure && explanation.length > 0 && { explanation },
     };
   }

@@ -1,18 +1,28 @@
 /** `-keep-files`: chooses the _base_, which is the version that gives a roll-out the files that it does not name. */
+import { attempt } from "../../base/attempt.ts";
 import { listNames } from "../../health/text.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base, CommandUpload } from "../files/command_upload.ts";
 import { versionIn } from "../model/entry.ts";
 import { goodVersionOf } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
+import type { Revision } from "../model/revision.ts";
 import { distinct, identityKey, identityOf, isSameIdentity } from "../model/version_identity.ts";
-import { quoted } from "../rollback/history.ts";
+import { quoted, releasesOf } from "../rollback/history.ts";
 import { Fleet } from "./fleet.ts";
-import { askMember } from "./histories.ts";
+import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
+import { missingFilesText, otherFilesWarning, type PayloadFiles, payloadFilesOf } from "./payload_files.ts";
 
 /** An error lists at most this many versions. */
 const LISTED_MAX = 8;
+
+interface BaseOptions {
+  /** The good versions of the targets. */
+  readonly candidates: readonly Base[];
+  readonly own: PayloadFiles;
+}
 
 export class BaseVersionChooser {
   readonly #leader: LeaderContext;
@@ -32,44 +42,71 @@ export class BaseVersionChooser {
    * @throws {Error} if there is no clear base, unless a running roll-out may be the cause.
    */
   async atStart(settings: Settings, isDryRun: boolean): Promise<Settings> {
-    const { cluster, leases } = this.#leader;
-    const fleet = new Fleet(cluster, settings);
-    const { targets } = await findMembers(cluster, fleet, settings, false);
-    if (targets.length === 0) return settings;
-    const candidates = await this.#candidates(fleet, settings.name, targets);
-    const mayWait = !isDryRun && leases.running.some(({ name }) => name === settings.name);
-    const isOpen = mayWait && distinct(candidates).length > 1;
-    this.#namesBase = candidates.some(({ version }) => version === settings.version);
-    // Until the targets agree, none of them gets the files of another.
-    return await this.#withBase(settings, isOpen ? undefined : onlyBase(candidates));
+    const options = await this.#options(settings, undefined);
+    if (options === undefined) return settings;
+    this.#namesBase = options.candidates.some(({ version }) => version === settings.version);
+    const mayWait = !isDryRun && this.#leader.leases.running.some(({ name }) => name === settings.name);
+    // While the base is in doubt, none of the targets gets the files of another.
+    const base = mayWait ? attempt(() => chooseBase(settings, options)) : chooseBase(settings, options);
+    return await this.#withBase(settings, base, options.own);
   }
 
   /**
    * Chooses the base for good. Call it with the lease.
+   * @param requested the revision of the roll-out's request.
    * @returns the same settings if the base has not changed.
    * @throws {Error} if there is no clear base, or if the payload would bring back an earlier version.
    */
-  async atTurn(settings: Settings, fleet: Fleet, targets: readonly string[]): Promise<Settings> {
-    const base = onlyBase(await this.#candidates(fleet, settings.name, targets));
-    if (this.#namesBase && base !== undefined && base.version !== settings.version) {
-      const [present, named] = [base, settings].map(({ version }) => quoted({ version, files: "" }));
+  async atTurn(settings: Settings, requested: Revision | undefined): Promise<Settings> {
+    const options = await this.#options(settings, requested);
+    if (options === undefined) throw new Error("No target is left after the wait. Check the members");
+    const [present, ...others] = distinct(options.candidates.map(({ version }) => ({ version, files: "" })));
+    if (
+      this.#namesBase && present !== undefined && others.length === 0 && present.version !== settings.version
+    ) {
+      const named = quoted({ version: settings.version, files: "" });
       throw new Error(
-        `The targets have gone from ${named} to ${present} while this roll-out waited. Repeat it with that version`,
+        `The targets have gone from ${named} to ${
+          quoted(present)
+        } while this roll-out waited. Repeat it with that version`,
       );
     }
+    const base = chooseBase(settings, options);
     const isSame = isSameIdentity(identityOf(base ?? {}), identityOf(this.#base ?? {}));
-    return isSame ? settings : await this.#withBase(settings, base);
+    return isSame ? settings : await this.#withBase(settings, base, options.own);
   }
 
-  async #withBase(settings: Settings, base: Base | undefined): Promise<Settings> {
+  /** Asks the members. @returns undefined without a target. */
+  async #options(settings: Settings, requested: Revision | undefined): Promise<BaseOptions | undefined> {
+    const { cluster } = this.#leader;
+    const fleet = new Fleet(cluster, settings);
+    const members = await findMembers(cluster, fleet, settings, false);
+    if (members.targets.length === 0) return undefined;
+    const history = await askHistory(this.#leader, fleet, settings, members);
+    const earlier = releasesOf(history).filter(({ revision }) =>
+      requested === undefined || isNewer(requested, revision)
+    );
+    return {
+      candidates: await this.#candidates(fleet, settings.name, members.targets),
+      own: payloadFilesOf(history, earlier, settings.version, settings.namedFiles),
+    };
+  }
+
+  async #withBase(
+    { keptWarning: _, ...settings }: Settings,
+    base: Base | undefined,
+    { missingElsewhere }: PayloadFiles,
+  ): Promise<Settings> {
     const { name, version } = settings;
     this.#base = base;
     if (base?.files) {
       const { id, kept } = await this.#upload.finishWith(name, version, base);
       const from = base.version === "" ? base.files : `${base.version}@${base.files}`;
-      return { ...settings, files: id, kept: { from, names: kept } };
+      const foreign = base.version === version ? [] : missingElsewhere.filter((file) => kept.includes(file));
+      const warning = foreign.length > 0 && { keptWarning: otherFilesWarning(version, foreign, base) };
+      return { ...settings, files: id, kept: { from, names: kept }, ...warning };
     }
-    if (this.#upload.isEmpty) {
+    if (settings.namedFiles.length === 0) {
       throw new Error("The targets have no version whose files can be kept. Name the files with -file");
     }
     return { ...settings, files: await this.#upload.finish(name, version), kept: { from: "", names: [] } };
@@ -104,6 +141,21 @@ export class BaseVersionChooser {
     const success = goodVersionOf(history.runs, undefined);
     return success === undefined ? "none" : { ...identityOf(success), holder };
   }
+}
+
+/**
+ * The base is what the targets have, unless that would give the payload another one's files in place of its own.
+ * @returns undefined if no target has had a version.
+ * @throws {Error} in doubt.
+ */
+function chooseBase(
+  { version }: Settings,
+  { candidates, own: { missing, ownSet } }: BaseOptions,
+): Base | undefined {
+  const haveSamePayload = candidates.length > 0 && candidates.every((base) => base.version === version);
+  if (missing.length === 0 || haveSamePayload) return onlyBase(candidates);
+  if (ownSet !== undefined) return ownSet;
+  throw new Error(missingFilesText(version, missing));
 }
 
 /** @returns undefined if no target has had a version. @throws {Error} if they differ. */

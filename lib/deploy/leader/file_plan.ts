@@ -43,14 +43,21 @@ export async function chooseFiles(
     members.some((member) => facts.get(member)?.takesFiles)
   );
   for (const needed of [...receiversOf(plan, facts).length > 0 ? [settings] : [], ...others ?? []]) {
-    if (needed.files === "") continue;
-    const known = await search.knownSets(name, needed.version);
-    if (known.some(({ set, isWhole }) => set.id === needed.files && isWhole)) continue;
+    if (needed.files === "" || await hasWholeSet(search, name, needed)) continue;
     throw new Error(
       `No live member has the files of ${versionText(needed)} any more. Roll it out with -file`,
     );
   }
   return files;
+}
+
+/** True if a live member has all files of a version. */
+export async function hasWholeSet(
+  search: SetSearch,
+  name: string,
+  { version, files }: VersionIdentity,
+): Promise<boolean> {
+  return (await search.knownSets(name, version)).some(({ set, isWhole }) => set.id === files && isWhole);
 }
 
 /**

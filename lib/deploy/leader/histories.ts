@@ -1,4 +1,5 @@
 /** Asks the members what they have recorded about a name. The result is the input of the folder `rollback`. */
+import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { encodePayload, versionIn } from "../model/entry.ts";
 import type { RunSummary } from "../model/inventory.ts";
@@ -6,6 +7,7 @@ import { isHashedVersion } from "../model/labels.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { HISTORY, type HostFacts, PAYLOAD, RUNS } from "../peers/calls.ts";
+import { isCallable } from "../peers/cluster.ts";
 import { askTwice } from "../peers/peer_calls.ts";
 import { withIntents, withLastRelease } from "../records/older_runs.ts";
 import { type ClusterHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
@@ -33,6 +35,11 @@ export async function askHistory(
     (member) => askTwice(() => ask(member)),
   );
   const targets = new Set(members.targets);
+  const isSilent = (member: MemberRecord) => {
+    const told = facts.get(member.name);
+    const hasRecords = told === undefined || told.isTarget && capabilityOf(told) >= Capability.records;
+    return isCallable(member) && hasRecords && !answers.has(member.name);
+  };
   const entry = retained.table.valueOf(name);
   const version = entry && versionIn(entry).version;
   const withFiles = facts.values().map((each) => each.retained).find((each) =>
@@ -43,6 +50,7 @@ export async function askHistory(
     hosts: new Map(
       members.targets.flatMap((member) => answers.has(member) ? [[member, answers.get(member)!]] : []),
     ),
+    unanswered: members.selected.filter(isSilent).map((member) => member.name),
     others: [...answers].filter(([member]) => !targets.has(member)).map(([, answer]) => answer),
     selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
     hasOtherTargets: members.outside.length > 0,

@@ -15,7 +15,8 @@ import type { RollbackRequest, RolloutRequest } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import { type LedRollout, LedRollouts } from "../records/led_rollouts.ts";
 import type { LeaderContext } from "./leader_context.ts";
-import type { Rollout, RolloutListener, StopOthers } from "./rollout.ts";
+import type { StopOthers } from "./rollback_settings.ts";
+import type { Rollout, RolloutListener } from "./rollout.ts";
 
 const RUNNING_MAX = 64;
 /** The number of ended roll-outs that the agent can still tell about. */
@@ -202,7 +203,10 @@ export class Leader {
         .join(". "),
     );
     const failed = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
-    const takenBack = rollout.plan.wayBack?.from.map((origin) => `\`${origin.version}\``) ?? [];
+    const takenBack =
+      rollout.plan.wayBack?.from.map(({ version }) =>
+        version === "" ? "the empty payload" : `\`${version}\``
+      ) ?? [];
     // The counts come first, because the history cuts a long entry at its end.
     const entry = [
       counts,

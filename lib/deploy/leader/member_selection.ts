@@ -35,7 +35,7 @@ export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
 export async function findMembers(
   { roster, clock, calls }: Cluster,
   fleet: Fleet,
-  { filterNodes, ...settings }: Settings,
+  { filterNodes, alsoNodes, ...settings }: Settings,
   asksAll: boolean,
 ): Promise<SelectedMembers> {
   const filterTags = new Map(Object.entries(settings.filterTags));
@@ -47,8 +47,11 @@ export async function findMembers(
   const named = all.filter(({ name }) => wanted.size === 0 || wanted.has(name));
   const tagged = (members: readonly MemberRecord[]) =>
     members.map((member) => ({ member, name: member.name, tags: fleet.tagsOf(member) }));
-  const select = async () =>
-    new Set((await selectByTags(tagged(named), filterTags, clock)).map(({ member }) => member));
+  const kept = new Set(alsoNodes);
+  const select = async () => {
+    const matching = new Set((await selectByTags(tagged(named), filterTags, clock)).map(({ name }) => name));
+    return new Set(named.filter(({ name }) => matching.has(name) || kept.has(name)));
+  };
   // Only a member itself knows whether the tag of one of its checks counts.
   const mayHaveTag = ({ copies }: MemberRecord) =>
     copies?.some(({ service }) => filterTags.has(service)) ?? true;

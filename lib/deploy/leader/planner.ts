@@ -7,8 +7,10 @@ import { identityOf, labelField } from "../model/version_identity.ts";
 import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { quoted } from "../rollback/history.ts";
+import { repeatsRelease } from "../rollback/take_back.ts";
 import type { Target } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
+import { askHistory } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import {
   absentOf,
@@ -21,6 +23,9 @@ import { skipOf, unguarded } from "./next_step.ts";
 import { isRelease } from "./release_recorder.ts";
 import { chooseFallback, planWayBack } from "./rollback_plan.ts";
 import type { RollbackRole } from "./target_tracker.ts";
+
+const REPAIR_WARNING =
+  "-auto-rollback will do nothing, because the targets have had this version before this roll-out";
 
 /**
  * @param firstTurn the revision of its first turn; undefined before that.
@@ -110,27 +115,43 @@ async function planForward(
   );
   const previous = mostCommon(changing.flatMap((facts) => facts.previous ?? []));
   const isRepair = !await isRelease(leader, fleet, settings, plan.targets);
-  const { fallback, warning } = !settings.autoRollback ? {} : isRepair
-    ? {
-      warning:
-        "-auto-rollback will do nothing, because the targets have had this version before this roll-out",
-    }
-    : await chooseFallback(leader, fleet, settings, members);
+  const { isRepeat, fallback, warning } = await planFailure(leader, fleet, settings, members, isRepair);
   const good = plan.targets.flatMap((name) => fleet.facts.get(name)!.good ?? []);
   const { label } = labelField(identityOf(settings), good.map(identityOf));
   const takenBack = isRepair ? [] : plan.targets.filter((name) => fleet.facts.get(name)!.wasTakenBack);
   const again = `${
     quoted({ version: settings.version, files: label ? settings.files : "" })
   } was taken back on ${listNames(takenBack)}, and is released again`;
+  const warnings = [takenBack.length > 0 ? again : undefined, warning, settings.keptWarning];
   return {
     ...plan,
     outside: settings.retain ? members.outside : [],
-    warnings: [...plan.warnings, ...takenBack.length > 0 ? [again] : [], ...warning ? [warning] : []],
+    warnings: [...plan.warnings, ...warnings.filter((text) => text !== undefined)],
     ...isRepair && { isRepair },
+    ...isRepeat && { isRepeat },
     ...label && { label },
     ...settings.kept && { kept: settings.kept },
     ...previous && { previous },
     ...fallback && { fallback },
+  };
+}
+
+/** Finds what a failure of the roll-out would mean for its version, and where `-auto-rollback` would go. */
+async function planFailure(
+  leader: LeaderContext,
+  fleet: Fleet,
+  settings: Settings,
+  members: SelectedMembers,
+  isRepair: boolean,
+): Promise<Pick<RolloutPlan, "isRepeat"> & Awaited<ReturnType<typeof chooseFallback>>> {
+  const { autoRollback, version } = settings;
+  if (isRepair) return autoRollback ? { warning: REPAIR_WARNING } : {};
+  const isPresent = members.targets.some((member) => fleet.facts.get(member)!.good?.version === version);
+  if (!isPresent && !autoRollback) return {};
+  const history = await askHistory(leader, fleet, settings, members);
+  return {
+    isRepeat: isPresent && repeatsRelease(history, identityOf(settings)),
+    ...autoRollback && await chooseFallback(leader, history, settings),
   };
 }
 

@@ -1,4 +1,4 @@
-/** Makes the members record the intent of one roll-out: that it is a release, or what it takes back. */
+/** Makes the members record the intent of one roll-out: that it is a release, or what it takes back. And its outcome. */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
@@ -8,15 +8,24 @@ import {
   changesGoodVersion,
   type GoodVersion,
   goodVersionOf,
+  MARK_VERSIONS_MAX,
   type Release,
   type Role,
   TARGETS_LENGTH_MAX,
 } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
+import type { Outcome } from "../model/outcome.ts";
+import { markOfRollout, type ReleaseOutcome } from "../model/release_outcome.ts";
 import { hasSelection, isRollback, markOf, type Settings } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import { identityOf, isCompatible, labelOf } from "../model/version_identity.ts";
-import { type HostFacts, MARK_RUNS, RECORD_RELEASE, type StartIntent } from "../peers/calls.ts";
+import {
+  type HostFacts,
+  MARK_RUNS,
+  RECORD_OUTCOME,
+  RECORD_RELEASE,
+  type StartIntent,
+} from "../peers/calls.ts";
 import { peersOf } from "../peers/cluster.ts";
 import { askTwice } from "../peers/peer_calls.ts";
 import type { Fleet } from "./fleet.ts";
@@ -121,19 +130,19 @@ export class ReleaseRecorder {
    */
   record({ isRepair, targets }: RolloutPlan): void {
     const { roster } = this.#leader.cluster;
-    const { version, files, by } = this.#settings;
+    const { version, files, namedFiles, by } = this.#settings;
     const isAmended = this.#release !== undefined && identityOf(this.#release).files !== files;
     const isNew = this.#release === undefined && !isRepair;
     if (this.#requested === undefined || !isNew && !isAmended) return;
     const from = roster.localMember().name;
-    const areFew = targets.join(" ").length <= TARGETS_LENGTH_MAX;
     this.#release = {
       revision: this.#requested,
       version,
       ...files && { files },
+      namedFiles,
       by,
       from,
-      ...areFew && { targets },
+      ...areFew(targets) && { targets },
       isSelection: hasSelection(this.#settings),
       ...isAmended && { isAmended },
     };
@@ -173,6 +182,34 @@ export class ReleaseRecorder {
     await calls.askEach(targets, (member) => askTwice(() => calls.ask(member, MARK_RUNS, request)));
   }
 
+  /** Lets the targets mark what a rollback takes back, and all members record it. Call it once, after its plan. */
+  async recordRollback(plan: RolloutPlan): Promise<void> {
+    const until = this.nextRevision();
+    const mark = markOf(this.#settings, until);
+    const outcome: ReleaseOutcome = {
+      kind: this.#settings.isAutomatic ? "auto-rollback" : "rollback",
+      mark: { ...mark, versions: mark.versions.slice(-MARK_VERSIONS_MAX) },
+    };
+    await Promise.all([this.sendMarks(plan, until), this.#tellOutcome(plan, outcome)]);
+  }
+
+  /**
+   * Tells all members how a roll-out has ended. A repair cannot be taken back, so only its success counts.
+   * @param isFailure true if failures have stopped it.
+   */
+  async recordEnd(plan: RolloutPlan, { exitCode, results }: Outcome, isFailure: boolean): Promise<void> {
+    const revision = this.#release?.revision ?? this.#requested;
+    if (revision === undefined || this.#release?.isWithdrawn) return;
+    const mark = markOfRollout(identityOf(this.#settings), revision);
+    if (exitCode !== 1) return await this.#tellOutcome(plan, { kind: "succeeded", mark });
+    if (this.#release === undefined) return;
+    await this.#tellOutcome(plan, {
+      kind: isFailure && !plan.isRepeat ? "failed" : "stopped",
+      mark,
+      ...results.every(({ hasNotBegun }) => hasNotBegun) && { hasNotBegun: true },
+    });
+  }
+
   /** What a host records with its run. */
   intentOf({ isRepair }: RolloutPlan): StartIntent {
     if (isRollback(this.#settings)) return { intent: "rollback" };
@@ -199,6 +236,19 @@ export class ReleaseRecorder {
     return `It has lost its turn, because ${what} was requested later, and has begun. 'serf deployed' shows the versions`;
   }
 
+  #tellOutcome({ targets, down, silent, left }: RolloutPlan, outcome: ReleaseOutcome): Promise<void> {
+    const { calls, roster, clock } = this.#leader.cluster;
+    const hosts = [...targets, ...down, ...silent, ...left].sort();
+    const selection = hasSelection(this.#settings) && areFew(hosts) && { hosts };
+    const request = { name: this.#settings.name, outcome: { ...outcome, ...selection } };
+    const members = [roster.localMember().name, ...peersOf(roster)];
+    const told = calls.askEach(
+      members,
+      (member) => askTwice(() => calls.ask(member, RECORD_OUTCOME, request)),
+    );
+    return waitAtMost(clock, told, TELL_MS);
+  }
+
   #tell(members: readonly string[], roleOf: (member: string) => Role): Promise<unknown> {
     const { calls } = this.#leader.cluster;
     const request = { name: this.#settings.name, release: this.#release! };
@@ -207,4 +257,8 @@ export class ReleaseRecorder {
       (member) => calls.ask(member, RECORD_RELEASE, { ...request, role: roleOf(member) }),
     );
   }
+}
+
+function areFew(members: readonly string[]): boolean {
+  return members.join(" ").length <= TARGETS_LENGTH_MAX;
 }

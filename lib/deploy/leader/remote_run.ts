@@ -1,5 +1,6 @@
 /** Follows the run on one target by asking it, until the host reports a result or the leader can see none. */
 import { formatGoDuration } from "../../base/go_duration.ts";
+import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { OrderedEvent } from "../model/entry.ts";
 import { type Cause, causeOf, type Failure, failureOf, LEGACY_TEXTS } from "../model/failure.ts";
@@ -45,6 +46,8 @@ export class RemoteRun {
   /** The last lines of the handlers, and of the command `explain`. */
   output: readonly string[] = [];
   explanation: readonly string[] = [];
+  /** True if the host has failed before its handlers. */
+  hasNotBegun = false;
   readonly #cluster: Cluster;
   readonly #rollout: RolloutStatus;
   readonly #member: string;
@@ -130,6 +133,7 @@ export class RemoteRun {
   #onState(state: RunState, restarts: boolean): RunOutcome | undefined {
     const { step, phase = step, failure } = state;
     this.#takeOutput(state);
+    this.hasNotBegun = state.hasNotBegun ?? isPrepareFailure(failure);
     if (step === "failed") return failed(failure, causeOf(state));
     if (step === "ok" || phase === "returning") return phase === "skipped" ? { status: phase } : OK;
     if (!isAtWork(step)) {

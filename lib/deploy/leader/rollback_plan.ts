@@ -1,19 +1,23 @@
-/** Turns the decisions of the folder `rollback` into the settings and the plan of a rollback. */
+/** Turns the decisions of the folder `rollback` into the plan of a rollback, and into that of `-auto-rollback`. */
+import { listNames } from "../../health/text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";
 import type { Origin, RolloutPlan, WayBack } from "../model/progress.ts";
 import type { TakeBack } from "../model/release.ts";
-import { markOf, type Settings, withMark } from "../model/request.ts";
+import { markOf, type Settings } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import {
   identityKey,
   identityOf,
   isCompatible,
+  isSameIdentity,
   labelField,
   labelOf,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type ClusterHistory, quoted, releasesOf } from "../rollback/history.ts";
+import { presentVersions } from "../rollback/alternatives.ts";
+import { givenUpWarning } from "../rollback/guard.ts";
+import { type ClusterHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
 import { decideRetention } from "../rollback/retention.ts";
 import { fallbacksOf, routesOf } from "../rollback/routes.ts";
 import { knownVersions, takeBackOwn } from "../rollback/take_back.ts";
@@ -21,44 +25,19 @@ import { changedFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { askHistory, payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
-import { behindOutside, findMembers, type SelectedMembers } from "./member_selection.ts";
-
-/** Asks all members for their records. @throws {Error} if the selection has no target. */
-export async function askForRollback(leader: LeaderContext, settings: Settings): Promise<ClusterHistory> {
-  const fleet = new Fleet(leader.cluster, settings);
-  const members = await findMembers(leader.cluster, fleet, settings, true);
-  if (members.targets.length > 0) return await askHistory(leader, fleet, settings, members);
-  throw new Error(
-    members.warnings[0] ??
-      `No selected member that answers has a handler for 'user:${settings.name}'. Check the name, and 'serf members'`,
-  );
-}
-
-/**
- * Completes the settings of a rollback with what it takes back, and with the version that most hosts go to.
- * @throws {Error} in doubt.
- */
-export async function rollbackSettings(
-  leader: LeaderContext,
-  settings: Settings,
-  history: ClusterHistory,
-  mark: TakeBack,
-): Promise<Settings> {
-  const { main } = routesOf(history, mark);
-  return withMark({ ...settings, ...main, payload: await payloadOf(leader, history, main) }, mark);
-}
+import { behindOutside, type SelectedMembers } from "./member_selection.ts";
 
 /** Finds where `-auto-rollback` would go, or says why it cannot. */
 export async function chooseFallback(
   leader: LeaderContext,
-  fleet: Fleet,
+  history: ClusterHistory,
   settings: Settings,
-  members: SelectedMembers,
 ): Promise<{ readonly fallback?: RolloutPlan["fallback"]; readonly warning?: string }> {
-  const history = await askHistory(leader, fleet, settings, members);
-  const [main, ...others] = fallbacksOf(history, takeBackOwn(history, identityOf(settings)));
+  const own = identityOf(settings);
+  const fallbacks = fallbacksOf(history, takeBackOwn(history, own));
+  const [main, ...others] = fallbacks.filter((version) => !isSameIdentity(version, own));
   const cannot = (why: string) => ({ warning: `-auto-rollback will do nothing, because ${why}` });
-  if (main === undefined) return cannot("no target has had an earlier version");
+  if (main === undefined) return cannot(whyNoFallback(history, fallbacks.length > 0));
   const payload = await payloadOf(leader, history, main).catch(() => undefined);
   if (payload === undefined) return cannot(`no host has the payload of ${quoted(main)}`);
   const { version, files } = main;
@@ -73,6 +52,15 @@ export async function chooseFallback(
       ...labels.length > 0 && { others: labels },
     },
   };
+}
+
+function whyNoFallback({ unanswered }: ClusterHistory, haveOwnVersion: boolean): string {
+  if (unanswered.length > 0) {
+    return `the earlier version of ${listNames(unanswered)} is unknown without an answer`;
+  }
+  return haveOwnVersion
+    ? "the targets have this version already, or none"
+    : "no target has had an earlier version";
 }
 
 /**
@@ -92,7 +80,7 @@ export async function planWayBack(
   const routes = routesOf(history, mark);
   const main = identityOf(settings);
   const targets = [...history.hosts.keys()];
-  const lastState = (name: string) => history.hosts.get(name)!.runs.findLast((run) => !run.wasCurrent)?.state;
+  const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
   const failing = targets.filter((name) => fleet.facts.get(name)!.isFailing || lastState(name) !== "ok");
   const hasMain = (name: string) => fleet.facts.get(name)!.current === main.version;
   const { retains, offered, warning } = decideRetention(history, routes, {
@@ -110,6 +98,7 @@ export async function planWayBack(
     retains,
     ...changed.length > 0 && { changedFiles: changed },
     running: [...routes.destinations.keys()].filter((name) => lastState(name) === "running"),
+    ...running.size === 0 && { present: presentVersions(history) },
     ...routes.stranded.length > 0 && { stranded: routes.stranded },
     ...routes.value === "taken-back" && !retains && !history.hasOtherTargets && { keepsBadValue: true },
   };
@@ -120,7 +109,9 @@ export async function planWayBack(
     current: staying,
     outside: [...staying.filter(hasMain), ...members.outside],
     ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },
-    warnings: [...plan.warnings, ...warning ? [warning] : []],
+    warnings: [...plan.warnings, givenUpWarning(history, mark, routes), warning].filter((text) =>
+      text !== undefined
+    ),
     wayBack,
   };
 }

@@ -13,17 +13,9 @@ import type {
   RolloutView,
   SkippedHost,
 } from "../model/progress.ts";
-import {
-  type RollbackRequest,
-  type RolloutRequest,
-  type Settings,
-  settingsOf,
-  withoutForwardOptions,
-} from "../model/request.ts";
+import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
-import { identityOf } from "../model/version_identity.ts";
 import { type Cluster, newId } from "../peers/cluster.ts";
-import { takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts";
 import { checkFiles, checkFilesExist, chooseFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
@@ -31,7 +23,7 @@ import { BaseVersionChooser } from "./base_version_chooser.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
-import { askForRollback, rollbackSettings } from "./rollback_plan.ts";
+import { autoRollbackSettings, planRequestedRollback, type StopOthers } from "./rollback_settings.ts";
 import { RolloutController } from "./rollout_controller.ts";
 import { RolloutSetSender } from "./rollout_set_sender.ts";
 import { RolloutState } from "./rollout_state.ts";
@@ -46,9 +38,6 @@ export interface RolloutListener {
   onRestart(rollout: Rollout, member: string): void;
   onEnded(rollout: Rollout): void;
 }
-
-/** Stops the roll-outs of the name that have one of these targets; undefined stands for all. */
-export type StopOthers = (targets: readonly string[] | undefined) => Promise<void>;
 
 export class Rollout {
   readonly #leader: LeaderContext;
@@ -96,15 +85,14 @@ export class Rollout {
     request: RollbackRequest,
     stop: StopOthers,
   ): Promise<Rollout> {
-    const settings = withoutForwardOptions(settingsOf({ ...request, payload: null }));
-    // The history comes first, because it tells which releases still run.
-    const history = await askForRollback(leader, settings);
-    await stop(history.selected && [...history.selected]);
-    const mark = request.version === undefined ? takeBackLast(history) : takeBackTo(history, request.version);
-    const back = await rollbackSettings(leader, settings, history, mark);
-    const rollback = await Rollout.#plan(leader, listener, back);
+    const rollback = await planRequestedRollback(
+      leader,
+      request,
+      stop,
+      (back) => Rollout.#plan(leader, listener, back),
+    );
     // The marks come first. If this rollback ends early, or no host must run, the next one still finds them.
-    if (!request.dryRun) await rollback.#recorder.sendMarks(rollback.plan, rollback.#recorder.nextRevision());
+    if (!request.dryRun) await rollback.#recorder.recordRollback(rollback.plan);
     return rollback;
   }
 
@@ -338,7 +326,7 @@ export class Rollout {
   async #end(): Promise<void> {
     const { cluster: { roster, clock }, retained } = this.#leader;
     const { lease, batchLease } = this.#leases;
-    const { event, deadline, mustRollBack } = this.#controller;
+    const { event, deadline, isFailure, mustRollBack } = this.#controller;
     const state = this.#state;
     for (const target of state.trackers) target.abandon("the roll-out has ended before its result");
     await Promise.all(state.trackers.map(({ reported }) => reported));
@@ -358,23 +346,24 @@ export class Rollout {
       ...rollback && { rollbackId: rollback.plan.id },
     };
     this.#sinceMs = clock.nowMs();
+    // A leader that shuts down cannot tell how its roll-out ends.
+    if (roster.state === "alive") void this.#recorder.recordEnd(state.plan, state.outcome, isFailure);
     this.#listener.onEnded(this);
     rollback?.start();
   }
 
   /** Plans the rollback of `-auto-rollback`. @returns undefined in doubt, or if it was dismissed meanwhile. */
   async #planOwnRollback(): Promise<Rollout | undefined> {
-    const settings = { ...withoutForwardOptions(this.#state.settings), isAutomatic: true };
     try {
-      const history = await askForRollback(this.#leader, settings);
       // A roll-out that a leader of version 1.5.0 has saved has no release.
       const revision = this.#recorder.release?.revision ?? this.#controller.event!.revision;
-      const mark = takeBackOwn(history, identityOf(settings), revision);
-      const back = await rollbackSettings(this.#leader, settings, history, mark);
+      const back = await autoRollbackSettings(this.#leader, this.#state.settings, this.plan, revision);
       const rollback = await Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
-      return this.#isDismissed ? undefined : rollback;
+      if (this.#isDismissed) return undefined;
+      await rollback.#recorder.recordRollback(rollback.plan);
+      return rollback;
     } catch (error) {
-      this.#fault = `-auto-rollback has changed nothing. Use 'serf rollback': ${errorText(error)}`;
+      this.#fault = `-auto-rollback has changed nothing. ${errorText(error)}`;
       return undefined;
     }
   }

@@ -62,6 +62,11 @@ export class RolloutController {
     return this.#event;
   }
 
+  /** True if failures have ended the roll-out. */
+  get isFailure(): boolean {
+    return this.#isFailure;
+  }
+
   /** True if failures have ended the roll-out, and it has kept its lease for `-auto-rollback`. */
   get mustRollBack(): boolean {
     return this.#isFailure && this.#context.state.plan.fallback !== undefined;
@@ -146,7 +151,7 @@ export class RolloutController {
   async #followBase(): Promise<boolean> {
     const { state, fleet, lease, recorder, files, isStopped } = this.#context;
     try {
-      if (!await files.updateBase()) return false;
+      if (!await files.updateBase(recorder.request?.revision)) return false;
     } catch (refusal) {
       await recorder.withdraw();
       throw refusal;
@@ -348,7 +353,7 @@ export class RolloutController {
 }
 
 /** The first turn decides whether a roll-out is a release. Later, its own runs have changed the good versions. */
-function withIntentOf({ isRepair, fallback }: RolloutPlan, plan: RolloutPlan): RolloutPlan {
-  const { isRepair: _isRepair, fallback: _fallback, ...rest } = plan;
-  return { ...rest, ...isRepair && { isRepair }, ...fallback && { fallback } };
+function withIntentOf({ isRepair, isRepeat, fallback }: RolloutPlan, plan: RolloutPlan): RolloutPlan {
+  const { isRepair: _isRepair, isRepeat: _isRepeat, fallback: _fallback, ...rest } = plan;
+  return { ...rest, ...isRepair && { isRepair }, ...isRepeat && { isRepeat }, ...fallback && { fallback } };
 }

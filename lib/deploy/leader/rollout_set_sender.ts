@@ -1,5 +1,6 @@
 /** Gets the files of one roll-out to its targets. With `-keep-files`, its set can change until it has its turn. */
 import type { FileDistribution } from "../files/file_distribution.ts";
+import type { Revision } from "../model/revision.ts";
 import type { TransferView } from "../model/transfer_view.ts";
 import { newId } from "../peers/cluster.ts";
 import { receiversOf } from "./file_plan.ts";
@@ -41,9 +42,9 @@ export class RolloutSetSender {
   }
 
   /** See {@linkcode BaseVersionChooser.atTurn}. @returns true if the settings have changed. */
-  async updateBase(): Promise<boolean> {
-    const { settings, plan } = this.#state;
-    this.#state.settings = await this.kept?.atTurn(settings, this.#fleet, plan.targets) ?? settings;
+  async updateBase(requested: Revision | undefined): Promise<boolean> {
+    const { settings } = this.#state;
+    this.#state.settings = await this.kept?.atTurn(settings, requested) ?? settings;
     return this.#state.settings !== settings;
   }
 

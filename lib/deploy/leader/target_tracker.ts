@@ -334,7 +334,11 @@ export class TargetTracker {
     }
     const report = () => {
       const { output = [], explanation = [] } = this.#run ?? {};
-      const details = failure && { cause: failure.cause, ...explanation.length > 0 && { explanation } };
+      const details = failure && {
+        cause: failure.cause,
+        ...status === "failed" && (this.#run?.hasNotBegun ?? true) && { hasNotBegun: true },
+        ...explanation.length > 0 && { explanation },
+      };
       onChanged({
         member,
         status,

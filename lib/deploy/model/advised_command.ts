@@ -1,9 +1,12 @@
-/** Writes the command that advice suggests for a roll-out. lib/health/deployments.ts writes the one for a rollback. */
+/** Writes the commands that advice suggests. lib/health/deployments.ts writes the one for a plain rollback. */
 import { attempt } from "../../base/attempt.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { looksLikeFlag, shellWord } from "../../base/shell_command.ts";
 import { decodeText } from "../../wire/text.ts";
 import type { Version } from "./progress.ts";
+import type { Settings } from "./request.ts";
+
+export type Selection = Pick<Settings, "filterNodes" | "filterTags">;
 
 /**
  * Such as `serf rollout -skip-current deploy v1`.
@@ -21,4 +24,24 @@ export function rolloutCommand(
   const end = [name, text].some(looksLikeFlag) ? ["--"] : [];
   const operands = [name, ...text === "" ? [] : [text]].map(shellWord);
   return operands.includes(undefined) ? undefined : ["serf rollout", ...flags, ...end, ...operands].join(" ");
+}
+
+/** Such as `serf rollback -node=web1 deploy v1`. */
+export function rollbackToCommand(name: string, selection: Selection, version: string): string {
+  const end = [name, version].some(looksLikeFlag) ? ["--"] : [];
+  const operands = [shellWord(name) ?? "NAME", shellWord(version) ?? "VERSION"];
+  return ["serf rollback", ...selectionFlags(selection), ...end, ...operands].join(" ");
+}
+
+/** The flags that select these hosts. */
+export function selectionFlags({ filterNodes, filterTags }: Selection): string[] {
+  return [
+    ...filterNodes.map((name) => `-node=${shellWord(name) ?? "NAME"}`),
+    ...Object.entries(filterTags).map(([tag, expression]) => `-tag ${ownWord(`${tag}=${expression}`)}`),
+  ];
+}
+
+/** Quotes what the user has typed. Unlike the text of another member, it can keep characters such as `^` and `|`. */
+function ownWord(text: string): string {
+  return /^[\w.:/=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

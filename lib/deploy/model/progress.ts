@@ -22,6 +22,10 @@ export const LABEL = described(
 const ORIGIN = objectOf({ version: TEXT, by: TEXT, from: TEXT, ageMs: NUMBER });
 export type Origin = Of<typeof ORIGIN>;
 
+/** The hosts that have begun this version last. */
+const PRESENT_VERSION = objectOf({ version: TEXT, hasFailed: FLAG, members: NAMES });
+export type PresentVersion = Of<typeof PRESENT_VERSION>;
+
 const WAY_BACK = objectOf({
   /** The versions that the rollback takes back, the newest first. */
   from: listOf(ORIGIN),
@@ -39,7 +43,9 @@ const WAY_BACK = objectOf({
   keepsBadValue: FLAG,
   /** The names of the files that change, as far as the hosts know that. */
   changedFiles: NAMES,
-}, ["others", "stranded", "keepsBadValue", "changedFiles"]);
+  /** What the targets have. Only if none of them must run. */
+  present: listOf(PRESENT_VERSION),
+}, ["others", "stranded", "keepsBadValue", "changedFiles", "present"]);
 export type WayBack = Of<typeof WAY_BACK>;
 
 /** The files that `-keep-files` has kept, and their version. That is "" if there was none with files. */
@@ -85,13 +91,15 @@ export const ROLLOUT_PLAN = objectOf({
   ]),
   /** True for a roll-out that changes no target's good version. There is nothing to take back after it. */
   isRepair: FLAG,
+  /** True if an earlier release has brought the version to all its targets. A failure then says nothing against it. */
+  isRepeat: FLAG,
   /** In a rollback: the targets that may have the bad version, but have lost their records. */
   forgotten: NAMES,
   /** Only for a roll-out. A rollback has its label in `wayBack`. */
   label: LABEL,
   /** Only with `-keep-files`. It can change until the roll-out has its turn. */
   kept: KEPT_FILES,
-}, ["previous", "wayBack", "fallback", "isRepair", "forgotten", "label", "kept"]);
+}, ["previous", "wayBack", "fallback", "isRepair", "isRepeat", "forgotten", "label", "kept"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
 const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");
@@ -102,9 +110,13 @@ export const HOST_RESULT = objectOf({
   durationMs: NUMBER,
   failure: described(FAILURE, "'' if the status is 'ok'."),
   cause: CAUSE,
+  hasNotBegun: described(
+    FLAG,
+    "True if it has failed before its handlers, and has kept its version. Otherwise missing.",
+  ),
   output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
   explanation: EXPLANATION,
-}, ["cause", "explanation"]);
+}, ["cause", "hasNotBegun", "explanation"]);
 export type HostResult = Of<typeof HOST_RESULT>;
 
 const RUNNING_HOST = objectOf({

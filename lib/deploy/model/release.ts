@@ -4,6 +4,7 @@
  * other is a _repair_. Members record which one it was, and revisions order the releases. See deploy-rules.md.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { FILES_MAX } from "../../files/file_set.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { SENDER_LENGTH_MAX } from "./entry.ts";
 import { RESULT } from "./phases.ts";
@@ -12,8 +13,8 @@ import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./v
 
 /** A release names its targets if their names have at most this length together. */
 export const TARGETS_LENGTH_MAX = 400;
-/** A mark has room for the versions of this many roll-outs that one rollback stops. */
-const MARK_VERSIONS_MAX = 16;
+/** A mark has room for this many versions. */
+export const MARK_VERSIONS_MAX = 16;
 const IDENTITY_LENGTH_MAX = 96;
 
 /** Why a run has begun. */
@@ -35,6 +36,8 @@ export const RELEASE_FIELDS = {
   isAmended: FLAG,
   /** True if it has refused to begin. A rollback passes over it. */
   isWithdrawn: FLAG,
+  /** The files that `-file` has named. Missing for an event, and if a leader before version 1.7.0 has led it. */
+  namedFiles: listOf(TEXT),
 };
 export const OPTIONAL_RELEASE_FIELDS = [
   "files",
@@ -42,6 +45,7 @@ export const OPTIONAL_RELEASE_FIELDS = [
   "isSelection",
   "isAmended",
   "isWithdrawn",
+  "namedFiles",
 ] as const;
 
 export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
@@ -94,9 +98,11 @@ export const TAKE_BACK = objectOf({
 export type TakeBack = Of<typeof TAKE_BACK>;
 
 /** True if a release or a turn from another member is within the limits of what a member stores. */
-export function isValidRelease({ revision, version, files = "", by, from, targets = [] }: Release): boolean {
+export function isValidRelease(release: Release): boolean {
+  const { revision, version, files = "", by, from, targets = [], namedFiles = [] } = release;
   return isValidRevision(revision) && targets.join(" ").length <= TARGETS_LENGTH_MAX &&
-    [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
+    namedFiles.length <= FILES_MAX &&
+    [version, files, by, from, ...namedFiles].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
 
 export function isValidMark({ versions, to, since, until }: TakeBack): boolean {
@@ -165,9 +171,17 @@ export function changesGoodVersion(
   return good?.version !== version || takesFiles && files !== "" && (good.files ?? files) !== files;
 }
 
-/** The most exact of the records that members have of one release. A host that takes no files knows none for an event. */
-export function bestRecord<T extends Pick<Release, "files" | "isAmended">>(records: readonly T[]): T {
-  return records.find(({ isAmended }) => isAmended) ?? records.find(({ files }) => files) ?? records[0]!;
+/**
+ * The most exact of the records that members have of one release. A host that takes no files knows none for an event,
+ * and a member of version 1.6.0 does not record the named files.
+ */
+export function bestRecord<T extends Pick<Release, "files" | "isAmended" | "namedFiles">>(
+  records: readonly T[],
+): T {
+  const best = records.find(({ isAmended }) => isAmended) ?? records.find(({ files }) => files) ??
+    records[0]!;
+  const namedFiles = records.find((each) => each.namedFiles)?.namedFiles;
+  return { ...best, ...namedFiles && { namedFiles } };
 }
 
 /** Sorts the oldest first. */

@@ -23,6 +23,8 @@ export interface RolloutRequest extends CommonRequest {
   readonly payload: Uint8Array | null;
   /** The id of the set that the client has uploaded. */
   readonly files?: string | undefined;
+  /** The names of the uploaded files. */
+  readonly namedFiles?: readonly string[] | undefined;
 }
 
 export interface RollbackRequest extends CommonRequest {
@@ -45,10 +47,15 @@ export const SETTINGS = objectOf({
   version: TEXT,
   /** The id of its set of files; "" for none. */
   files: TEXT,
+  namedFiles: listOf(TEXT),
   kept: KEPT_FILES,
+  /** What the plan must say about the kept files. */
+  keptWarning: TEXT,
   by: TEXT,
   filterNodes: listOf(TEXT),
   filterTags: mapOf(TEXT),
+  /** For a rollback: the members that stay selected, although their tags may no longer match. */
+  alsoNodes: listOf(TEXT),
   /** The keys (see `identityKey`) of the versions that a rollback takes back. Any other roll-out has none. */
   takesBack: listOf(TEXT),
   /** For a rollback: its first release, and whether the user has named the version. See `TAKE_BACK`. */
@@ -57,7 +64,7 @@ export const SETTINGS = objectOf({
   /** True for the rollback that `-auto-rollback` has started. */
   isAutomatic: FLAG,
   ...OPTION_SCHEMAS,
-}, ["kept", "since", "hasNamedVersion", "isAutomatic"]);
+}, ["kept", "keptWarning", "alsoNodes", "since", "hasNamedVersion", "isAutomatic"]);
 export type Settings = Of<typeof SETTINGS>;
 
 /** @throws {Error} for an invalid request. */
@@ -72,6 +79,7 @@ export function settingsOf(request: RolloutRequest): Settings {
     payload: encodePayload(payload),
     version: versionOf(payload),
     files: request.files ?? "",
+    namedFiles: request.namedFiles ?? [],
     by: userOf(user),
     filterNodes,
     filterTags: Object.fromEntries(filterTags),

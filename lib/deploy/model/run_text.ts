@@ -1,6 +1,10 @@
 /** Describes a run, for the commands and the dashboard. So this file must work in a browser. */
-import { ageText } from "../../health/text.ts";
+import { ageText, listNames } from "../../health/text.ts";
 import type { FailedRun, RunGroup, RunSummary } from "./inventory.ts";
+import type { PresentVersion } from "./progress.ts";
+
+/** A text lists at most this many versions. */
+const LISTED_MAX = 8;
 
 /** Such as `by alice on lb`, or `from lb` if the user is unknown; "" if the member is unknown too. */
 export function requesterText({ by, from }: { readonly by: string; readonly from: string }): string {
@@ -26,6 +30,15 @@ export function runText(run: RunSummary): string {
 /** Such as `FAILED on web1 5 min ago, and was taken back: exit status 3`. */
 export function takenBackText({ member, ageMs, failure }: FailedRun): string {
   return `FAILED on ${member} ${ageText(ageMs)}, and was taken back${failure && `: ${failure}`}`;
+}
+
+/** Such as `Now v2 runs on web1 and web2; v3 has failed on web3`. */
+export function presentText(versions: readonly PresentVersion[]): string {
+  const parts = versions.slice(0, LISTED_MAX).map((each) =>
+    `${versionText(each)} ${each.hasFailed ? "has failed" : "runs"} on ${listNames(each.members)}`
+  );
+  const rest = versions.length > LISTED_MAX ? ["'serf deployed' shows the others"] : [];
+  return parts.length === 0 ? "No host tells a version" : `Now ${[...parts, ...rest].join("; ")}`;
 }
 
 function triggerText(run: RunSummary): string {

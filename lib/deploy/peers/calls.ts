@@ -19,6 +19,7 @@ import {
   ROLE,
   TAKE_BACK,
 } from "../model/release.ts";
+import { RELEASE_OUTCOME } from "../model/release_outcome.ts";
 import { REVISION, REVISION_FIELD } from "../model/revision.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
@@ -160,12 +161,14 @@ const RUN_STATE = objectOf({
   /** Before the end, what the run waits for. */
   failure: TEXT,
   cause: CAUSE,
+  /** True if it has failed before its handlers. Missing from members before version 1.7.0. */
+  hasNotBegun: FLAG,
   output: listOf(TEXT),
   /** What the command `explain` of a failing check has printed. */
   explanation: listOf(TEXT),
   /** True while a run that has failed waits for that command. */
   isExplaining: FLAG,
-}, ["phase", "cause", "explanation", "isExplaining"]);
+}, ["phase", "cause", "hasNotBegun", "explanation", "isExplaining"]);
 export type RunState = Of<typeof RUN_STATE>;
 
 /** The time for the checks to pass, the time for which they are then run often, and the time for a restart. */
@@ -364,6 +367,13 @@ export const MARK_RUNS = {
   reply: objectOf({}),
 };
 
+/** Tells a member how a roll-out has ended, or what a rollback takes back. Idempotent. */
+export const RECORD_OUTCOME = {
+  kind: "release-outcome",
+  request: objectOf({ name: TEXT, outcome: RELEASE_OUTCOME }),
+  reply: objectOf({}),
+};
+
 /** Asks for all that a rollback needs to know about a name. rollback/history.ts describes the fields. */
 export const HISTORY = {
   kind: "release-history",
@@ -371,6 +381,7 @@ export const HISTORY = {
   reply: objectOf({
     runs: listOf(PAST_RUN),
     releases: listOf(KNOWN_RELEASE),
+    outcomes: listOf(RELEASE_OUTCOME),
     heard: listOf(HEARD_ROLLOUT),
     running: listOf(REVISION),
     hasRetained: FLAG,

@@ -1,6 +1,7 @@
 /**
- * The releases of which this member has heard, and the marks that rollbacks have left on this host, for each name. They
- * are in `SNAPSHOT.extra`. All members keep the releases, because the hosts that a bad one has reached may be dead.
+ * The releases of which this member has heard, their outcomes, and the marks that rollbacks have left on this host, for
+ * each name. They are in `SNAPSHOT.extra`. All members keep the releases, because the hosts that a bad one has reached
+ * may be dead.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";
@@ -18,6 +19,7 @@ import {
   TAKE_BACK,
   type TakeBack,
 } from "../model/release.ts";
+import { RELEASE_OUTCOME, type ReleaseOutcome } from "../model/release_outcome.ts";
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { Turn } from "../peers/calls.ts";
 import { newestOf } from "./handler_cursors.ts";
@@ -29,11 +31,15 @@ const ENTRY = objectOf({ ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE, end: RELEA
 ]);
 export type LoggedRelease = Of<typeof ENTRY>;
 
-/** Both lists have the oldest first. */
-const NAME_LOG = objectOf({ releases: listOf(ENTRY), marks: listOf(TAKE_BACK) });
+/** Each list has the oldest first. */
+const NAME_LOG = objectOf({
+  releases: listOf(ENTRY),
+  outcomes: listOf(RELEASE_OUTCOME),
+  marks: listOf(TAKE_BACK),
+});
 export type NameLog = Of<typeof NAME_LOG>;
 
-const EMPTY: NameLog = { releases: [], marks: [] };
+const EMPTY: NameLog = { releases: [], outcomes: [], marks: [] };
 const PREFIX = "releases of ";
 const NAMES_MAX = 256;
 /** For the releases of this host, and again for the others, so that those of staging do not push out production's. */
@@ -41,6 +47,7 @@ const RELEASES_MAX = 16;
 /** The newest marks stay even if they apply to no recorded run, because a run may still be open. */
 const NEWEST_MARKS = 4;
 const MARKS_MAX = 24;
+const OUTCOMES_MAX = 32;
 
 export class ReleaseLog {
   readonly #extras: ExtraFile;
@@ -113,6 +120,18 @@ export class ReleaseLog {
     if (releases.length > 0) this.#set(name, { ...log, releases });
   }
 
+  /** Adds an outcome. A success matters only after another outcome of its version, so it is not stored otherwise. */
+  addOutcome(name: string, outcome: ReleaseOutcome): void {
+    const log = this.of(name);
+    const isAboutSame = ({ kind, mark }: ReleaseOutcome) =>
+      kind !== "succeeded" &&
+      mark.versions.some(({ version }) => version === outcome.mark.versions[0]?.version);
+    if (outcome.kind === "succeeded" && !log.outcomes.some(isAboutSame)) return;
+    const others = log.outcomes.filter((each) => subjectOf(each) !== subjectOf(outcome));
+    this.#set(name, { ...log, outcomes: [...others, outcome].slice(-OUTCOMES_MAX) });
+    void this.#extras.save();
+  }
+
   /** Adds the mark of a rollback. @param isInUse tells whether an earlier mark still applies to a run. */
   mark(name: string, mark: TakeBack, isInUse: (mark: TakeBack) => boolean): void {
     const log = this.of(name);
@@ -131,4 +150,9 @@ export class ReleaseLog {
     this.#names.delete(oldest);
     this.#extras.set(PREFIX + oldest, undefined);
   }
+}
+
+/** A repeated rollback or success replaces the earlier record, so that repeats do not push out other outcomes. */
+function subjectOf({ kind, hosts, mark: { versions, to, since } }: ReleaseOutcome): string {
+  return JSON.stringify([kind, hosts, versions, to, kind !== "succeeded" && since]);
 }

@@ -1,11 +1,20 @@
 /**
  * The folder `rollback` decides what a rollback does. Its functions are pure: they get what the members have recorded,
- * and ask nobody. This file has that input. take_back.ts chooses what is taken back, and routes.ts where each host
- * goes. deploy-rules.md states the rules for users.
+ * and ask nobody. This file has that input. take_back.ts chooses what is taken back, routes.ts where each host
+ * goes, and guard.ts refuses a plan that is in doubt. deploy-rules.md states the rules for users.
  */
 import { shellWord } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { belongsTo, bestRecord, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
+import {
+  belongsTo,
+  bestRecord,
+  byRevision,
+  isMarkedBy,
+  type KnownRelease,
+  type PastRun,
+  type TakeBack,
+} from "../model/release.ts";
+import type { ReleaseOutcome } from "../model/release_outcome.ts";
 import { hashRevision, isSameRevision, type Revision } from "../model/revision.ts";
 import { versionText } from "../model/run_text.ts";
 import {
@@ -17,11 +26,16 @@ import {
 } from "../model/version_identity.ts";
 import type { HeardRollout } from "../peers/calls.ts";
 
+/** Why a rollback changes nothing, as one sentence. The leader adds what runs now, and what to do. */
+export class Refusal extends Error {}
+
 /** What one member knows about a name. */
 export interface MemberHistory {
   /** The oldest first. */
   readonly runs: readonly PastRun[];
   readonly releases: readonly KnownRelease[];
+  /** Members before version 1.7.0 record none. */
+  readonly outcomes?: readonly ReleaseOutcome[];
   /** The roll-outs that have started a host, also those of leaders that record no releases. */
   readonly heard: readonly HeardRollout[];
   /** The releases that it leads, and that nobody has stopped. A target also tells that of an older leader. */
@@ -41,6 +55,8 @@ export interface ClusterHistory {
   readonly name: string;
   /** The selected members with a handler that have answered. */
   readonly hosts: ReadonlyMap<string, MemberHistory>;
+  /** The selected live members that may have a handler, and have not answered. */
+  readonly unanswered: readonly string[];
   /** The other members that have answered. */
   readonly others: readonly MemberHistory[];
   /** The names of all selected members, also of those that are down. Undefined without a selection. */
@@ -125,6 +141,31 @@ export function concerning(history: ClusterHistory, releases: readonly KnownRele
   const reached = new Set(runs.map((run) => releaseOf(run, releases)));
   return releases.filter((release) =>
     release.isTarget || reached.has(release) || release.targets?.some((member) => selected.has(member))
+  );
+}
+
+/** The releases that a mark takes back on the selected hosts, the oldest first. */
+export function takenBackBy(history: ClusterHistory, mark: TakeBack): KnownRelease[] {
+  return concerning(history, releasesOf(history)).filter((release) =>
+    isMarkedBy(mark, { ...release, intent: "release" })
+  );
+}
+
+/** The run that tells what a host has. */
+export function lastRunOf({ runs }: MemberHistory): PastRun | undefined {
+  return runs.findLast(({ wasCurrent }) => !wasCurrent);
+}
+
+/** True if the release or the host itself says that the host was one of its targets. */
+export function wasTarget(member: string, { releases }: MemberHistory, release: KnownRelease): boolean {
+  return release.targets?.includes(member) ??
+    releases.some(({ revision, isTarget }) => isTarget && isSameRevision(revision, release.revision));
+}
+
+/** True if a release still runs or waits, and nobody has stopped it. */
+export function isRunning({ hosts, others }: ClusterHistory, { revision }: KnownRelease): boolean {
+  return [...hosts.values(), ...others].some(({ running }) =>
+    running.some((each) => isSameRevision(each, revision))
   );
 }
 

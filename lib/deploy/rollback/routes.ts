@@ -2,21 +2,26 @@
 import { listNames } from "../../health/text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
+import { hasSelected, isRollbackOutcome, type ReleaseOutcome } from "../model/release_outcome.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import {
   type ClusterHistory,
-  concerning,
   knows,
+  lastRunOf,
   type MemberHistory,
   quoted,
+  Refusal,
   releaseOf,
   releasesOf,
+  takenBackBy,
 } from "./history.ts";
-import { ASK_FOR_VERSION } from "./take_back.ts";
+import { outcomesOf, rollbacksOf } from "./outcomes.ts";
 
 export interface Routes {
   /** The hosts that must run, each with its version. */
   readonly destinations: ReadonlyMap<string, VersionIdentity>;
+  /** The hosts with a run that the rollback marks, each with the version at which it ends. */
+  readonly concerned: ReadonlyMap<string, VersionIdentity>;
   /** The hosts that must go back, but have no version to go to. */
   readonly stranded: readonly string[];
   /** The targets of the release that no longer know what they have run. */
@@ -35,24 +40,25 @@ interface MarkedHost {
   readonly history: MemberHistory;
   /** True if the rollback marks one of its runs. */
   readonly isConcerned: boolean;
-  /** True if it has begun a marked run since its last unmarked success. */
+  /** The runs that it must leave: those, and the ones that an earlier rollback of the same release has marked. */
+  readonly leaving: ReadonlySet<PastRun>;
+  /** True if it has begun one of them since its last other success. */
   readonly mustReturn: boolean;
-  /** The version of that success, or the one that the user has named. */
+  /** The version that it returns to, or keeps. */
   readonly good: VersionIdentity | undefined;
   /** The version that it keeps, unless it must return. */
   readonly kept: VersionIdentity | undefined;
 }
 
-/** @throws {Error} if no host has a way back, or if the retained value must be replaced and the hosts would differ. */
+/** @throws {Refusal} if no host has a way back, or if the retained value must be replaced and the hosts would differ. */
 export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
-  const releases = releasesOf(history);
-  const hosts = Array.from(history.hosts, ([member, host]) => markHost(member, host, mark, releases));
+  const hosts = markHosts(history, mark);
   const common = agreed(hosts.flatMap(({ good }) => good ?? []));
   const returning = hosts.filter(({ mustReturn }) => mustReturn);
   const stranded = returning.filter(({ good }) => (good ?? common) === undefined);
   const concerned = hosts.filter((host) => host.isConcerned || host.mustReturn);
   const ends = endsOf(concerned.length > 0 ? concerned : hosts, common);
-  if (ends.size === 0) throw noWayBack(mark, endsOf(hosts, undefined));
+  if (ends.size === 0) throw noWayBack(history, mark, endsOf(hosts, undefined));
 
   const all = agreed([...ends.values()]);
   const destinations = endsOf(
@@ -60,17 +66,17 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
     common,
   );
   const main = all ?? byFrequency([...(destinations.size > 0 ? destinations : ends).values()])[0]!;
-  const value = judgeValue(history, mark, hosts, main);
+  const value = judgeValue(history, mark, hosts, main, all !== undefined);
   if (value === "taken-back" && all === undefined && !history.hasOtherTargets) {
-    const differ = `The hosts would go to different versions, and only one can be retained: ${
-      endsText(ends)
-    }`;
-    throw new Error(`${differ}. ${ASK_FOR_VERSION}`);
+    throw new Refusal(
+      `The hosts would go to different versions, and only one can be retained: ${endsText(ends)}`,
+    );
   }
   return {
     destinations,
+    concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned), common),
     stranded: stranded.map(({ member }) => member),
-    forgotten: forgottenHosts(history, mark, concerning(history, releases)),
+    forgotten: forgottenHosts(history, takenBackBy(history, mark)),
     main,
     isAgreed: all !== undefined,
     value,
@@ -79,36 +85,67 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
 
 /** Where the hosts would go if a release failed on all of them, the most common version first. */
 export function fallbacksOf(history: ClusterHistory, mark: TakeBack): VersionIdentity[] {
-  const releases = releasesOf(history);
-  const versions = [...history.hosts].flatMap(([member, host]) =>
-    markHost(member, host, mark, releases).good ?? []
-  );
+  const versions = markHosts(history, mark).flatMap(({ good }) => good ?? []);
   const all = agreed(versions);
   return all === undefined ? byFrequency(versions) : [all];
 }
 
-function markHost(
-  member: string,
-  history: MemberHistory,
-  mark: TakeBack,
-  releases: readonly KnownRelease[],
-): MarkedHost {
-  const marked = markedRuns(history.runs, mark);
-  const runs = history.runs.map((run) => ({ ...run, isTakenBack: run.isTakenBack || marked.has(run) }));
-  const success = runs.findLastIndex(isGoodRun);
-  const run = runs[success];
-  // A host that took no files then has recorded none, but the release tells them.
-  const own = run?.version === undefined
-    ? undefined
-    : identityOf(run.files ? run : releaseOf(run, releases) ?? run);
-  const mustReturn = runs.findLastIndex(({ isTakenBack }) => isTakenBack) > success;
+function markHosts(history: ClusterHistory, mark: TakeBack): MarkedHost[] {
+  const releases = releasesOf(history);
+  const isLeftOver = leftOverTest(history, mark);
+  return Array.from(history.hosts, ([member, host]) => {
+    const marked = markedRuns(host.runs, mark);
+    const leaving = new Set([
+      ...marked,
+      ...host.runs.filter((run) => run.isTakenBack && !isLeftOver(member, run)),
+    ]);
+    const { run, mustReturn } = successBefore(host.runs, leaving);
+    // A host that took no files then has recorded none, but the release tells them.
+    const own = run?.version === undefined
+      ? undefined
+      : identityOf(run.files ? run : releaseOf(run, releases) ?? run);
+    return {
+      member,
+      history: host,
+      isConcerned: marked.size > 0,
+      leaving,
+      mustReturn,
+      good: mark.to ?? own,
+      kept: mustReturn ? undefined : own,
+    };
+  });
+}
+
+/**
+ * The marks of an earlier rollback move no host, unless this rollback repeats that one. Only a recorded rollback tells
+ * which release it was about, so the marks of older leaders still count.
+ * @returns a test for a run that was taken back. It is true if the run's mark moves no host.
+ */
+function leftOverTest(history: ClusterHistory, mark: TakeBack): (member: string, run: PastRun) => boolean {
+  const rollbacks = outcomesOf(history).filter(isRollbackOutcome);
+  const last = takenBackBy(history, mark).at(-1);
+  const repeated = last === undefined ? [] : rollbacksOf(rollbacks, last);
+  return (member, run) => {
+    const hasMarked = (rollback: ReleaseOutcome) =>
+      hasSelected(rollback, member) && isMarkedBy(rollback.mark, run);
+    return rollbacks.some(hasMarked) && !repeated.some(hasMarked);
+  };
+}
+
+/**
+ * What has worked on a host directly before the runs that it must leave. If the host has gone on from a run that was
+ * taken back, it does not return to that one.
+ */
+function successBefore(
+  runs: readonly PastRun[],
+  leaving: ReadonlySet<PastRun>,
+): { readonly run: PastRun | undefined; readonly mustReturn: boolean } {
+  const index = runs.findLastIndex((run) => run.state === "ok" && !leaving.has(run));
+  const later = runs.slice(index + 1);
+  const isDirect = later.length === 0 || leaving.has(later[0]!);
   return {
-    member,
-    history,
-    isConcerned: marked.size > 0,
-    mustReturn,
-    good: mark.to ?? own,
-    kept: mustReturn ? undefined : own,
+    run: isDirect ? runs[index] : runs.findLast((run) => isGoodRun(run) && !leaving.has(run)),
+    mustReturn: later.some((run) => leaving.has(run)),
   };
 }
 
@@ -137,12 +174,10 @@ function endsOf(
 }
 
 /** True if the host needs no run to have this version. */
-function hasVersion(
-  { runs, isCurrent, takesFiles }: MemberHistory,
-  wanted: VersionIdentity | undefined,
-): boolean {
-  const last = identityOf(runs.findLast(({ wasCurrent }) => !wasCurrent) ?? {});
-  return isCurrent && last.version === wanted?.version && (!takesFiles || last.files === wanted.files);
+export function hasVersion(host: MemberHistory, wanted: VersionIdentity | undefined): boolean {
+  const last = identityOf(lastRunOf(host) ?? {});
+  return host.isCurrent && last.version === wanted?.version &&
+    (!host.takesFiles || last.files === wanted.files);
 }
 
 function judgeValue(
@@ -150,14 +185,15 @@ function judgeValue(
   mark: TakeBack,
   hosts: readonly MarkedHost[],
   main: VersionIdentity,
+  isAgreed: boolean,
 ): Routes["value"] {
   if (value === undefined) return "other";
   const hasValue = (version: VersionIdentity | undefined) => version && isCompatible(version, value);
   // An earlier rollback can have marked it, and have ended before it replaced the value.
   const wasMarked = !hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) &&
-    hosts.some(({ history }) =>
+    hosts.some(({ history, leaving }) =>
       history.runs.some((run) =>
-        run.isTakenBack && hasValue(identityOf(run)) &&
+        run.isTakenBack && (isAgreed || leaving.has(run)) && hasValue(identityOf(run)) &&
         !(run.revision && isNewer(value.revision, run.revision))
       )
     );
@@ -166,12 +202,7 @@ function judgeValue(
 }
 
 /** A target that has no run, and no longer knows the release, has lost its records. */
-function forgottenHosts(
-  { hosts }: ClusterHistory,
-  mark: TakeBack,
-  releases: readonly KnownRelease[],
-): string[] {
-  const taken = releases.filter((release) => isMarkedBy(mark, { ...release, intent: "release" }));
+function forgottenHosts({ hosts }: ClusterHistory, taken: readonly KnownRelease[]): string[] {
   const hasForgotten = (member: string, host: MemberHistory) =>
     host.runs.length === 0 && host.isSaved !== undefined &&
     taken.some((release) => !knows(host, release) && (release.targets?.includes(member) ?? !host.isSaved));
@@ -189,14 +220,17 @@ function byFrequency(versions: readonly VersionIdentity[]): VersionIdentity[] {
   return groups.sort((a, b) => b.length - a.length).map(([version]) => version!);
 }
 
-function noWayBack({ versions }: TakeBack, others: ReadonlyMap<string, VersionIdentity>): Error {
+function noWayBack(
+  { unanswered }: ClusterHistory,
+  { versions }: TakeBack,
+  others: ReadonlyMap<string, VersionIdentity>,
+): Refusal {
   const bad = quoted(versions.at(-1)!);
-  return new Error(
+  const who = unanswered.length > 0 ? "No target that answers" : "No target";
+  return new Refusal(
     others.size === 0
-      ? `No target has had a good version before ${bad}. Roll out one with 'serf rollout'`
-      : `The hosts with ${bad} have had no other version, and the others differ: ${
-        endsText(others)
-      }. ${ASK_FOR_VERSION}`,
+      ? `${who} has had a good version before ${bad}`
+      : `The hosts with ${bad} have had no other version, and the others differ: ${endsText(others)}`,
   );
 }
 

@@ -1,8 +1,8 @@
-/** Chooses what a rollback takes back. In doubt, it throws an error that asks the user for a version. */
+/** Chooses what a rollback takes back. In doubt, it throws a `Refusal`. */
 import { listNames } from "../../health/text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { byRevision, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
-import { isSameRevision, type Revision } from "../model/revision.ts";
+import type { Revision } from "../model/revision.ts";
 import {
   distinct,
   identityOf,
@@ -11,9 +11,18 @@ import {
   meantBy,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type ClusterHistory, concerning, quoted, releasesOf } from "./history.ts";
-
-export const ASK_FOR_VERSION = "Add the version that you want as a second argument";
+import {
+  type ClusterHistory,
+  concerning,
+  isRunning,
+  knows,
+  type MemberHistory,
+  quoted,
+  Refusal,
+  releasesOf,
+  wasTarget,
+} from "./history.ts";
+import { outcomeOfRelease, outcomesOf } from "./outcomes.ts";
 
 /** For `serf rollback NAME`: the last release that concerns the hosts, and those that the rollback stops. */
 export function takeBackLast(history: ClusterHistory): TakeBack {
@@ -22,25 +31,46 @@ export function takeBackLast(history: ClusterHistory): TakeBack {
   const last = lastVersion(history, releases);
   checkKnown(history, all, releases.at(-1), last);
   if (!releases.some((release) => isCompatible(identityOf(release), last))) return { versions: [last] };
-  const running = [...history.hosts.values(), ...history.others].flatMap((member) => member.running);
-  const stopped = releases.filter(({ revision }) => running.some((each) => isSameRevision(each, revision)));
+  const stopped = releases.filter((release) => isRunning(history, release));
   return takeBackOf([...stopped, releases.at(-1)!].flatMap((release) => seriesOf(release, releases)));
 }
 
 /**
- * For `-auto-rollback`: the roll-out's own release.
- * @param revision undefined before the release is recorded. The result then has only the earlier releases of its series.
+ * For `-auto-rollback`: the roll-out's own release, and its canaries.
+ * @param revision undefined while the roll-out is planned. The result then has only its canaries.
  */
 export function takeBackOwn(history: ClusterHistory, own: VersionIdentity, revision?: Revision): TakeBack {
-  const releases = concerning(history, releasesOf(history));
-  const previous = releases.findLast((release) =>
-    revision === undefined || isNewer(revision, release.revision)
+  const earlier = releasesBefore(history, revision);
+  const isOwnCanary = (release: KnownRelease) =>
+    isSameIdentity(identityOf(release), own) && isCanary(history, release);
+  const canaries = earlier.slice(earlier.findLastIndex((release) => !isOwnCanary(release)) + 1);
+  return takeBackOf([...canaries, ...revision ? [{ ...own, revision }] : []]);
+}
+
+/** True if an earlier release has brought a version to all its targets, and was no canary of the planned roll-out. */
+export function repeatsRelease(history: ClusterHistory, own: VersionIdentity): boolean {
+  const outcomes = outcomesOf(history);
+  return releasesBefore(history, undefined).some((release) =>
+    isSameIdentity(identityOf(release), own) && !isCanary(history, release) &&
+    (outcomeOfRelease(outcomes, release)?.kind ?? "succeeded") === "succeeded"
   );
-  const isRepeated = previous !== undefined && isSameIdentity(identityOf(previous), own);
-  return takeBackOf([
-    ...isRepeated ? seriesOf(previous, releases) : [],
-    ...revision ? [{ ...own, revision }] : [],
-  ]);
+}
+
+/** @param revision undefined for all releases that have ended. */
+function releasesBefore(history: ClusterHistory, revision: Revision | undefined): KnownRelease[] {
+  return concerning(history, releasesOf(history)).filter((release) =>
+    revision === undefined ? !isRunning(history, release) : isNewer(revision, release.revision)
+  );
+}
+
+/**
+ * True if a release has left out a host that was live then, and is selected now. A live host has heard of the release,
+ * unless it is older than version 1.6.0. A leader of that age does not tell whether it has left out any.
+ */
+function isCanary({ hosts }: ClusterHistory, release: KnownRelease): boolean {
+  const wasLeftOut = ([member, host]: [string, MemberHistory]) =>
+    (knows(host, release) || host.isSaved === undefined) && !wasTarget(member, host, release);
+  return release.isSelection === undefined || release.isSelection && [...hosts].some(wasLeftOut);
 }
 
 /** For `serf rollback NAME VERSION`: all other versions since the first release of that one. */
@@ -60,8 +90,8 @@ export function takeBackTo(history: ClusterHistory, word: string): TakeBack {
   ).filter((run) => run.revision === undefined && run.version !== undefined && !isWanted(run));
   const versions = distinct([...unordered, ...ordered].map(identityOf));
   if (versions.length > 0) return { ...mark, versions };
-  throw new Error(
-    `${quoted(to)} is the newest version, so no way leads back to it. Name an earlier one, or none`,
+  throw new Refusal(
+    `${quoted(to)} is the newest version, so no way leads back to it`,
   );
 }
 
@@ -84,10 +114,10 @@ function versionMeantBy(word: string, versions: readonly VersionIdentity[]): Ver
   if (meant.length === 1) return meant[0]!;
   const list = (some: readonly VersionIdentity[]) => listNames(some.toReversed().map(quoted));
   if (meant.length > 1) {
-    throw new Error(`'${word}' has had different files: ${list(meant)}. Name one of these`);
+    throw new Refusal(`'${word}' has had different files: ${list(meant)}`);
   }
   const known = versions.length === 0 ? "'serf deployed' lists the names" : `They know ${list(versions)}`;
-  throw new Error(`No target has a record of the version '${word}'. ${known}`);
+  throw new Refusal(`No target has a record of the version '${word}'. ${known}`);
 }
 
 /** A release, with those of its version that come directly before it, such as a canary. They count as one. */
@@ -122,16 +152,14 @@ function lastVersion({ name, hosts }: ClusterHistory, releases: readonly KnownRe
   const last = left.find(({ files }) => files) ?? left[0];
   if (last !== undefined && left.every((version) => isCompatible(version, last))) return last;
   if (newest.length > 0) {
-    throw new Error(
-      `Older agents do not tell which is the last release: ${
-        listNames(newest.map(quoted))
-      }. ${ASK_FOR_VERSION}`,
+    throw new Refusal(
+      `Older agents do not tell which is the last release: ${listNames(newest.map(quoted))}`,
     );
   }
-  throw new Error(
+  throw new Refusal(
     [...hosts.values()].some(({ runs }) => runs.length > 0)
-      ? `No member knows a release of '${name}'. ${ASK_FOR_VERSION}`
-      : `No target has a record of '${name}'. 'serf deployed' lists the names`,
+      ? `No member knows a release of '${name}'`
+      : `No target that answers has a record of '${name}'. 'serf deployed' lists the names`,
   );
 }
 
@@ -155,7 +183,7 @@ function checkKnown(
     !known.some((version) => isCompatible(version, identityOf(each)))
   );
   if (unknown === undefined) return;
-  throw new Error(`No member knows the release of ${quoted(identityOf(unknown))}. ${ASK_FOR_VERSION}`);
+  throw new Refusal(`No member knows the release of ${quoted(identityOf(unknown))}`);
 }
 
 /** The runs of the selected hosts that have a revision, the oldest first. */

@@ -141,6 +141,7 @@ export class SurveyAnswers {
     return {
       runs: newest(history.runsOf(name, this.#state.allRuns(name)), 0.55),
       releases: newest(history.releasesOf(name), 0.3),
+      outcomes: fitting(records.releases.of(name).outcomes.toReversed(), RELEASES_BYTES_MAX).reverse(),
       heard: newest(this.#heard.of(name), 0.08),
       running: [...this.#leader.runningReleases(name), ...this.#runningForOlderLeader(name)],
       hasRetained: this.#state.retainedHandlersOf(name).length > 0,

@@ -71,6 +71,7 @@ function historyOf(
     name: "deploy",
     hosts: new Map(Object.entries(hosts).map(([name, host]) => [name, member(...[host].flat())])),
     others: [leader],
+    unanswered: [],
     selected: selected && new Set(selected),
     hasOtherTargets,
     value: value && runsOf(value)[0],
@@ -158,11 +159,11 @@ for (const [title, given, expected] of DECISIONS) {
 // deno-fmt-ignore
 const DOUBTS = [
   ["no host has a way back", { hosts: { a: "v1@10" } }, /^No target has had a good version before v1/],
-  ["no release is known", { hosts: { a: "v1@10:catch-up" } }, /^No member knows a release .* second argument$/],
+  ["no release is known", { hosts: { a: "v1@10:catch-up" } }, /^No member knows a release of /],
   ["a catch-up has no release", { hosts: { a: "v1@10 v2@20 v3@30:catch-up" } }, /^No member knows the release of v3/],
   ["the value has no release", { hosts: { a: "v1@10 v2@20" }, value: "v3@30" }, /^No member knows the release of v3/],
-  ["one value cannot fit all hosts", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30" }, /: v2 on a; v1 on b\. Add /],
-  ["older hosts contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^Older agents do not tell .*: v2 and v3\. Add /],
+  ["one value cannot fit all hosts", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30" }, /: v2 on a; v1 on b$/],
+  ["older hosts contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^Older agents do not tell .*: v2 and v3$/],
   ["the named version is the newest", { hosts: { a: THREE }, word: "v3" }, /^v3 is the newest version/],
   ["the named payload has had two sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30" }, word: "v1" }, /different files: 'v1@cd' and 'v1@ab'/],
 ];

@@ -1,0 +1,62 @@
+/**
+ * Keeps `-keep-files` from putting the files of one payload under another. Each release records which files `-file` has
+ * named, and these belong to its payload. The functions are pure.
+ */
+import { listNames } from "../../health/text.ts";
+import type { Base } from "../files/command_upload.ts";
+import { belongsTo, type KnownRelease } from "../model/release.ts";
+import { identityOf } from "../model/version_identity.ts";
+import { type ClusterHistory, quoted, wasTarget } from "../rollback/history.ts";
+
+/** What the earlier releases of a payload mean for a command with `-keep-files`. */
+export interface PayloadFiles {
+  /** The files that were named for this payload and one of the targets, and that the command does not name. */
+  readonly missing: readonly string[];
+  /** The same for its releases to other hosts. */
+  readonly missingElsewhere: readonly string[];
+  /** The set of the payload, if all targets were meant to get it last. */
+  readonly ownSet: Base | undefined;
+}
+
+/**
+ * @param releases those before the command, the oldest first.
+ * @param named the files that the command names.
+ */
+export function payloadFilesOf(
+  history: ClusterHistory,
+  releases: readonly KnownRelease[],
+  version: string,
+  named: readonly string[],
+): PayloadFiles {
+  const hosts = [...history.hosts];
+  const reached = (release: KnownRelease) =>
+    hosts.filter(([member, host]) => release.isSelection === false || wasTarget(member, host, release))
+      .length;
+  const unnamed = (some: readonly KnownRelease[]) =>
+    [...new Set(some.flatMap(({ namedFiles = [] }) => namedFiles))].filter((name) => !named.includes(name))
+      .sort();
+  const own = releases.filter((release) => release.version === version);
+  const last = releases.findLast((release) => reached(release) > 0);
+  const isForAll = last?.version === version && last.files !== undefined && reached(last) === hosts.length;
+  const holder = isForAll
+    ? hosts.find(([, { runs }]) => runs.some((run) => belongsTo(run, last)))
+    : undefined;
+  return {
+    missing: unnamed(own.filter((release) => reached(release) > 0)),
+    missingElsewhere: unnamed(own.filter((release) => reached(release) === 0)),
+    ownSet: holder && { ...identityOf(last!), holder: holder[0] },
+  };
+}
+
+export function missingFilesText(version: string, missing: readonly string[]): string {
+  const [payload, files] = [quoted({ version, files: "" }), listNames(missing)];
+  const flags = missing.map((name) => `-file=${name}`).join(" ");
+  return `${payload} was sent with its own ${files}, which -keep-files would take from another version. Add ${flags}`;
+}
+
+export function otherFilesWarning(version: string, missing: readonly string[], base: Base): string {
+  const [payload, files] = [quoted({ version, files: "" }), listNames(missing)];
+  return `${payload} was sent to other hosts with its own ${files}. These targets keep their files from ${
+    quoted(base)
+  }`;
+}

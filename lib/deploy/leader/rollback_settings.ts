@@ -1,0 +1,163 @@
+/** Decides what a rollback takes back, and where it goes. In doubt, it tells the user what runs, and what to type. */
+import { attempt } from "../../base/attempt.ts";
+import { errorText } from "../../base/error_text.ts";
+import { listNames } from "../../health/text.ts";
+import { rollbackToCommand } from "../model/advised_command.ts";
+import type { RolloutPlan } from "../model/progress.ts";
+import type { TakeBack } from "../model/release.ts";
+import {
+  type RollbackRequest,
+  type Settings,
+  settingsOf,
+  withMark,
+  withoutForwardOptions,
+} from "../model/request.ts";
+import type { Revision } from "../model/revision.ts";
+import { presentText } from "../model/run_text.ts";
+import { identityOf, labelOf, type VersionIdentity } from "../model/version_identity.ts";
+import { earlierVersions, presentVersions } from "../rollback/alternatives.ts";
+import { checkRoutes } from "../rollback/guard.ts";
+import { type ClusterHistory, quoted, Refusal, releasesOf } from "../rollback/history.ts";
+import { routesOf } from "../rollback/routes.ts";
+import { knownVersions, takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts";
+import { hasWholeSet } from "./file_plan.ts";
+import { Fleet } from "./fleet.ts";
+import { askHistory, payloadOf } from "./histories.ts";
+import type { LeaderContext } from "./leader_context.ts";
+import { findMembers } from "./member_selection.ts";
+
+/** A refusal tries at most this many earlier versions for its advice. */
+const TRIED_MAX = 4;
+
+/**
+ * Stops the roll-outs of the name that have one of these targets; undefined stands for all.
+ * @returns true if it has stopped one.
+ */
+export type StopOthers = (targets: readonly string[] | undefined) => Promise<boolean>;
+
+/** For `serf rollback`. @param plan makes the plan for the settings. @throws {Error} in doubt. */
+export async function planRequestedRollback<Planned>(
+  leader: LeaderContext,
+  request: RollbackRequest,
+  stop: StopOthers,
+  plan: (settings: Settings) => Promise<Planned>,
+): Promise<Planned> {
+  const settings = withoutForwardOptions(settingsOf({ ...request, payload: null }));
+  // The history comes first, because it tells which releases still run.
+  const history = await askForRollback(leader, settings);
+  const hasStopped = await stop(history.selected && [...history.selected]);
+  try {
+    const mark = request.version === undefined ? takeBackLast(history) : takeBackTo(history, request.version);
+    return await plan(await rollbackSettings(leader, settings, history, mark));
+  } catch (cause) {
+    const stopped = hasStopped ? ["The running roll-out is stopped"] : [];
+    const advice = cause instanceof Refusal ? [await adviceAfterRefusal(leader, settings, history)] : [];
+    throw new Error([errorText(cause), ...stopped, ...advice].join(". "), { cause });
+  }
+}
+
+/**
+ * For `-auto-rollback`, which acts on the hosts of its own command.
+ * @param revision that of the release that has failed.
+ * @throws {Error} in doubt.
+ */
+export async function autoRollbackSettings(
+  leader: LeaderContext,
+  forward: Settings,
+  { targets, down, silent, isRepeat }: RolloutPlan,
+  revision: Revision,
+): Promise<Settings> {
+  const own = keepingHosts(withoutForwardOptions(forward), [...targets, ...down, ...silent]);
+  const settings = { ...own, isAutomatic: true };
+  const history = await askForRollback(leader, settings);
+  try {
+    return await rollbackSettings(
+      leader,
+      settings,
+      history,
+      takeBackOwn(history, identityOf(settings), revision),
+    );
+  } catch (cause) {
+    if (!(cause instanceof Refusal) || isRepeat) throw cause;
+    throw new Error(`${cause.message}. ${await adviceAfterRefusal(leader, settings, history)}`, { cause });
+  }
+}
+
+/** Asks all members for their records. @throws {Error} if the selection has no target. */
+async function askForRollback(leader: LeaderContext, settings: Settings): Promise<ClusterHistory> {
+  const fleet = new Fleet(leader.cluster, settings);
+  const members = await findMembers(leader.cluster, fleet, settings, true);
+  if (members.targets.length > 0) return await askHistory(leader, fleet, settings, members);
+  throw new Error(
+    members.warnings[0] ??
+      `No selected member that answers has a handler for 'user:${settings.name}'. Check the name, and 'serf members'`,
+  );
+}
+
+/**
+ * Completes the settings of a rollback with what it takes back, and with the version that most hosts go to.
+ * @throws {Refusal} in doubt.
+ */
+async function rollbackSettings(
+  leader: LeaderContext,
+  settings: Settings,
+  history: ClusterHistory,
+  mark: TakeBack,
+): Promise<Settings> {
+  const routes = routesOf(history, mark);
+  checkRoutes(history, mark, routes, settings.isAutomatic ?? false);
+  const payload = await payloadOf(leader, history, routes.main);
+  return withMark({ ...keepingHosts(settings, history.selected ?? []), ...routes.main, payload }, mark);
+}
+
+/** Keeps these members in the selection. A handler can change their tags, and a rollback must not lose them for that. */
+function keepingHosts(settings: Settings, members: Iterable<string>): Settings {
+  return Object.keys(settings.filterTags).length === 0 ? settings : { ...settings, alsoNodes: [...members] };
+}
+
+/** The sentences that end a refusal: what runs now, and one command to paste. */
+async function adviceAfterRefusal(
+  leader: LeaderContext,
+  settings: Settings,
+  history: ClusterHistory,
+): Promise<string> {
+  const state = presentText(presentVersions(history));
+  if (history.unanswered.length > 0) {
+    const unknown = `What runs on ${listNames(history.unanswered)} is unknown without an answer`;
+    return `${state}. ${unknown}. ${await wayOut(leader, settings, history) ?? "Repeat the rollback later"}`;
+  }
+  const none = "No earlier version is known to work. Roll out one with 'serf rollout'";
+  return `${state}. ${await wayOut(leader, settings, history) ?? none}`;
+}
+
+/** Names the newest earlier version for which a rollback would be accepted. */
+async function wayOut(
+  leader: LeaderContext,
+  settings: Settings,
+  history: ClusterHistory,
+): Promise<string | undefined> {
+  const known = knownVersions(history, releasesOf(history));
+  // The tags of a command can have changed since it has selected its hosts.
+  const selection = settings.alsoNodes ? { filterNodes: settings.alsoNodes, filterTags: {} } : settings;
+  for (const version of earlierVersions(history).slice(0, TRIED_MAX)) {
+    const word = labelOf(version, known);
+    if (!await isAccepted(leader, settings, history, version, word)) continue;
+    return `To go to ${quoted({ version: word, files: "" })}, run: ${
+      rollbackToCommand(settings.name, selection, word)
+    }`;
+  }
+  return undefined;
+}
+
+async function isAccepted(
+  leader: LeaderContext,
+  settings: Settings,
+  history: ClusterHistory,
+  version: VersionIdentity,
+  word: string,
+): Promise<boolean> {
+  const mark = attempt(() => takeBackTo(history, word));
+  const back = mark && await rollbackSettings(leader, settings, history, mark).catch(() => undefined);
+  return back !== undefined &&
+    (version.files === "" || await hasWholeSet(leader.files.search, settings.name, version));
+}
