@@ -109,7 +109,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   explain: {
     type: "string",
     about:
-      "A shell command that shows why the service fails, such as 'journalctl -u web -n 20'. It runs when the check begins to fail.",
+      "A shell command that shows why the service fails, such as 'journalctl -u web -n 20'. It runs while the check fails.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", 'a string such as "journalctl -u web -n 20"');
       return { explain: value };
