@@ -1,6 +1,6 @@
 /** Sends files through the system's own firewalls and queues. */
 import { existing, OURS } from "../lab/binaries.ts";
-import { BridgedHosts } from "../lab/files/bridged_hosts.ts";
+import { TransferHosts } from "../lab/files/transfer_hosts.ts";
 import { CAN_MAKE_NETWORKS } from "../lab/network/network_lab.ts";
 import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
 import { equal, match, ok } from "../support/assert.ts";
@@ -13,7 +13,7 @@ const OLDER = existing(releasedSerf(RELEASES["1.5.0"]));
 function test(name: string, binaries, run) {
   const ignore = !CAN_MAKE_NETWORKS || !existing("/usr/sbin/nft") || binaries.includes(undefined);
   Deno.test(`files: ${name}`, { ignore }, async () => {
-    await using hosts = await BridgedHosts.create(binaries.length);
+    await using hosts = await TransferHosts.create(binaries.length);
     await hosts.startAgents(binaries);
     const rollOut = async (megabytes: number) => {
       await hosts.run(0, `head -c ${megabytes * MB} /dev/urandom > app`);

@@ -1,6 +1,6 @@
 /** Times `serf rollout -file` from the start of the command to its end, beside scp and another executable. */
 import { existing } from "../../../tests/lab/binaries.ts";
-import { BridgedHosts } from "../../../tests/lab/files/bridged_hosts.ts";
+import { TransferHosts } from "../../../tests/lab/files/transfer_hosts.ts";
 import { SSHD } from "../rollout_speed/ansible.ts";
 import { secondsOf } from "../rollout_speed/comparison.ts";
 import { markdownTable, median, reported } from "../tables.ts";
@@ -42,7 +42,7 @@ export async function measureHosts(
   other: string | undefined,
   rounds: number,
 ): Promise<string> {
-  await using hosts = await BridgedHosts.create(TARGETS_MAX + 1);
+  await using hosts = await TransferHosts.create(TARGETS_MAX + 1);
   if (existing(SSHD) !== undefined) await startSshServers(hosts);
   const rows = [];
   for (const each of CASES) {
@@ -70,7 +70,7 @@ export async function measureHosts(
   return markdownTable([...head, ...other === undefined ? [] : ["time / other", "CPU / other"]], rows);
 }
 
-async function timeScp(hosts: BridgedHosts, { targets }: Case): Promise<string> {
+async function timeScp(hosts: TransferHosts, { targets }: Case): Promise<string> {
   if (existing(SSHD) === undefined) return "no `sshd`";
   const seconds = await secondsOf(() => copyWithScp(hosts, "app", targets));
   await hosts.run(0, "rm copied");
@@ -97,7 +97,7 @@ function ratiosOf(ours: readonly Sample[], theirs: readonly Sample[]): string[] 
   );
 }
 
-async function rollOut(hosts: BridgedHosts, binary: string, { megabytes, targets }: Case): Promise<Sample> {
+async function rollOut(hosts: TransferHosts, binary: string, { megabytes, targets }: Case): Promise<Sample> {
   await hosts.startAgents(Array(targets + 1).fill(binary));
   const before = hosts.agents.map(({ pid }) => usageOf(pid));
   const [sentBytes, suspicions] = [await hosts.linkBytes(0, "tx"), await hosts.suspicions()];

@@ -1,9 +1,9 @@
 /** Copies a file with scp from host 0 to the others. */
-import type { BridgedHosts } from "../../../tests/lab/files/bridged_hosts.ts";
+import type { TransferHosts } from "../../../tests/lab/files/transfer_hosts.ts";
 import { eventually, PATIENCE_MS } from "../../../tests/lab/agents.ts";
 import { SSHD } from "../rollout_speed/ansible.ts";
 
-export async function startSshServers(hosts: BridgedHosts): Promise<void> {
+export async function startSshServers(hosts: TransferHosts): Promise<void> {
   await hosts.run(
     0,
     `mkdir -p /run/sshd; for key in host_key user_key; do ssh-keygen -q -t ed25519 -N '' -f $key; done
@@ -24,7 +24,7 @@ export async function startSshServers(hosts: BridgedHosts): Promise<void> {
 }
 
 /** One host after the other gets the file `copied`. */
-export async function copyWithScp(hosts: BridgedHosts, file: string, targets: number): Promise<void> {
+export async function copyWithScp(hosts: TransferHosts, file: string, targets: number): Promise<void> {
   const options = "-q -F none -i user_key -o UserKnownHostsFile=known_hosts";
   for (let host = 1; host <= targets; host++) {
     await hosts.run(0, `scp ${options} ${file} ${hosts.addressOf(host)}:$PWD/copied`);

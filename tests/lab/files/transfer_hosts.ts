@@ -14,7 +14,7 @@ const COMMAND_MS_MAX = 900_000;
 /** The number of a host, or the namespace with the bridge. */
 type Namespace = number | typeof BRIDGE;
 
-export class BridgedHosts {
+export class TransferHosts {
   readonly size: number;
   /** The working directory of all commands. */
   readonly directory: string = Deno.makeTempDirSync({ prefix: "serf-hosts-" });
@@ -23,8 +23,8 @@ export class BridgedHosts {
   readonly #servers: Deno.ChildProcess[] = [];
   readonly #namespaces = new NetworkNamespaces();
 
-  static async create(size: number): Promise<BridgedHosts> {
-    const hosts = new BridgedHosts(size);
+  static async create(size: number): Promise<TransferHosts> {
+    const hosts = new TransferHosts(size);
     try {
       await hosts.#connect();
     } catch (error) {
