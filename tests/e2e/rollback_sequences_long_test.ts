@@ -140,7 +140,7 @@ testFleet(
     plant("nobuild", a, b);
     await fleet.type("rollout -retain deploy fix", 1);
     for (const { directory } of [a, b]) await Deno.remove(`${directory}/nobuild`);
-    const advice = (await fleet.type("rollback deploy", 1)).trim().split("\n").at(-1).trim();
+    const advice = (await fleet.type("rollback deploy", 1)).trim().split("run: ").at(-1);
     await fleet.assertRuns("v1 bad", "v1 bad");
     await fleet.assertRetained("bad");
     match(advice, /^serf rollback .*deploy v1$/);

@@ -77,9 +77,9 @@ export function leftBy({ runs, before }: Act): Version[] {
   });
 }
 
-/** The words after `serf rollback`, if the last line of the output is such a command. */
+/** The words after `serf rollback`, if the last line of the output ends with such a command. */
 export function adviceOf({ output }: Act): string[] | undefined {
-  const words = /^\s*serf rollback (.*)$/.exec(output.at(-1) ?? "")?.[1];
+  const words = /run: serf rollback (.*)$/.exec(output.at(-1) ?? "")?.[1];
   return words?.split(" ").map((word) => word.replaceAll("'", ""));
 }
 

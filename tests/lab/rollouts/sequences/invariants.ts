@@ -231,7 +231,9 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
       .map(({ host, version }) => `the advised command gives ${host} the given-up ${version.text}`);
   }
   if (order.kind !== "rollback" || !isRefused(act) || adviceOf(act) !== undefined) return;
-  if (!/no earlier version has worked/i.test(act.output.join(" "))) return yield "the refusal has no advice";
+  if (!/No earlier version is known to work/.test(act.output.at(-1)!)) {
+    return yield "the refusal has no advice";
+  }
   const live = liveHosts(act.before).filter(([host]) => act.selected.includes(host));
   const oldestRank = Math.min(...live.flatMap(([, { version }]) => version ? past.rankOf(version) : []));
   const isGood = (version: Version) =>

@@ -128,9 +128,9 @@ export class Player {
     const retained = await this.#retained();
     const isBehind = ({ isUp, runs, payloads }: Host) =>
       isUp && (payloads.at(-1) !== retained || runs.at(-1)?.outcome !== "ok");
+    // A rollback can retain the same payload anew, and an event retains without a word.
     const mayRetain = isOrder(step) &&
-      (step.kind === "rollback" || step.flags.includes("-auto-rollback") ||
-        this.#commands.at(-1)!.exitCode !== 1 && step.flags.includes("-retain"));
+      (step.kind !== "rollout" || this.#commands.at(-1)!.output.some((line) => line.endsWith(". Retained")));
     const hasBooted = ["join", "up", "forget"].includes(step.kind);
     const mayCatchUp = retained !== undefined && (hasBooted || mayRetain && this.#hosts.some(isBehind));
     let quietMs = world.nowMs + (mayCatchUp ? CATCH_UP_MS : hasBooted ? JOIN_MS : SETTLE_MS);
