@@ -21,28 +21,14 @@ export const DEPLOY_HANDLERS = {
 
   async rollout(session, request) {
     const upload = session.upload?.isOver ? undefined : session.upload;
-<<<<<<< HEAD
     if (upload?.isDryRun && !request.dryRun) throw new Error("the files were sent for a dry run");
+    const sent = { ...request, namedFiles: upload?.names };
     if (request.keepFiles) {
       const named = upload ?? beginUpload(session, request);
-      return await plan(session, request.dryRun, (deployments) => deployments.plan(request, named));
-=======
-    const namedFiles = upload?.names;
-    if (request.keepFiles) {
-      const named = upload ?? beginUpload(session);
-      return await plan(
-        session,
-        request.dryRun,
-        (deployments) => deployments.plan({ ...request, namedFiles }, named),
-      );
->>>>>>> 6684fc7c (Record how releases end, and refuse a rollback that is in doubt)
+      return await plan(session, request.dryRun, (deployments) => deployments.plan(sent, named));
     }
     const files = await upload?.finish(request.name, versionOf(request.payload));
-    return await plan(
-      session,
-      request.dryRun,
-      (deployments) => deployments.plan({ ...request, files, namedFiles }),
-    );
+    return await plan(session, request.dryRun, (deployments) => deployments.plan({ ...sent, files }));
   },
 
   rollback: (session, request) =>
