@@ -1,5 +1,6 @@
 /** Removes directories in which a handler may have left anything: links, mounts, and entries of other users. */
 import { attempt } from "../../base/attempt.ts";
+import { MOUNT_TABLE_PATH, mountPointsIn } from "../../base/mount_table.ts";
 import { systemErrorText } from "../go_errors.ts";
 import { lstatOrUndefined } from "./file_writing.ts";
 import { isOwn, PRIVATE_DIRECTORY_MODE } from "./private_directory.ts";
@@ -13,13 +14,12 @@ export async function removeTree(path: string): Promise<void> {
   const info = await lstatOrUndefined(Deno, path);
   if (!info?.isDirectory) return await removeEntry(path, false);
   const directory = await Deno.realPath(path);
-  await removeExcept(directory, await mountPointsIn(directory));
+  await removeExcept(directory, await findMountPoints(directory));
 }
 
 /** For the end of a process, and a directory that no handler has got. It stays if Linux has a mount point there. */
 export function removeTreeNow(path: string): void {
-  const directory = `${Deno.realPathSync(path)}/`;
-  if (mountTable()?.some((point) => `${point}/`.startsWith(directory))) return;
+  if (mountPointsIn(Deno.realPathSync(path), readMountTable() ?? "").length > 0) return;
   Deno.removeSync(path, { recursive: true });
 }
 
@@ -56,18 +56,18 @@ async function removeEntry(path: string, recursive: boolean): Promise<void> {
   }
 }
 
-/** The mount points in and below a directory. The list can have others too. @param directory has no links. */
-async function mountPointsIn(directory: string): Promise<string[]> {
+/** @param directory has no links. */
+async function findMountPoints(directory: string): Promise<string[]> {
   // Windows mounts a volume with a junction, which counts as a link.
   if (Deno.build.os === "windows") return [];
-  return mountTable() ?? await otherDevicesIn(directory, (await Deno.stat(`${directory}/..`)).dev);
+  const table = readMountTable();
+  if (table !== undefined) return mountPointsIn(directory, table);
+  return await otherDevicesIn(directory, (await Deno.stat(`${directory}/..`)).dev);
 }
 
-/** All mount points, on Linux. Only this table shows a bind mount of the same file system. See proc_pid_mountinfo(5). */
-function mountTable(): string[] | undefined {
-  const lines = attempt(() => Deno.readTextFileSync("/proc/self/mountinfo"))?.split("\n");
-  const unescape = (_: string, octal: string) => String.fromCharCode(parseInt(octal, 8));
-  return lines?.flatMap((line) => line.split(" ")[4]?.replace(/\\([0-7]{3})/g, unescape) ?? []);
+/** Undefined on other systems than Linux. */
+function readMountTable(): string | undefined {
+  return attempt(() => Deno.readTextFileSync(MOUNT_TABLE_PATH));
 }
 
 async function otherDevicesIn(directory: string, device: number): Promise<string[]> {
