@@ -6,9 +6,10 @@ import { CORPUS } from "./corpus.ts";
 import { parseSeed } from "../lab/arguments.ts";
 import { parseCommand } from "./main.ts";
 import { runTask } from "./worker.ts";
+import { sized } from "../support/size.ts";
 
-Deno.test("campaign: 40 fixed seeds pass", () => {
-  for (let seed = 1; seed <= 40; seed++) {
+Deno.test("campaign: fixed seeds pass", () => {
+  for (let seed = 1; seed <= 12; seed++) {
     const { checks } = runSeed(seed, {}, CORPUS);
     ok(checks > 100, `seed ${seed}: ${checks} checks`);
   }
@@ -19,7 +20,9 @@ Deno.test("campaign: an event does not run again when its restarted sender passe
 });
 
 Deno.test("campaign: the trace hash depends on the seed only", () => {
-  for (const seed of [11, 12, 13]) equal(runSeed(seed, {}, CORPUS).hash, runSeed(seed, {}, CORPUS).hash);
+  for (const seed of sized([11], [11, 12, 13])) {
+    equal(runSeed(seed, {}, CORPUS).hash, runSeed(seed, {}, CORPUS).hash);
+  }
   notEqual(runSeed(11, {}, CORPUS).hash, runSeed(12, {}, CORPUS).hash);
 });
 

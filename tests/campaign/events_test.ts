@@ -4,6 +4,7 @@ import { CASES } from "../lab/events/cases.ts";
 import { deploy, EDGES } from "../lab/events/edges.ts";
 import { runEvents } from "../lab/events/random_run.ts";
 import { EventWorld } from "../lab/events/world.ts";
+import { seeds } from "../support/size.ts";
 
 for (const { name, play } of CASES) {
   Deno.test(`events: all arrive once and in order when ${name}`, () => {
@@ -24,8 +25,8 @@ for (const { name, older = 0, missed = 0, play } of EDGES) {
   });
 }
 
-Deno.test("events: 20 random runs keep the promise", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+Deno.test("events: random runs keep the promise", () => {
+  for (const seed of seeds(8, 20)) {
     const { breaches, deliveries } = runEvents(seed);
     deepEqual(breaches, [], `deno run -A scripts/check/events.ts --seed ${seed}`);
     ok(deliveries > 0);

@@ -2,10 +2,20 @@
  * The claims of the papers at sizes that take minutes: `deno task paper`. evidence.md has the complete
  * tables.
  */
-import { ok } from "../support/assert.ts";
+import { equal, ok } from "../support/assert.ts";
 import { convergenceTimes, PUBLISHED_CONVERGENCE } from "../lab/paper/dissemination.ts";
 import { CONFIGURATIONS, runInterval } from "../lab/paper/interval.ts";
-import { loadAtRest } from "../lab/paper/swim.ts";
+import { firstDetections, loadAtRest } from "../lab/paper/swim.ts";
+
+Deno.test("SWIM section 3: on average, a crash is first detected after 1.58 protocol periods", () => {
+  const MEMBERS = 64;
+  const periods = firstDetections(1, MEMBERS, 1_000);
+  equal(periods.length, 1_000);
+  const mean = periods.reduce((sum, period) => sum + period) / periods.length;
+  const expected = Math.E / (Math.E - 1);
+  ok(Math.abs(mean / expected - 1) <= 0.05, `${mean}, expected ${expected}`);
+  ok(Math.max(...periods) <= 2 * MEMBERS - 1);
+});
 
 Deno.test("SWIM section 5: the load of a member is the same among 16 and 4 096 members, within 2 %", () => {
   const few = loadAtRest(1, 16, 5).packets;

@@ -5,10 +5,14 @@
  */
 import { ok } from "../support/assert.ts";
 import { CONFIGURATIONS, type IntervalOutcome, runInterval } from "../lab/paper/interval.ts";
+import { sized } from "../support/size.ts";
+
+/** The parts of Lifeguard. Only the full size also runs each of them alone. */
+const PARTS = sized([], ["LHA-Probe", "LHA-Suspicion", "Buddy System"]);
 
 function outcomes(members: number, slow: number): Record<string, IntervalOutcome> {
   return Object.fromEntries(
-    Object.entries(CONFIGURATIONS).map(([name, options]) => [
+    ["SWIM", "Lifeguard", ...PARTS].map((name) => [
       name,
       runInterval({
         seed: 1,
@@ -17,7 +21,7 @@ function outcomes(members: number, slow: number): Record<string, IntervalOutcome
         blockedMs: 16_384,
         runningMs: 1_024,
         durationMs: 120_000,
-        options: { suspicionMult: 5, compression: false, ...options },
+        options: { suspicionMult: 5, compression: false, ...CONFIGURATIONS[name] },
       }),
     ]),
   );
@@ -30,14 +34,13 @@ Deno.test("Lifeguard section V: when 8 of 32 members block, Lifeguard prevents 9
   const lifeguard = rows["Lifeguard"]!;
   ok(swim.falsePositives > 1_000 && swim.atHealthy > 100, `there is something to prevent: ${seen}`);
   for (const count of ["falsePositives", "atHealthy"] as const) {
-    const [probe, suspicion, buddy] = ["LHA-Probe", "LHA-Suspicion", "Buddy System"].map((name) =>
-      rows[name]![count]
-    );
+    ok(lifeguard[count] <= swim[count] * 0.02, `all together leave at most 2 %: ${seen}`);
+    if (PARTS.length === 0) continue;
+    const [probe, suspicion, buddy] = PARTS.map((name) => rows[name]![count]);
     ok(probe! < swim[count] / 2, `LHA-Probe alone prevents most: ${seen}`);
     ok(suspicion! < swim[count] / 2, `LHA-Suspicion alone prevents most: ${seen}`);
     ok(Math.abs(buddy! / swim[count] - 1) < 0.1, `the Buddy System alone changes little: ${seen}`);
-    ok(lifeguard[count] <= swim[count] * 0.02, `all together leave at most 2 %: ${seen}`);
-    ok(lifeguard[count] < Math.min(probe!, suspicion!), `and less than any alone: ${seen}`);
+    ok(lifeguard[count] < Math.min(probe!, suspicion!), `all together leave less than any alone: ${seen}`);
   }
   ok(lifeguard.messages <= swim.messages * 1.106, `it costs no more messages than published: ${seen}`);
   ok(lifeguard.bytes <= swim.bytes * 0.98, `and no more bytes: ${seen}`);

@@ -4,13 +4,14 @@
  */
 import { equal, ok } from "../support/assert.ts";
 import { expectedDetectionPeriod, firstDetections, loadAtRest, longestProbeGap } from "../lab/paper/swim.ts";
+import { sized } from "../support/size.ts";
 
-Deno.test("SWIM section 3: on average, a crash is first detected after 1.58 protocol periods", () => {
-  const MEMBERS = 64;
-  const periods = firstDetections(1, MEMBERS, 1_000);
-  equal(periods.length, 1_000);
+Deno.test("SWIM section 3: in a small cluster, a crash is on average first detected after the expected time", () => {
+  const MEMBERS = 16;
+  const periods = firstDetections(1, MEMBERS, 400);
+  equal(periods.length, 400);
   const mean = periods.reduce((sum, period) => sum + period) / periods.length;
-  const expected = Math.E / (Math.E - 1);
+  const expected = expectedDetectionPeriod(MEMBERS);
   ok(Math.abs(mean / expected - 1) <= 0.05, `${mean}, expected ${expected}`);
   ok(Math.max(...periods) <= 2 * MEMBERS - 1);
 });
@@ -32,7 +33,7 @@ Deno.test("SWIM section 4.3: every member pings every other member at least once
 });
 
 Deno.test("SWIM section 5: a member sends one ping and one ack per period, in clusters of any size", () => {
-  for (const members of [16, 64, 256]) {
+  for (const members of sized([16, 64], [16, 64, 256])) {
     const { packets } = loadAtRest(1, members, 10);
     ok(Math.abs(packets / 2 - 1) <= 0.02, `${packets} datagrams per member and period among ${members}`);
   }

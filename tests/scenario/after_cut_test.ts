@@ -1,8 +1,9 @@
 /** What members report after a cut, and about members that they have not heard of. See catch_up.ts. */
 import { equal, ok } from "../support/assert.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
+import { seeds } from "../support/size.ts";
 
-const SEEDS = Array.from({ length: 20 }, (_, index) => index + 1);
+const SEEDS = seeds(3, 20);
 
 /** Restarts nodes, so that they forget what they have heard. They join the first node. */
 function restart(cluster: SerfCluster, nodes: readonly SerfCluster["nodes"][number][]): void {
@@ -105,7 +106,7 @@ Deno.test("return: a host has the address of a crashed one, and the name of a me
 });
 
 Deno.test("join: nine agents that start at the same time and join two of them know each other within 6 s", () => {
-  for (let seed = 1; seed <= 60; seed++) {
+  for (const seed of seeds(20, 60)) {
     const cluster = new SerfCluster({ seed, size: 9 });
     cluster.startAll();
     for (const [index, node] of cluster.nodes.entries()) {

@@ -7,6 +7,7 @@ import { ANY_HOST, CutKind, type LinkConditions } from "../../lib/sim/faults.ts"
 import type { MemberlistLife } from "../../lib/sim/memberlist_life.ts";
 import { dead } from "../unit/memberlist/fakes.ts";
 import { memberlistCluster, type SimCluster } from "../../lib/sim/sim_cluster.ts";
+import { seeds, sized } from "../support/size.ts";
 
 type Cluster = SimCluster<MemberlistLife>;
 
@@ -25,9 +26,9 @@ function restingCluster(seed: number, size: number, conditions: Partial<LinkCond
  * Kills the second member in each of several clusters.
  * @returns the longest time until all members have reported it.
  */
-function detectionMs(size: number, seeds: number, withNetwork = false): number {
+function detectionMs(size: number, count: number, withNetwork = false): number {
   let mostMs = 0;
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (let seed = 1; seed <= count; seed++) {
     const cluster = restingCluster(seed, size);
     const victim = cluster.node(1);
     const crash = withNetwork ? () => victim.crashWithNetwork() : undefined;
@@ -41,8 +42,8 @@ function detectionMs(size: number, seeds: number, withNetwork = false): number {
 }
 
 Deno.test("cluster: death watch: all other members report a killed process within three seconds", () => {
-  for (const [size, seeds] of [[2, 10], [3, 10], [10, 20]] as const) {
-    const mostMs = detectionMs(size, seeds);
+  for (const [size, count] of [[2, 10], [3, 10], [10, 20]] as const) {
+    const mostMs = detectionMs(size, count);
     ok(mostMs >= 2_500 && mostMs < 3_000, `${size} members: ${mostMs} ms`);
   }
 });
@@ -54,8 +55,10 @@ Deno.test("cluster: death watch: all other members report a killed container wit
 });
 
 Deno.test("cluster: death watch: a process that returns within 2.4 seconds is not reported", () => {
+  // The seed also gives the time for which the process is down.
+  const allSeeds = Array.from({ length: 24 }, (_, index) => index + 1);
   for (const size of [2, 3, 10]) {
-    for (let seed = 1; seed <= 24; seed++) {
+    for (const seed of sized([1, 12, 23, 24], allSeeds)) {
       const cluster = restingCluster(seed, size);
       const node = cluster.node(1);
       node.crashAndRestart(seed * 100, () => {
@@ -68,7 +71,7 @@ Deno.test("cluster: death watch: a process that returns within 2.4 seconds is no
 });
 
 Deno.test("cluster: death watch: a member that is shut down and restarted after 3.5 seconds is not reported", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(6, 20)) {
     const cluster = restingCluster(seed, 10);
     const node = cluster.node(1);
     node.shutdown();
@@ -126,7 +129,7 @@ Deno.test("cluster: death watch: no member is reported when a middlebox or a fir
 });
 
 Deno.test("cluster: death watch: a member whose gateway closes and refuses all connections for a moment reports no failure", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(6, 20)) {
     const cluster = restingCluster(seed, 10);
     const lonely = cluster.node(0);
     const { faults, clock } = cluster.world;
@@ -182,8 +185,8 @@ function removeForwarder(cluster: Cluster, isSidecar: boolean): void {
 }
 
 Deno.test("cluster: death watch: a member whose forwarder is away for 3 seconds is not reported", () => {
-  for (const [size, seeds] of [[2, 5], [3, 5], [10, 10], [50, 2]] as const) {
-    for (let seed = 1; seed <= seeds; seed++) {
+  for (const [size, count] of [[2, 5], [3, 5], [10, sized(3, 10)], [50, sized(1, 2)]] as const) {
+    for (let seed = 1; seed <= count; seed++) {
       const cluster = restingCluster(seed, size);
       removeForwarder(cluster, false);
       equal(cluster.countEvents("leave"), 0, `${size} members, seed ${seed}`);

@@ -6,6 +6,7 @@ import { createLogMessage, encodeLogMessage } from "../../lib/serf/event_log/log
 import { ANY_HOST } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
+import { seeds } from "../support/size.ts";
 
 const SIZE = 10;
 
@@ -127,7 +128,7 @@ for (const aheadBy of [0n, 10n ** 9n]) {
 }
 
 Deno.test("direct events: after a merge, members get the other side's last events before new ones displace them", () => {
-  for (let seed = 1; seed <= 15; seed++) {
+  for (const seed of seeds(3, 15)) {
     const cluster = new SerfCluster({ seed, size: SIZE, traced: false });
     const { nodes } = cluster;
     cluster.startAll();

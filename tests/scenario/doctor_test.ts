@@ -7,9 +7,10 @@ import type { Reporter } from "../../lib/agent/diagnosis/reporter.ts";
 import type { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import type { Diagnosis, Finding } from "../../lib/health/finding.ts";
+import { seeds, sized } from "../support/size.ts";
 
 const MEMBERS = 50;
-const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+const SEEDS = seeds(1, 10);
 
 /** Forms a cluster, and runs the doctor at `n0`. @param crashed the number of members that end before that. */
 async function findingsOf(
@@ -69,11 +70,11 @@ async function diagnosisOf(cluster: SerfCluster, agent: DiagnosingAgent, seed: n
   return diagnosis;
 }
 
-Deno.test("cluster: the doctor finds nothing among 50 healthy members, with ten seeds", async () => {
+Deno.test("cluster: the doctor finds nothing among 50 healthy members", async () => {
   for (const seed of SEEDS) deepEqual(await findingsOf(seed, {}), []);
 });
 
-Deno.test("cluster: the doctor blames the network, and no member, for 5 % packet loss, with ten seeds", async () => {
+Deno.test("cluster: the doctor blames the network, and no member, for 5 % packet loss", async () => {
   for (const seed of SEEDS) {
     for (const { code, text } of await findingsOf(seed, { lossRatio: 0.05 })) {
       deepEqual([code, text.split(":")[0]], ["packet-loss", "Packets between most members are lost"]);
@@ -95,10 +96,11 @@ Deno.test("cluster: the doctor names the host or the link that loses packets, an
 });
 
 Deno.test("cluster: the doctor blames only members that are gone, also if these are many", async () => {
-  const findings = await findingsOf(1, {}, 100, 40);
+  const [size, crashed] = sized([30, 12], [100, 40]);
+  const findings = await findingsOf(1, {}, size, crashed);
   const blamed = findings.flatMap(({ members }) => members);
   ok(blamed.length > 0);
-  deepEqual(blamed.filter((name) => Number(name.slice(1)) < 60), []);
+  deepEqual(blamed.filter((name) => Number(name.slice(1)) < size - crashed), []);
 });
 
 Deno.test("cluster: with long round trips, the doctor names the profile and no blocked port", async () => {

@@ -7,6 +7,7 @@ import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 import { formed } from "../support/simulated_queries.ts";
+import { sized } from "../support/size.ts";
 
 const random = new SeededRandom(1);
 
@@ -26,7 +27,7 @@ const floods: [string, (i: number) => LamportTime][] = [
   ["many Lamport times", (i) => BigInt(100 + i)],
 ];
 
-for (const [what, lTimeOf] of floods) {
+for (const [what, lTimeOf] of sized(floods.slice(0, 1), floods)) {
   Deno.test(`serf: after a flood of events with ${what}, events of other members are delivered, and push/pulls succeed`, () => {
     const cluster = formed(1, 3);
     const [a, b] = cluster.nodes;

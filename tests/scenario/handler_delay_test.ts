@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { EventOutlet } from "../../lib/agent/event_outlet.ts";
 import { serfCluster } from "../unit/serf/serf_world.ts";
+import { seeds } from "../support/size.ts";
 
 interface Delivery {
   readonly atMs: number;
@@ -34,7 +35,7 @@ function restingCluster(size: number, seed: number) {
 }
 
 Deno.test("handlers run on all other members within 2.7 seconds of a crash", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(5, 20)) {
     const { cluster, deliveries, clock } = restingCluster(10, seed);
     const crashMs = clock.nowMs();
     cluster.node(1).crash();

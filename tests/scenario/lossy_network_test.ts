@@ -1,6 +1,7 @@
 import { equal, ok } from "../support/assert.ts";
 import type { LinkConditions } from "../../lib/sim/faults.ts";
 import { memberlistCluster } from "../../lib/sim/sim_cluster.ts";
+import { seeds } from "../support/size.ts";
 
 /**
  * Runs a formed cluster for two minutes under `conditions`, then crashes a node. All others must report it.
@@ -27,7 +28,7 @@ function endures(seed: number, size: number, conditions: Partial<LinkConditions>
 }
 
 Deno.test("cluster: loss: with 25 % packet loss, at most one member reports a healthy node as failed, and all report a crash", () => {
-  for (const seed of [1, 2, 3, 4, 5]) {
+  for (const seed of seeds(2, 5)) {
     const { counters, nodes } = endures(seed, 16, { lossRatio: 0.25 }, 1);
     ok(counters.packetsLost > 1000, `${counters.packetsLost} lost`);
     ok(counters.segmentsLost > 20, `${counters.segmentsLost} resent`);

@@ -4,6 +4,7 @@ import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
+import { sized } from "../support/size.ts";
 
 const NO_BYTES = new Uint8Array(0);
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
@@ -185,10 +186,11 @@ function flapsAround(seed: number, refutableDeaths: boolean): number {
 Deno.test("reported as serf#185, serf#223: a half-reachable host does not make other members flap", () => {
   let doubted = 0;
   let believed = 0;
-  for (const seed of [4, 5, 6]) {
+  const chosenSeeds = sized([4], [4, 5, 6]);
+  for (const seed of chosenSeeds) {
     doubted += flapsAround(seed, true);
     believed += flapsAround(seed, false);
   }
-  ok(believed >= 10, `${believed} flaps where it is believed`);
+  ok(believed >= 10 / 3 * chosenSeeds.length, `${believed} flaps where it is believed`);
   equal(doubted, 0);
 });

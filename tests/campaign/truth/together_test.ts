@@ -1,8 +1,9 @@
 import { deepEqual } from "../../support/assert.ts";
 import { assertCeilings, ceilingOf, SMALL } from "./ceilings.ts";
+import { sized } from "../../support/size.ts";
 
 Deno.test("truth: while all stories overlap, no kind of wrong report is above its ceiling", () => {
-  assertCeilings(SMALL, 1, 12);
+  assertCeilings(SMALL, 1, sized(3, 12));
 });
 
 Deno.test("truth: a ceiling is a quantile of the binomial distribution", () => {

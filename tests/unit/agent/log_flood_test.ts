@@ -16,6 +16,7 @@ import { encodeQuery, encodeQueryResponse } from "../../../lib/serf/queries/quer
 import { encodeRelay } from "../../../lib/serf/queries/relay_message.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { FakePlatform, pass } from "./fake_platform.ts";
+import { longTest } from "../../support/size.ts";
 
 const MESSAGES = 20_000;
 /** The maximum size of the log in bytes, at level TRACE. */
@@ -126,8 +127,12 @@ const FLOODS: Readonly<Record<string, Forge>> = {
   "messages that end early": (writer, i) => writer.byte(i % 14).byte(0x86).byte(0xa4),
 };
 
+/** The floods that take seconds each. */
+const SLOW_FLOODS = /^members that join|^queries ./;
+
 for (const [what, forge] of Object.entries(FLOODS)) {
-  Deno.test(`log: ${MESSAGES} messages leave a small log: ${what}`, async () => {
+  const test = SLOW_FLOODS.test(what) ? longTest : Deno.test;
+  test(`log: ${MESSAGES} messages leave a small log: ${what}`, async () => {
     const bytes = await loggedBytes(forge);
     ok(bytes < BYTES_MAX, `${bytes} bytes`);
   });

@@ -2,6 +2,7 @@
 import { deepEqual, ok } from "../../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { ROOT } from "../../lab/root.ts";
+import { sized } from "../../support/size.ts";
 
 /** What a program imports, and the file that it gets. */
 const ENTRIES = { "serf-agent": "mod.ts", "serf-agent/testing": "testing.ts" };
@@ -67,8 +68,8 @@ Deno.test("library: each exported name has an example that runs", async () => {
       PATIENCE_MS,
       () => Deno.stat(`${directory}/rpc.sock`).catch(() => false),
     );
-    // Users' own settings are often less strict than those of this repository.
-    await deno("check", "--quiet", "--no-config", "--unstable-net", ...files);
+    // The compiler takes many seconds. Users' own settings are often less strict than those of this repository.
+    if (sized(false, true)) await deno("check", "--quiet", "--no-config", "--unstable-net", ...files);
     const all = `${directory}/all.ts`;
     await Deno.writeTextFile(all, files.map((file) => `await import("file://${file}");\n`).join(""));
     await deno("run", "--quiet", "--no-config", "--unstable-net", "-A", all);

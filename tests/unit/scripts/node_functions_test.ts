@@ -2,8 +2,9 @@ import { LIBRARY } from "../../../scripts/build/declarations.ts";
 import { findMissingFunctions } from "../../../scripts/build/npm/node_functions.ts";
 import { ROOT } from "../../lab/root.ts";
 import { deepEqual } from "../../support/assert.ts";
+import { longTest } from "../../support/size.ts";
 
-Deno.test("the library can reach no function that Node.js 20.15 lacks", () => {
+longTest("the library can reach no function that Node.js 20.15 lacks", () => {
   deepEqual(findMissingFunctions(ROOT, LIBRARY), []);
 });
 

@@ -9,6 +9,7 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
 import { alive, FakeStream, FakeTransport, pushPull, RecordingDelegate, suspect } from "../fakes.ts";
 import type { LocalNode } from "../../../../lib/memberlist/state/node_state.ts";
+import { longTest } from "../../../support/size.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 
@@ -39,7 +40,9 @@ Deno.test("full node table: a new node replaces nodes that never answered a ping
   const f = fixture();
   f.forge("forged", NODES_MAX + 10_000);
   ok(f.memberlist.nodeCount <= NODES_MAX);
+  ok(f.memberlist.sizes.broadcasts <= NODES_MAX, `${f.memberlist.sizes.broadcasts} messages are queued`);
   f.add("newcomer");
+  ok(f.memberlist.sizes.broadcasts <= NODES_MAX, "messages about removed nodes do not fill the memory");
   ok(f.memberlist.node("newcomer") !== undefined);
   ok(f.memberlist.node("real") !== undefined, "it has answered");
   equal(f.memberlist.node("me"), f.memberlist.local);
@@ -52,29 +55,24 @@ Deno.test("full node table: a new node replaces nodes that never answered a ping
   equal(evicted.length, f.memberlist.counters.nodesEvicted);
 });
 
-Deno.test("full node table: messages about removed nodes do not fill the memory", () => {
-  const f = fixture();
-  f.forge("forged", NODES_MAX + 10_000);
-  ok(f.memberlist.sizes.broadcasts <= NODES_MAX, `${f.memberlist.sizes.broadcasts} messages are queued`);
-  f.add("newcomer");
-  ok(f.memberlist.sizes.broadcasts <= NODES_MAX);
-});
+longTest(
+  "full node table: a flood of forged nodes evicts at most 25 % of the real nodes that were not pinged yet",
+  () => {
+    const f = fixture();
+    const real = Array.from({ length: 100 }, (_, i) => `known-${i}`);
+    const newcomers = Array.from({ length: 100 }, (_, i) => `newcomer-${i}`);
+    real.forEach(f.add);
+    f.forge("a", NODES_MAX);
+    newcomers.forEach(f.add);
+    f.forge("b", NODES_MAX / 10);
+    for (const names of [real, newcomers]) {
+      const left = names.filter((name) => f.memberlist.node(name) !== undefined).length;
+      ok(left >= 75, `${left} of 100 are left`);
+    }
+  },
+);
 
-Deno.test("full node table: a flood of forged nodes evicts at most 25 % of the real nodes that were not pinged yet", () => {
-  const f = fixture();
-  const real = Array.from({ length: 100 }, (_, i) => `known-${i}`);
-  const newcomers = Array.from({ length: 100 }, (_, i) => `newcomer-${i}`);
-  real.forEach(f.add);
-  f.forge("a", NODES_MAX);
-  newcomers.forEach(f.add);
-  f.forge("b", NODES_MAX / 10);
-  for (const names of [real, newcomers]) {
-    const left = names.filter((name) => f.memberlist.node(name) !== undefined).length;
-    ok(left >= 75, `${left} of 100 are left`);
-  }
-});
-
-Deno.test("full node table: the eviction of a node ends its suspicion", () => {
+longTest("full node table: the eviction of a node ends its suspicion", () => {
   const f = fixture();
   f.forge("forged", NODES_MAX - 2);
   for (const node of f.memberlist.nodes) (node as LocalNode).hasAnswered = node.name !== "forged0";
@@ -87,20 +85,23 @@ Deno.test("full node table: the eviction of a node ends its suspicion", () => {
   equal(f.delegate.take().filter((event) => event.startsWith("leave")).length, 0);
 });
 
-Deno.test("full node table: if all nodes have answered, new nodes are refused, and the table is searched once per second", () => {
-  const f = fixture();
-  f.forge("n", NODES_MAX - 2);
-  for (const node of f.memberlist.nodes) (node as LocalNode).hasAnswered = true;
-  f.add("late");
-  (f.memberlist.node("n7") as LocalNode).hasAnswered = false;
-  f.add("late");
-  equal(f.memberlist.node("late"), undefined);
-  equal(f.memberlist.counters.nodesRefused, 2);
-  equal(f.logger.matching("all its nodes have answered").length, 1);
-  f.clock.runFor(1_000);
-  f.add("late");
-  ok(f.memberlist.node("late") !== undefined);
-});
+longTest(
+  "full node table: if all nodes have answered, new nodes are refused, and the table is searched once per second",
+  () => {
+    const f = fixture();
+    f.forge("n", NODES_MAX - 2);
+    for (const node of f.memberlist.nodes) (node as LocalNode).hasAnswered = true;
+    f.add("late");
+    (f.memberlist.node("n7") as LocalNode).hasAnswered = false;
+    f.add("late");
+    equal(f.memberlist.node("late"), undefined);
+    equal(f.memberlist.counters.nodesRefused, 2);
+    equal(f.logger.matching("all its nodes have answered").length, 1);
+    f.clock.runFor(1_000);
+    f.add("late");
+    ok(f.memberlist.node("late") !== undefined);
+  },
+);
 
 Deno.test("full node table: a node that has answered still counts as answered when its address changes to the v4-mapped form", () => {
   const f = fixture();

@@ -2,7 +2,7 @@ import { deepEqual } from "../../../support/assert.ts";
 import type { UserEvent } from "../../../../lib/serf/events.ts";
 import { UserCoalescer } from "../../../../lib/serf/events/user_coalescer.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { ascii } from "../fakes.ts";
+import { encodeText } from "../../../../lib/base/byte_text.ts";
 
 function fixture() {
   const clock = new SimClock();
@@ -11,7 +11,13 @@ function fixture() {
     heard.push(`${event.name}@${event.lTime}:${event.payload!.length}`);
   });
   const tell = (name: string, lTime: number | bigint, coalesce = true, payload = "") => {
-    const event: UserEvent = { type: "user", lTime: BigInt(lTime), name, payload: ascii(payload), coalesce };
+    const event: UserEvent = {
+      type: "user",
+      lTime: BigInt(lTime),
+      name,
+      payload: encodeText(payload),
+      coalesce,
+    };
     coalescer.onEvent(event);
   };
   return { clock, heard, coalescer, tell };
@@ -84,7 +90,7 @@ Deno.test("UserCoalescer delivers numbered events in the order of sending, also 
       type: "user",
       lTime: BigInt(index + 1),
       name,
-      payload: ascii(""),
+      payload: encodeText(""),
       coalesce: true,
       id,
     });

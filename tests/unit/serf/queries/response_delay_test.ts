@@ -3,6 +3,7 @@ import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { ResponseDelay } from "../../../../lib/serf/queries/response_delay.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SerfCluster } from "../../../../lib/sim/serf_cluster.ts";
+import { longTest } from "../../../support/size.ts";
 
 /** Returns the delays of `count` responses in a cluster of `members` members. */
 function answersMs(members: number, timeoutMs: number, count = 200): { timesMs: number[]; clock: SimClock } {
@@ -55,27 +56,30 @@ Deno.test("ResponseDelay: when 256 answers wait, all are sent; stop() drops the 
   deepEqual([answered, clock.armedCount], [256, 0]);
 });
 
-Deno.test("queries: if 600 members answer a query at the same time, no ack or response is lost in the receiver's socket buffer", () => {
-  const cluster = new SerfCluster({ seed: 1, size: 600, checked: false, traced: false }, () => ({
-    onQuery: (query) => query.respond(new Uint8Array(20)),
-  }));
-  cluster.formAtOnce();
-  cluster.runFor(10_000);
-  const origin = cluster.node(0);
-  // The time to read one packet. Other packets wait in the socket's buffer, and are dropped if the buffer is full.
-  origin.process.busyMs = 0.05;
-  let acks = 0;
-  let answers = 0;
-  const params = {
-    filterNodes: [],
-    filterTags: new Map(),
-    requestAck: true,
-    relayFactor: 0,
-    timeoutMs: 0,
-  };
-  const sink = { onAck: () => acks++, onResponse: () => answers++, onDone: () => {} };
-  origin.life.serf.query("all", new Uint8Array(0), params, sink);
-  cluster.runFor(3000);
-  deepEqual([acks, answers], [600, 600]);
-  equal(cluster.world.network.counters.packetsOverflowed, 0);
-});
+longTest(
+  "queries: if 600 members answer a query at the same time, no ack or response is lost in the receiver's socket buffer",
+  () => {
+    const cluster = new SerfCluster({ seed: 1, size: 600, checked: false, traced: false }, () => ({
+      onQuery: (query) => query.respond(new Uint8Array(20)),
+    }));
+    cluster.formAtOnce();
+    cluster.runFor(10_000);
+    const origin = cluster.node(0);
+    // The time to read one packet. Other packets wait in the socket's buffer, and are dropped if the buffer is full.
+    origin.process.busyMs = 0.05;
+    let acks = 0;
+    let answers = 0;
+    const params = {
+      filterNodes: [],
+      filterTags: new Map(),
+      requestAck: true,
+      relayFactor: 0,
+      timeoutMs: 0,
+    };
+    const sink = { onAck: () => acks++, onResponse: () => answers++, onDone: () => {} };
+    origin.life.serf.query("all", new Uint8Array(0), params, sink);
+    cluster.runFor(3000);
+    deepEqual([acks, answers], [600, 600]);
+    equal(cluster.world.network.counters.packetsOverflowed, 0);
+  },
+);

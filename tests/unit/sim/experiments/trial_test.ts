@@ -2,6 +2,7 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { resolveScenario, type Scenario } from "../../../../lib/sim/experiments/scenario.ts";
 import { Trial, type TrialProgress } from "../../../../lib/sim/experiments/trial.ts";
 import { describeReach, type TrialReport } from "../../../../lib/sim/experiments/trial_report.ts";
+import { sized } from "../../../support/size.ts";
 
 function runTrial(overrides: Partial<Scenario>): { report: TrialReport; steps: TrialProgress[] } {
   const run = new Trial(resolveScenario(overrides)).run();
@@ -45,14 +46,15 @@ Deno.test("Trial: one member joins a large cluster, and all member lists become 
   deepEqual([...new Set(steps.map(({ phase }) => phase))], ["forming", "joining", "running"]);
 });
 
-Deno.test("Trial: a hundred events per second fill the event queues of a cluster that gossips them", () => {
-  const { event } = runTrial({ nodes: 36, kill: 0, events: 1_000, durationMs: 10_000 }).report.queues;
+Deno.test("Trial: many events per second fill the event queues of a cluster that gossips them", () => {
+  const [events, durationMs] = sized([100, 5_000], [1_000, 10_000]);
+  const { event } = runTrial({ nodes: 36, kill: 0, events, durationMs }).report.queues;
   ok(event.max > 1 && event.mean > 0 && event.mean < event.max, JSON.stringify(event));
 });
 
 Deno.test("Trial: the report depends on the scenario and its seed only", () => {
   const scenario = {
-    nodes: 55,
+    nodes: sized(20, 55),
     durationMs: 8_000,
     lossRatio: 0.2,
     slow: 2,

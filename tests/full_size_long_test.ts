@@ -1,0 +1,7 @@
+/** Runs the tests of `deno task ok` that have two sizes, at their full size. */
+import { ROOT } from "./lab/root.ts";
+import { useFullSize } from "./support/size.ts";
+import { importTests, suiteFiles, usesSizes } from "./support/suites.ts";
+
+useFullSize();
+await importTests(suiteFiles().filter((file) => usesSizes(Deno.readTextFileSync(`${ROOT}/tests/${file}`))));
