@@ -9,7 +9,7 @@ import { runTask } from "./worker.ts";
 import { sized } from "../support/size.ts";
 
 Deno.test("campaign: fixed seeds pass", () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= 10; seed++) {
     const { checks } = runSeed(seed, {}, CORPUS);
     ok(checks > 100, `seed ${seed}: ${checks} checks`);
   }

@@ -9,6 +9,7 @@ import type { SimNode } from "../../lib/sim/sim_node.ts";
 import { encodeCompound } from "../../lib/wire/compound.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 import { answering, ask, formed, payloadText } from "../support/simulated_queries.ts";
+import { sized } from "../support/size.ts";
 
 const names = (node: SimNode<SerfLife>) => node.life.userEvents.map(({ name }) => name);
 
@@ -30,7 +31,8 @@ Deno.test("serf: five events and five queries in quick succession arrive in this
 });
 
 Deno.test("serf: a burst of events just before a leave reaches all members, once", () => {
-  for (const [size, count, bytes, limitMs] of [[3, 100, 400, 0], [10, 500, 460, 0], [40, 300, 40, 120_000]]) {
+  const bursts = [[3, 100, 400, 0], [10, 500, 460, 0], [40, 300, 40, 120_000]];
+  for (const [size, count, bytes, limitMs] of sized(bursts.slice(0, 2), bursts)) {
     const cluster = formed(21, size!);
     const sender = cluster.node(0);
     for (let i = 0; i < count!; i++) sender.life.serf.userEvent(`${i}`, new Uint8Array(bytes!), false);

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { EventOutlet } from "../../lib/agent/event_outlet.ts";
 import { serfCluster } from "../unit/serf/serf_world.ts";
-import { seeds } from "../support/size.ts";
+import { seeds, sized } from "../support/size.ts";
 
 interface Delivery {
   readonly atMs: number;
@@ -48,15 +48,16 @@ Deno.test("handlers run on all other members within 2.7 seconds of a crash", () 
 });
 
 Deno.test("members that crash together are one event for nearly all handlers", () => {
+  const clusters = sized(4, 10);
   let events = 0;
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= clusters; seed++) {
     const { cluster, deliveries } = restingCluster(12, seed);
     for (const index of [3, 4, 5, 6]) cluster.node(index).crash();
     cluster.runFor(60_000);
     equal(deliveries.flatMap(({ members }) => members).length, 4 * 8, "each failure is delivered once");
     events += deliveries.length;
   }
-  ok(events <= 1.1 * 8 * 10, `${events} events in 10 clusters, for 8 handlers each`);
+  ok(events <= 1.1 * 8 * clusters, `${events} events in ${clusters} clusters, for 8 handlers each`);
 });
 
 Deno.test("handlers learn of a crash, and then of the return, even if it follows within a second", () => {

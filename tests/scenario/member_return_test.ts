@@ -3,9 +3,10 @@ import { equal, ok } from "../support/assert.ts";
 import { PROFILES } from "../../lib/memberlist/options.ts";
 import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
+import { seeds } from "../support/size.ts";
 
 Deno.test("return: a member is cured of a wrong advertised address, and crashes 60 s later: all report a failure, not a leave", () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (const seed of seeds(4, 30)) {
     const cluster: SerfCluster = new SerfCluster({ seed, size: 9 }, ({ name, lives }) => ({
       memberlist: PROFILES.local,
       advertise: name === "n8" && lives === 1 ? cluster.world.address(99) : undefined,
@@ -56,7 +57,7 @@ Deno.test("force-leave: a member that misses the refutation of a running member 
 
 for (const loss of [0, 0.05]) {
   Deno.test(`leave: half of ten members leave at once, with ${100 * loss} % packet loss: the others report leaves, and no failure`, () => {
-    for (let seed = 1; seed <= 30; seed++) {
+    for (const seed of seeds(6, 30)) {
       const cluster = new SerfCluster({ seed, size: 10 });
       cluster.formAtOnce();
       cluster.runFor(2_000);

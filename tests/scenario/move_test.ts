@@ -6,6 +6,7 @@ import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import type { SimNode } from "../../lib/sim/sim_node.ts";
 import type { AddressFamily } from "../../lib/base/address.ts";
+import { seeds, sized } from "../support/size.ts";
 
 type Member = SimNode<SerfLife>;
 
@@ -43,7 +44,7 @@ function otherFailures(cluster: SerfCluster, ...moved: Member[]): number {
   return moved.reduce((count, { name }) => count - cluster.countEvents("member-failed", name), all);
 }
 
-for (const size of [2, 3, 10, 100]) {
+for (const size of sized([2, 3, 10], [2, 3, 10, 100])) {
   Deno.test(`move: among ${size} members, a member that crashed is listed at its new address within 3 s`, () => {
     let seed = size;
     for (const downMs of [300, 1_000, 3_000, 10_000]) {
@@ -70,7 +71,7 @@ for (const size of [2, 3, 10, 100]) {
 }
 
 Deno.test("move: a lossy network does not give the name of a running member to another host", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(8, 20)) {
     const cluster = running(seed, 3 + seed % 8);
     cluster.world.faults.setEverywhere({ lossRatio: 0.2 });
     const first = cluster.node(1);
@@ -213,7 +214,7 @@ function startAtBoth(cluster: SerfCluster, member: Member, to: Address): void {
 
 for (const size of [2, 3, 6, 20]) {
   Deno.test(`move: among ${size} members, a member that still answers at its old address is no second agent`, () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (const seed of seeds(3, 10)) {
       const cluster = running(seed, size);
       const member = cluster.node(size - 1);
       const { address } = member;

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { ask } from "../support/simulated_queries.ts";
+import { sized } from "../support/size.ts";
 
 /** In a cluster of this size, events travel by gossip. */
 const GOSSIPING = 33;
@@ -35,7 +36,7 @@ Deno.test("packet size: a burst of events loses packets in a tunnel with an MTU 
 });
 
 Deno.test("packet size: no packet of events, queries or responses is larger than the option says", () => {
-  for (let bytes = 576; bytes <= 1_400; bytes += 103) {
+  for (let bytes = 576; bytes <= 1_400; bytes += sized(309, 103)) {
     const size = bytes % 2 === 0 ? 6 : GOSSIPING;
     const cluster = behindTunnel(bytes, bytes, size);
     deepEqual(burst(cluster), Array(size).fill(40), `${bytes} bytes`);

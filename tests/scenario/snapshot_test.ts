@@ -3,6 +3,7 @@ import { LogLevel } from "../../lib/base/ports.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { SimDisk } from "../../lib/sim/sim_storage.ts";
+import { seeds } from "../support/size.ts";
 
 /** A cluster in which each node has a snapshot on its own disk. */
 function snapshotCluster(seed: number, size: number, rejoinAfterLeave = false) {
@@ -172,7 +173,7 @@ Deno.test("serf: snapshot: a node that cannot reach any member logs that, and ru
 });
 
 Deno.test("serf: snapshot: nodes that all restart at the same time form one cluster", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(5, 20)) {
     const { cluster } = snapshotCluster(seed, 8);
     cluster.form();
     cluster.runFor(5000);

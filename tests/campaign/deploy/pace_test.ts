@@ -2,6 +2,7 @@
 import { CutKind } from "../../../lib/sim/faults.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { CHECK, Fleet, HANDLER, startLed } from "./fleet.ts";
+import { longTest } from "../../support/size.ts";
 
 const HANGS = () => ({ ms: 36_000_000, outcome: "works" });
 
@@ -83,7 +84,7 @@ Deno.test("Two names take turns if they drain one service, and run at once other
   match(`${exitCode} ${fault}`, /^1 Gave up after -wait=1m0s for the roll-out of 'deploy v1'/);
 });
 
-Deno.test("A lease holds in a fleet too large for its renewals, and ends soon after its leader", async () => {
+longTest("A lease holds in a fleet too large for its renewals, and ends soon after its leader", async () => {
   const [fleet, leader, h1, ...others] = await startLed(
     70,
     (all) => all.map((host) => host.configure({ checks: [] })),

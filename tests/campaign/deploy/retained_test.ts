@@ -2,6 +2,7 @@
 import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { bytesOf, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
+import { seeds, sized } from "../../support/size.ts";
 
 async function startFleet(started = 3): Promise<[Fleet, FleetHost, FleetHost, FleetHost]> {
   const fleet = await new Fleet(3).start(started);
@@ -105,7 +106,9 @@ Deno.test("Names and payloads have limits, and of two full tables the newest val
   await rejects(send(a, "x".repeat(257)), /name exceeds the limit of 256 bytes/);
   await rejects(send(a, "x", "x".repeat(9_216)), /exceeds configured limit/);
   for (let i = 0; i < 512; i++) {
-    await fleet.until(send(i % 2 === 0 ? a : b, `name ${i}`, "x".repeat(9_000))).then(() => fleet.pass(50));
+    await fleet.until(send(i % 2 === 0 ? a : b, `name ${i}`, "x".repeat(sized(10, 9_000)))).then(() =>
+      fleet.pass(50)
+    );
   }
   await rejects(send(a, "one more"), /has 256 retained values, which is the limit/);
   await fleet.until(a.agent.join([b.ip], false));
@@ -158,7 +161,7 @@ Deno.test("Malformed requests and entries of another member change nothing", asy
 });
 
 Deno.test("Hosts that start together do not take each other's tables for that of the cluster", async () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (const seed of seeds(1, 5)) {
     const fleet = await new Fleet(8, seed).start(6);
     const [a] = fleet.hosts as [FleetHost];
     const late = fleet.hosts.slice(3);
