@@ -180,6 +180,11 @@ export class Deployments implements RunAdmitter {
     return this.#deployer.admit(event, handlers, isRestored);
   }
 
+  /** See {@linkcode Deployer.forget}. */
+  forget(name: string, command: string): Promise<boolean> {
+    return this.#deployer.forget(name, command);
+  }
+
   /** A reload has replaced the handlers. */
   onReplaced(): void {
     this.#warnOfHandlers();

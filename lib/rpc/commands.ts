@@ -249,6 +249,13 @@ export const RPC_COMMANDS = {
     request: record({ name: ["Name", text], member: ["Member", text] }),
     ...json(async () => (await import("../deploy/model/inventory.ts")).RUN_LOG),
   },
+  /** For `serf app`. The reply is false if the handler with this command has not run for the name. */
+  "deployed-forget": {
+    role: "admin",
+    since: "1.7.0",
+    request: record({ name: ["Name", text], command: ["Command", text] }),
+    ...JSON_FLAG,
+  },
   "retained": {
     role: "guest",
     since: "1.3.0",

@@ -54,6 +54,8 @@ export const DEPLOY_HANDLERS = {
   "deployed-log": async ({ context }, { member, name }) =>
     await (await context.backend.deployments.survey()).log(member, name),
 
+  "deployed-forget": ({ context }, { name, command }) => context.backend.deployments.forget(name, command),
+
   retained: ({ context }) => ({ values: context.backend.deployments.retained.list() }),
 
   async retain({ context }, { name, payload }) {

@@ -63,7 +63,7 @@ export interface RpcBackend {
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
   /** `drain` takes services out, all without a target, or gives them back. It returns what the user should know. */
   readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
-  readonly deployments: Pick<Deployments, "plan" | "planRollback" | "rollout" | "survey"> & {
+  readonly deployments: Pick<Deployments, "forget" | "plan" | "planRollback" | "rollout" | "survey"> & {
     readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
     readonly files: Pick<Deployments["files"], "upload">;
   };

@@ -37,6 +37,7 @@ const EXPECTED: Readonly<Record<Role, readonly string[]>> = {
     "upload-begin",
   ],
   admin: [
+    "deployed-forget",
     "drain",
     "drain-services",
     "force-leave",
