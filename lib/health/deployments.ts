@@ -49,8 +49,12 @@ export const DEPLOYMENT_FIELDS = {
     listOf(INSTALLATION),
     "Up to 16 names that have run here. Missing for none, and before version 1.6.0.",
   ),
-  /** This field and the next two exist only for some seconds after a diagnosis has asked for them. */
+  /** This field and the next three exist only for some seconds after a diagnosis has asked for them. */
   keptSets: described(listOf(KEPT_SET), "The files of the retained versions, and of the way back."),
+  unremovedCopies: described(
+    listOf(objectOf({ path: TEXT, failure: FAILURE })),
+    "The directories of handlers' files that the agent cannot delete. Missing for none.",
+  ),
   freeBytes: described(NUMBER, "The room on the disk of the snapshot."),
   diskBytes: described(NUMBER, "The size of that disk."),
   unhandled: described(

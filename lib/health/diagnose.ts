@@ -44,6 +44,7 @@ import {
   vanishedServices,
 } from "./rules/setup_slips.ts";
 import { rejections } from "./rules/rejections.ts";
+import { unremovedFiles } from "./rules/unremoved_files.ts";
 import { lostFiles, lostWaysBack, missingFiles } from "./rules/missing_files.ts";
 
 /**
@@ -90,6 +91,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   closedCopies,
   missingFiles,
   lostFiles,
+  unremovedFiles,
   misspeltHandlers,
   handlers,
   lostEvents,

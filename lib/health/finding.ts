@@ -31,6 +31,7 @@ export const FINDING_CODES = [
   "encryption-not-enforced",
   "events-missed",
   "files-exhausted",
+  "files-left",
   "files-missing",
   "handler-failed",
   "handler-missing",

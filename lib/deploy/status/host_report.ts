@@ -18,7 +18,7 @@ import { begunRuns, isSameVersion } from "../records/record.ts";
 const NAMES_MAX = 16;
 const SERVICES_MAX = 8;
 
-export type DiskReport = Pick<DeploymentReport, "keptSets" | "freeBytes" | "diskBytes">;
+export type DiskReport = Pick<DeploymentReport, "keptSets" | "unremovedCopies" | "freeBytes" | "diskBytes">;
 
 export class HostReport {
   readonly #host: Host;
@@ -55,7 +55,12 @@ export class HostReport {
   /** Looks for the kept files, and for the room on the disk. */
   async inspectDisk(): Promise<DiskReport> {
     const keptSets = (await Promise.all(this.#names.map((name) => this.#keptSets(name)))).flat();
-    return { ...keptSets.length > 0 && { keptSets }, ...await this.#room() };
+    const unremovedCopies = await this.#host.files.sets?.directory.unremoved() ?? [];
+    return {
+      ...keptSets.length > 0 && { keptSets },
+      ...unremovedCopies.length > 0 && { unremovedCopies },
+      ...await this.#room(),
+    };
   }
 
   get #names(): string[] {

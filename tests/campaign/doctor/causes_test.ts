@@ -173,3 +173,15 @@ visit(
     deepEqual([findings, remarks.map(({ code }) => code)], [[], ["handler-recovered"]]);
   },
 );
+
+visit("a copy of the files that cannot be deleted", webHosts(2, WITH_FILES), async (world, _lb, w1) => {
+  const { disk } = w1.largeFiles;
+  disk.removalFault = "it is a mount point";
+  await retainFiles(world, "v1");
+  const { text, evidence } = await onlyFinding(world, "files-left w1");
+  match(text, /cannot delete what a handler has left in \/files\/copy-\w{8}\.$/);
+  match(evidence, /inner: it is a mount point\.$/);
+  for (const name of disk.files.keys()) if (name.includes("/")) disk.files.delete(name);
+  await world.pass(30_000);
+  deepEqual((await diagnosis(world)).findings, []);
+});

@@ -25,7 +25,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
     unknownNames.service configWarnings.place unboundCopies.service unhandled undeployed failedRuns.repeat
     undeployedServices.service undeployedServices.name awaitedFiles.name advertisedBridge
     installations.name installations.services installations.failure.version keptSets.name keptSets.version
-    keptSets.files silentNames.name lastReload.keys handlers.event handlers.failedEvent
+    keptSets.files unremovedCopies.path silentNames.name lastReload.keys handlers.event handlers.failedEvent
     handlers.unresolved.event`,
   "diagnose": `findings.code findings.text findings.evidence findings.advice findings.members links.to
     links.address links.tcpError unchecked notes drained remarks.text remarks.members
