@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { attempt } from "../base/attempt.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
+import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError, type Process } from "./app.ts";
 import { ENV_FILE, notesOnEnvFile, parseEnvFile } from "./env_file.ts";
@@ -224,11 +225,16 @@ async function run(
 }
 
 /** Archives and builds can make read-only directories. A version stays while `serf app run` has a lock on it. */
-async function removeTree(path: string, { platform }: StepContext): Promise<void> {
+async function removeTree(path: string, { caller, platform }: StepContext): Promise<void> {
+  if (!exists(path)) return;
+  const [mountPoint] = mountPointsIn(Deno.realPathSync(path), Deno.readTextFileSync(MOUNT_TABLE_PATH));
+  if (mountPoint !== undefined) {
+    return caller.say(`${path} is not deleted, because ${mountPoint} is a mount point. Unmount it`);
+  }
   // A version that is half deleted must not count as built.
   const remove = 'rm -f "$0/record.json"; chmod -fR u+rwX "$0"; rm -rf "$0"';
   const locked = `flock --nonblock --conflict-exit-code=0 ${quote(path)} sh -c ${quote(remove)} ${
     quote(path)
   }`;
-  if (exists(path)) await outputOf(locked, platform);
+  await outputOf(locked, platform);
 }
