@@ -43,7 +43,8 @@ function adviceFor({ state, unit }: ToldProcess, hosts: string): string {
     case "killed":
       return advise`Find what kills it on ${hosts}. \`journalctl -k\` tells whether the host lacks memory.`;
     case "exited":
-      return advise`Remove the cause that its log on ${hosts} shows. systemd starts the process again by itself.`;
+      return advise`Remove the cause that its log on ${hosts} shows. ` +
+        advise`If the process does not return by itself then, run \`systemctl restart ${unit}\`.`;
     default:
       return advise`The process runs on ${hosts}, so look for the cause in its log, and in what it needs. ` +
         advise`If it hangs, run \`systemctl restart ${unit}\`.`;
