@@ -125,11 +125,12 @@ async function takenPort(web1: BootedDebian, web2: BootedDebian): Promise<void> 
   await untilCalm(web1);
 }
 
-async function repairedRollback(web1: BootedDebian): Promise<void> {
-  await web1.run(OCCUPY);
+/** The leader goes last, so the roll-out stops at the first host. */
+async function repairedRollback(web1: BootedDebian, web2: BootedDebian): Promise<void> {
+  await web2.run(OCCUPY);
   await failure(web1, `${ROLLOUT} -auto-rollback -check-timeout=15s shop v3`);
   await untilFinding(web1, /Address already in use/);
-  await web1.run("systemctl stop other");
+  await web2.run("systemctl stop other");
   await untilCalm(web1);
 }
 

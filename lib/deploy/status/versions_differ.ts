@@ -5,6 +5,7 @@ import type { Finding } from "../../health/finding.ts";
 import { durationText, listNames } from "../../health/text.ts";
 import { rolloutCommand } from "../model/advised_command.ts";
 import type { Deployed, Deployment } from "../model/inventory.ts";
+import { identityOf, isCompatible } from "../model/version_identity.ts";
 
 /** A canary may run this long without a warning. */
 const CANARY_MS = 600_000;
@@ -25,8 +26,32 @@ export function versionsDiffer(
       name === deployment.name && (end === undefined || ageMs < CANARY_MS && mayBeCanary(deployment))
     );
   const explained = new Set(findings.map(({ deployment }) => deployment));
-  return deployments.filter((deployment) => !explained.has(deployment.name) && !isRolledOut(deployment))
-    .flatMap(findingOf).slice(0, FINDINGS_MAX);
+  return deployments.filter(({ name }) => !explained.has(name)).flatMap((deployment) =>
+    unfinishedRollback(deployment, rollouts) ?? (isRolledOut(deployment) ? [] : findingOf(deployment))
+  ).slice(0, FINDINGS_MAX);
+}
+
+/** A rollback has failed before it reached all hosts. Nobody has wanted this difference, so it is no canary. */
+function unfinishedRollback(
+  { name, runs, lastRelease }: Deployment,
+  rollouts: Deployed["rollouts"],
+): Finding | undefined {
+  if (!lastRelease?.isTakenBack) return undefined;
+  const [last] = rollouts.filter((each) => each.name === name).sort((a, b) => a.ageMs - b.ageMs);
+  const end = last?.rollback === undefined ? last?.autoRollback?.end : last.end;
+  const isRunning = rollouts.some((each) => each.name === name && each.end === undefined);
+  const members = runs.filter((group) => group.version !== undefined && !group.hasNotBegun)
+    .filter((group) => isCompatible(identityOf(group), identityOf(lastRelease)))
+    .flatMap((group) => group.members).sort();
+  if (isRunning || end === undefined || end.exitCode === 0 || members.length === 0) return undefined;
+  return {
+    code: "versions-differ",
+    severity: "warning",
+    text: `The rollback of \`${name}\` has not reached ${listNames(members)}.`,
+    evidence: [`'${lastRelease.version}' was taken back, but still runs there.`],
+    advice: advise`Finish the rollback: \`${rollbackCommand(name)}\`.`,
+    members,
+  };
 }
 
 /** False if the last release was cut, or has ended and was meant for all hosts. Then nobody has wanted a difference. */

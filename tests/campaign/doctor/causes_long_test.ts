@@ -264,6 +264,21 @@ visit(
   },
 );
 
+visit(
+  "a host that an automatic rollback has not reached is a warning at once, also after the repair of the other",
+  webHosts(2),
+  async (world, lb, ...hosts) => {
+    await retain(world, "v1");
+    hosts[1].application.doomed.add("web");
+    equal((await world.run(lb, "rollout -retain -auto-rollback -check-timeout=10s deploy v2")).exitCode, 1);
+    await setDatabase(world, [hosts[1]], true);
+    const { commands } = await onlyFinding(world, "versions-differ w1");
+    deepEqual(commands, ["rollback deploy"]);
+    await expectCure(world, commands[0], 2);
+    await expectFinishedRollback(world, lb, hosts);
+  },
+);
+
 visit("a host that was deployed last does not prove a release", webHosts(3), async (world, lb, _w1, w2) => {
   world.release("v2", { crashMs: 60_000 });
   await retainInTurn(world, lb);
