@@ -47,7 +47,7 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
   "advice": advisesBadly,
 };
 
-export function isPlainRollback({ step }: Act): boolean {
+function isPlainRollback({ step }: Act): boolean {
   return step.kind === "rollback" && step.payload === undefined;
 }
 

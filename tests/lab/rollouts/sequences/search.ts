@@ -64,6 +64,8 @@ export class Tally {
   sequences = 0;
   rollbacks = 0;
   refusals = 0;
+  /** The refusals for which no earlier version has worked. */
+  impossible = 0;
   /** The sequences with a violation, by its kind. */
   readonly faulty = new Map<string, Verdict[]>();
 
@@ -74,7 +76,8 @@ export class Tally {
   add(verdict: Verdict): void {
     this.sequences++;
     if (verdict.rollback !== undefined) this.rollbacks++;
-    if (verdict.rollback === "refused") this.refusals++;
+    if (verdict.rollback === "refused" || verdict.rollback === "impossible") this.refusals++;
+    if (verdict.rollback === "impossible") this.impossible++;
     for (const kind of new Set(verdict.violations.map(({ kind }) => kind))) {
       this.faulty.set(kind, [...this.faulty.get(kind) ?? [], verdict]);
     }
@@ -95,6 +98,7 @@ export class Tally {
     const faulty = new Set([...this.faulty.values()].flat()).size;
     const percent = (100 * this.refusedShare).toFixed(1);
     return `${faulty} of ${this.sequences} sequences have a violation. ` +
-      `${this.refusals} of ${this.rollbacks} final rollbacks refuse (${percent} %)`;
+      `${this.refusals} of ${this.rollbacks} final rollbacks refuse (${percent} %), ` +
+      `${this.impossible} of them without an earlier version that has worked`;
   }
 }

@@ -1,6 +1,6 @@
 /** Plays one sequence of operations before the judge. */
 import { type Act, adviceOf, type HostState, isRefused } from "./act.ts";
-import { isPlainRollback, Judge, type Violation } from "./invariants.ts";
+import { Judge, type Violation } from "./invariants.ts";
 import { parseSequence, parseStep, type Step } from "./notation.ts";
 import { Player } from "./player.ts";
 
@@ -10,8 +10,8 @@ export interface Verdict {
   /** The number of operations that were played. */
   readonly length: number;
   readonly violations: readonly Violation[];
-  /** If the last operation was a rollback without a version. */
-  readonly rollback?: "accepted" | "refused";
+  /** If the last operation was `rb`. It is `impossible` if it has refused, and no earlier version has worked. */
+  readonly rollback?: "accepted" | "refused" | "impossible";
 }
 
 export interface TrialOptions {
@@ -56,8 +56,13 @@ export async function runTrial(operations: readonly string[], options: TrialOpti
     played: player.acts.map(({ step, isPasted }) => isPasted ? "paste" : step.text).join("; "),
     length,
     violations,
-    ...command && isPlainRollback(command) && { rollback: isRefused(command) ? "refused" : "accepted" },
+    ...operations[length - 1] === "rb" && { rollback: fateOf(command!) },
   };
+}
+
+function fateOf(rollback: Act): NonNullable<Verdict["rollback"]> {
+  if (!isRefused(rollback)) return "accepted";
+  return adviceOf(rollback) === undefined ? "impossible" : "refused";
 }
 
 function isIdle(command: Act, operation: readonly Act[]): boolean {
