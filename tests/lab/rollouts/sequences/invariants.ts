@@ -2,7 +2,16 @@
  * What an operator expects of every sequence, whatever the product's rules are. Each function judges one step by the
  * steps before it, and yields a text for each violation.
  */
-import { type Act, adviceOf, isRefused, leftBy, liveHosts, partsOf, type Version } from "./act.ts";
+import {
+  type Act,
+  adviceOf,
+  type HostState,
+  isRefused,
+  leftBy,
+  liveHosts,
+  partsOf,
+  type Version,
+} from "./act.ts";
 import { isOrder, type Order } from "./notation.ts";
 import { hasSelection, Past } from "./past.ts";
 
@@ -138,24 +147,21 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
   }
 }
 
-/** 5. A rollback with the exit code 0 has changed a host, or repeats a rollback, or the hosts that it concerns are down. */
-function* succeedsWithoutChange(act: Act, order: Order, past: Past): Findings {
+/**
+ * 5. A rollback with the exit code 0 has changed a host, or repeats a rollback, or the hosts that it concerns are down.
+ * One that names a version may also find it on the hosts already. Invariant 9 judges that.
+ */
+function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
   const { exitCode, runs, before, selected } = act;
-  if (order.kind !== "rollback" || exitCode !== 0 || act.metOpenRollout) return;
+  if (!isPlainRollback(act) || exitCode !== 0 || act.metOpenRollout || past.isChangeUndone) return;
   const hasChanged = runs.some(({ host, version }) => {
     const { isWorking, version: had } = before.get(host)!;
     return !isWorking || had?.text !== version.text;
   });
-  const last = past.acts.findLast((each) => each.runs.length > 0 && isOrder(each.step))?.step;
-  const isRepeat = past.isChangeUndone || last?.kind === "rollback" && last.payload === order.payload;
-  const isConcerned = (version: Version | undefined) =>
-    order.payload === undefined
-      ? version?.text === past.lastChange?.text
-      : version?.payload !== order.payload;
-  const isDown = selected.map((host) => before.get(host)!).some(({ isUp, version }) =>
-    !isUp && isConcerned(version)
-  );
-  if (!hasChanged && !isRepeat && !isDown) yield "it succeeds, and has changed no host";
+  const isAway = ({ isUp, version }: HostState) => !isUp && version?.text === past.lastChange?.text;
+  if (!hasChanged && !selected.some((host) => isAway(before.get(host)!))) {
+    yield "it succeeds, and has changed no host";
+  }
 }
 
 /**
