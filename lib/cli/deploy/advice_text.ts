@@ -112,20 +112,26 @@ export async function failureText(
   const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(
     ". ",
   );
-  const advice = await backAdvice(plan, typed, preview) ?? [goOnAdvice(failed, typed)];
+  const advice = await backAdvice(plan, results, typed, preview) ?? [goOnAdvice(failed, typed)];
   return [state, ...advice].map((line) => printableLine(line)).join("\n");
 }
 
 /** If a build fails, the fault is more often in the version than on the host. */
 function goOnAdvice(failed: readonly HostResult[], { hasPayload }: Typed): string {
   const repair = `repair ${listNames(failed.map(({ member }) => member))} and repeat the roll-out`;
-  const hasNotBegun = failed.every((result) => result.hasNotBegun || isPrepareFailure(result.failure));
   if (!hasPayload) {
-    return hasNotBegun ? "To go on, add a version, and its files with -file" : `To go on, ${repair}`;
+    return failed.every(hasKeptVersion)
+      ? "To go on, add a version, and its files with -file"
+      : `To go on, ${repair}`;
   }
   return failed.every(({ failure }) => isPrepareFailure(failure))
     ? `To go on, roll out a corrected version, or ${repair}`
     : `To go on, ${repair}, or roll out a corrected version`;
+}
+
+/** A leader before version 1.7.0 tells this only by the text of the failure. */
+function hasKeptVersion({ hasNotBegun, failure }: HostResult): boolean {
+  return hasNotBegun ?? isPrepareFailure(failure);
 }
 
 /** For a roll-out after which a different payload stays retained. */
@@ -139,6 +145,7 @@ export function stillRetainedText(retained: RetainedValue): string {
 /** @returns lines, or undefined if there is nothing to go back to, as after a first deployment, a repair or a repeat. */
 async function backAdvice(
   plan: RolloutPlan,
+  results: readonly HostResult[],
   { name, flags }: Typed,
   preview: () => Promise<RollbackPreview>,
 ): Promise<string[] | undefined> {
@@ -150,6 +157,8 @@ async function backAdvice(
   if (plan.isRepair || plan.isRepeat) return undefined;
   const command = rollbackCommand(name, flags);
   const { refusal, plan: back } = await preview();
+  // A roll-out that no host has begun gives no reason to leave the present version.
+  if (refusal !== undefined && results.every(hasKeptVersion)) return undefined;
   if (refusal !== undefined) return plan.previous && [`'${command}' would refuse: ${refusal}`];
   if (back === undefined) return [`To go back, run: ${command}`];
   // No host has begun the version, unless it is one that does not answer.

@@ -9,6 +9,7 @@ import { versionText } from "../model/run_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
+import { Refusal } from "../rollback/history.ts";
 
 /** A rollback asks at most this many hosts which files change. */
 const COMPARED_MAX = 8;
@@ -26,7 +27,7 @@ export function receiversOf({ targets, current, wayBack }: RolloutPlan, facts: F
 /**
  * The id of the set for a roll-out that names none: the newest one for its payload. "" if there is none, or no target
  * takes files.
- * @throws {Error} for a rollback to a set that nobody has any more.
+ * @throws {Refusal} for a rollback to a set that nobody has any more.
  */
 export async function chooseFiles(
   search: SetSearch,
@@ -44,8 +45,10 @@ export async function chooseFiles(
   );
   for (const needed of [...receiversOf(plan, facts).length > 0 ? [settings] : [], ...others ?? []]) {
     if (needed.files === "" || await hasWholeSet(search, name, needed)) continue;
-    throw new Error(
-      `No live member has the files of ${versionText(needed)} any more. Roll it out with -file`,
+    throw new Refusal(
+      `No live member has the files of ${
+        versionText(needed)
+      } any more, so only a roll-out with -file can bring it back`,
     );
   }
   return files;

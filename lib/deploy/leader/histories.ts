@@ -51,6 +51,7 @@ export async function askHistory(
       members.targets.flatMap((member) => answers.has(member) ? [[member, answers.get(member)!]] : []),
     ),
     unanswered: members.selected.filter(isSilent).map((member) => member.name),
+    hasAbsent: members.selected.some(({ name }) => !answers.has(name) && facts.get(name)?.isTarget !== false),
     others: [...answers].filter(([member]) => !targets.has(member)).map(([, answer]) => answer),
     selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
     hasOtherTargets: members.outside.length > 0,

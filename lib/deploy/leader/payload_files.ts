@@ -49,14 +49,19 @@ export function payloadFilesOf(
 }
 
 export function missingFilesText(version: string, missing: readonly string[]): string {
-  const [payload, files] = [quoted({ version, files: "" }), listNames(missing)];
+  const [payload, files] = [quoted({ version, files: "" }), filesText(missing)];
   const flags = missing.map((name) => `-file=${name}`).join(" ");
   return `${payload} was sent with its own ${files}, which -keep-files would take from another version. Add ${flags}`;
 }
 
 export function otherFilesWarning(version: string, missing: readonly string[], base: Base): string {
-  const [payload, files] = [quoted({ version, files: "" }), listNames(missing)];
+  const [payload, files] = [quoted({ version, files: "" }), filesText(missing)];
   return `${payload} was sent to other hosts with its own ${files}. These targets keep their files from ${
     quoted(base)
   }`;
+}
+
+/** Such as `files app and env`. */
+function filesText(names: readonly string[]): string {
+  return `${names.length === 1 ? "file" : "files"} ${listNames(names)}`;
 }

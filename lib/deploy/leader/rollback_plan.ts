@@ -59,7 +59,7 @@ function whyNoFallback({ unanswered }: ClusterHistory, haveOwnVersion: boolean):
     return `the earlier version of ${listNames(unanswered)} is unknown without an answer`;
   }
   return haveOwnVersion
-    ? "the targets have this version already, or none"
+    ? "the targets that have a version have this one"
     : "no target has had an earlier version";
 }
 

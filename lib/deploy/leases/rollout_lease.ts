@@ -58,13 +58,12 @@ export class RolloutLease {
   readonly #asked = new Map<string, Promise<unknown>>();
   /** The members at which a roll-out waits that could start a host. */
   readonly #contended = new Set<string>();
-  /** The lease and the stamp that each member was sent last. */
-  readonly #sent = new Map<string, { readonly lease: Lease; readonly stamp: number }>();
   #channel: LeaseChannel;
   #lease: Lease;
   #targets: ReadonlySet<string> = new Set();
   #isAcquired = false;
-  #isAnnounced = false;
+  /** Until the first renewal: the members that were not sent the present stamp. */
+  #untold: Set<string> | undefined = undefined;
   #lossReason = "";
   #stamp = NO_STAMP;
   #renewed = 0;
@@ -159,7 +158,7 @@ export class RolloutLease {
   startRenewing(stamp: number): void {
     this.#stamp = stamp;
     this.#checkedMs = this.#cluster.clock.nowMs();
-    this.#isAnnounced = false;
+    this.#untold = new Set(this.#allMembers());
     this.#cluster.clock.arm(this.#timer, 0);
   }
 
@@ -256,7 +255,7 @@ export class RolloutLease {
     const services = this.#channel.drainsOf(member).map(serviceClaim);
     const claims = this.#targets.has(member) ? [nameClaim(this.#lease.name), ...services] : [];
     const answer = this.#channel.ask(member, { ...this.#lease, claims }, this.#stamp);
-    this.#sent.set(member, { lease: this.#lease, stamp: this.#stamp });
+    this.#untold?.delete(member);
     this.#asked.set(member, Promise.all([this.#asked.get(member), answer]).then(() => {}));
     const facts = await answer;
     // A target of version 1.4.0 does not know whether the other roll-out could start a host.
@@ -281,8 +280,9 @@ export class RolloutLease {
   }
 
   #renewNext(): void {
-    void this.#renewAtEach(this.#isAnnounced ? this.#nextMembers() : this.#untoldMembers());
-    this.#isAnnounced = true;
+    const members = this.#untold === undefined ? this.#nextMembers() : [...this.#untold];
+    this.#untold = undefined;
+    void this.#renewAtEach(members);
     this.#cluster.clock.arm(this.#timer, RENEW_MS);
   }
 
@@ -292,14 +292,6 @@ export class RolloutLease {
     const first = this.#renewed % all.length;
     this.#renewed += RENEWED_MAX;
     return [...new Set([this.#lease.from, ...all.slice(first), ...all])].slice(0, RENEWED_MAX + 1);
-  }
-
-  /** The members that were not sent the present lease yet. A host that has just started was sent it. */
-  #untoldMembers(): string[] {
-    return this.#allMembers().filter((member) => {
-      const sent = this.#sent.get(member);
-      return sent?.lease !== this.#lease || sent.stamp !== this.#stamp;
-    });
   }
 
   #allMembers(): string[] {

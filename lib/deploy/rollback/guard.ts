@@ -3,8 +3,15 @@ import { listNames } from "../../health/text.ts";
 import type { TakeBack } from "../model/release.ts";
 import { hasSelected } from "../model/release_outcome.ts";
 import { identityKey, identityOf, type VersionIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, quoted, Refusal, takenBackBy } from "./history.ts";
-import { givenUpText, outcomeOfRelease, outcomesOf, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
+import { type ClusterHistory, isRunning, quoted, Refusal, takenBackBy } from "./history.ts";
+import {
+  givenUpText,
+  hasRecordedEnd,
+  outcomeOfRelease,
+  outcomesOf,
+  reasonsToAvoid,
+  rollbacksOf,
+} from "./outcomes.ts";
 import { hasVersion, type Routes } from "./routes.ts";
 
 /**
@@ -20,7 +27,7 @@ export function checkRoutes(
   const reason = mark.to !== undefined
     ? whyNobodyGets(history, mark.to, routes)
     : whyAllStay(history, mark, routes) ??
-      (isAutomatic ? undefined : whyNotBegun(history, mark) ?? whyGivenUp(history, routes));
+      (isAutomatic ? undefined : whyNoChange(history, mark, routes) ?? whyGivenUp(history, routes));
   if (reason !== undefined) throw new Refusal(reason);
 }
 
@@ -62,17 +69,27 @@ function whyAllStay({ hosts }: ClusterHistory, { versions }: TakeBack, routes: R
   return `Taking back ${quoted(last)} would lead to the same version again`;
 }
 
-/** The user may not know that the last release has never reached a host, and then means the one before it. */
-function whyNotBegun(history: ClusterHistory, mark: TakeBack): string | undefined {
+/**
+ * The user may not know that no host has the last release, and then means the one before it. A host that is away can
+ * have it, unless its leader has recorded that none has begun it.
+ */
+function whyNoChange(history: ClusterHistory, mark: TakeBack, routes: Routes): string | undefined {
   const outcomes = outcomesOf(history);
   const releases = takenBackBy(history, mark);
   const last = releases.at(-1);
-  if (last === undefined || !releases.every((release) => outcomeOfRelease(outcomes, release)?.hasNotBegun)) {
+  // The same rollback can be repeated, and one that stops a release has done something.
+  if (last === undefined || !hasRecordedEnd(last) || releases.some((each) => isRunning(history, each))) {
     return undefined;
   }
-  // A rollback that has stopped this release can be repeated.
-  if (rollbacksOf(outcomes, last).some(({ kind }) => kind === "rollback")) return undefined;
-  return `No host has begun the last release, ${quoted(identityOf(last))}`;
+  const rollbacks = rollbacksOf(outcomes, last);
+  if (rollbacks.some(({ kind }) => kind === "rollback")) return undefined;
+  const version = quoted(identityOf(last));
+  if (releases.every((release) => outcomeOfRelease(outcomes, release)?.hasNotBegun)) {
+    return `No host has begun the last release, ${version}`;
+  }
+  const isNeeded = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
+    routes.value === "taken-back" || history.hasAbsent || rollbacks.length > 0;
+  return isNeeded ? undefined : `No host has the last release, ${version}`;
 }
 
 function whyGivenUp(history: ClusterHistory, { destinations }: Routes): string | undefined {

@@ -20,6 +20,11 @@ export function outcomesOf({ hosts, others }: ClusterHistory): ReleaseOutcome[] 
   return [...new Map(told.map((outcome) => [JSON.stringify(outcome), outcome])).values()];
 }
 
+/** False for an event, and for the release of a leader before version 1.7.0. Only later ones record the named files. */
+export function hasRecordedEnd({ namedFiles }: KnownRelease): boolean {
+  return namedFiles !== undefined;
+}
+
 /** How a release has ended; undefined while it runs, and if that is not recorded. */
 export function outcomeOfRelease(
   outcomes: readonly ReleaseOutcome[],
@@ -48,7 +53,7 @@ export function reasonsToAvoid(
   if (bad.length === 0) return [];
   // An event and a roll-out of an older leader have no outcome, and count as a success.
   const unjudged = concerning(history, releasesOf(history)).filter((release) =>
-    release.namedFiles === undefined && isCompatible(identityOf(release), version)
+    !hasRecordedEnd(release) && isCompatible(identityOf(release), version)
   );
   return bad.filter((outcome) =>
     !outcomes.some((later) => clears(later, outcome, version)) &&

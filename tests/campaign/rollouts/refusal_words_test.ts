@@ -1,0 +1,63 @@
+/** What commands say when they refuse or fail. rows.ts has where the sequences must end. */
+import { equal, match, ok } from "../../support/assert.ts";
+import { webHosts } from "./fleets.ts";
+import { releaseScenario, WITH_FILES } from "./releases.ts";
+
+const withFiles = (hosts) => hosts.map((host) => ({ ...host, ...WITH_FILES }));
+
+releaseScenario(
+  "After a rebuild of all hosts, a rollback advises the version that works",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    await fleet.retain("v1", "v2");
+    for (const host of [w1, w2]) host.rebuild();
+    await fleet.start(w1, w2);
+    const { output } = await fleet.rollBack();
+    match(output, /Now v2 runs on w1 and w2\. To go to v1, run: serf rollback deploy v1$/);
+    equal((await fleet.rollBackTo("v1")).exitCode, 0);
+    await fleet.endsOn({ w1: "v1", w2: "v1" }, "v1");
+    match(
+      (await fleet.rollBack()).output,
+      /^Nothing is left to do: no host has v2\. Now v1 runs on w1 and w2\./,
+    );
+  },
+);
+
+releaseScenario(
+  "After all members were replaced, a rollback asks for no version",
+  webHosts(1),
+  async (fleet, w1) => {
+    await fleet.retain("v1", "v2");
+    for (const host of [w1, fleet.lb]) {
+      host.rebuild();
+      await fleet.start(host);
+    }
+    const { output } = await fleet.rollBack();
+    match(
+      output,
+      /Now v2 runs on w1\. No earlier version is known to work\. Roll out one with 'serf rollout'$/,
+    );
+  },
+);
+
+releaseScenario(
+  "A roll-out without a version and files blames no host, and advises no rollback",
+  withFiles(webHosts(1)),
+  async (fleet) => {
+    await fleet.rollOut("v1", fleet.file("v1"));
+    await fleet.rollOut("v2", fleet.file("v2"));
+    const { output } = await fleet.finish(fleet.world.type(fleet.lb, "rollout deploy"));
+    match(output, /To go on, add a version, and its files with -file$/);
+    ok(!/repair|rollback/.test(output), output);
+  },
+);
+
+releaseScenario("The history names an empty payload that was taken back", webHosts(1), async (fleet) => {
+  await fleet.rollOut("v1");
+  await fleet.finish(fleet.world.type(fleet.lb, "rollout -observe=0s deploy"));
+  await fleet.rollBack();
+  match(
+    (await fleet.world.run(fleet.lb, "history")).output.replace(/\s+/g, " "),
+    /A rollback of the empty payload/,
+  );
+});
