@@ -4,9 +4,21 @@ import { askDoctor, missedEvents, runDoctor } from "../../lab/doctor/run.ts";
 import { DoctorWorld } from "../../lab/doctor/world.ts";
 import { FAULT_LIST } from "../../lab/doctor/fault_list.ts";
 import { type BeginFault, FAULTS } from "../../lab/doctor/faults.ts";
+import { sized } from "../../support/size.ts";
+
+/** One fault of each family. Each takes more than a second. */
+const SOME_FAULTS = [
+  "link-loss-30",
+  "udp-in-blocked",
+  "tcp-blocked",
+  "link-mtu",
+  "paused",
+  "cut-link",
+  "full-disk",
+];
 
 // The faults of services are in service_faults_long_test.ts.
-for (const name of Object.keys(FAULT_LIST) as FaultName[]) {
+for (const name of sized(SOME_FAULTS, Object.keys(FAULT_LIST)) as FaultName[]) {
   Deno.test(`doctor: it names the fault ${name}, and nothing else`, async () => {
     const { missed, falseFindings, truths } = await runDoctor({ seed: 2, among: [name], count: 1 });
     equal(truths.length, 1);
@@ -22,7 +34,7 @@ const PAIRS: readonly (readonly FaultName[])[] = [
   ["all-in-blocked", "full-disk"],
 ];
 
-for (const pair of PAIRS) {
+for (const pair of sized(PAIRS.slice(-1), PAIRS)) {
   Deno.test(`doctor: it names both ${pair.join(" and ")}, and nothing else`, async () => {
     const { named, falseFindings } = await runDoctor({ seed: 1, among: pair, count: 2 });
     deepEqual({ named: [...named].sort(), falseFindings }, { named: [...pair].sort(), falseFindings: [] });
