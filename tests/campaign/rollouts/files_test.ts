@@ -1,5 +1,11 @@
 import { assertSeeds } from "./seeds.ts";
+import { sized } from "../../support/size.ts";
 
 Deno.test("No handler gets a wrong or partial file in random fleets", async () => {
-  await assertSeeds(1, 4, ["rule files", "rule kept", "rule good", "noticed: a damaged kept copy"], "files");
+  await assertSeeds(
+    1,
+    sized(2, 4),
+    ["rule files", "rule kept", "rule good", "noticed: a damaged kept copy"],
+    "files",
+  );
 });
