@@ -50,7 +50,7 @@ function addressScript(app: string): string {
   return `${REACH_FUNCTION}
 test -L "${publicLink(stateDirectory(app), "$1")}" && test "$(reach "$2")" = loopback || exit 0
 echo "it listens only on loopback, unlike the version before, so no other host can connect." \\
-  "Listen on 0.0.0.0, or repeat 'serf app add' with $1=127.0.0.1:$2"
+  "Listen on 0.0.0.0, or repeat 'serf app add' with NAME=127.0.0.1:PORT"
 exit 1
 `;
 }

@@ -1,33 +1,20 @@
 /** `serf app` on one host with `10-strict.conf`: the rights of a deployment, the traps of systemd, and changes. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
-import { failure, pack, startStrictAgent } from "./app_hosts.ts";
-import { testServices } from "./service.ts";
-import { downloadWithDependencies } from "./tutorial_hosts.ts";
+import {
+  addShop,
+  deploy,
+  failure,
+  pack,
+  ROLLOUT,
+  ROOT,
+  startStrictAgent,
+  testHost,
+  WEB,
+  WORKER,
+} from "./app_hosts.ts";
 
-const ROOT = "/var/lib/serf-apps/shop";
-const ROLLOUT = "cd /root; serf rollout -retain -observe=0 -file=app.tar.gz";
-const WEB = "web: busybox httpd -f -p $PORT\n";
-const WORKER = "worker: sleep infinity\n";
 const RUNS = "systemctl show -P InvocationID shop-web";
-
-function testHost(name: string, ...steps: ((host: BootedDebian) => Promise<void>)[]): void {
-  testServices(name, 1, async ([host], shared) => {
-    await downloadWithDependencies("busybox", `${shared}/others`);
-    await host.run("rm -r /var/lib/apt/lists/*; apt-get install -y /shared/others/*.deb");
-    for (const step of steps) await step(host);
-  });
-}
-
-async function deploy(host: BootedDebian, version: string, Procfile: string, flags = ""): Promise<string> {
-  await pack(host, { Procfile, "index.html": version });
-  return await host.run(`${ROLLOUT} ${flags} shop ${version}`);
-}
-
-async function addShop(host: BootedDebian): Promise<void> {
-  await startStrictAgent(host, "serf init -access=group");
-  await host.run("umask 077; serf app add shop web=8080/ worker");
-}
 
 testHost(
   "a deployment runs code only as the application's user",
@@ -92,7 +79,7 @@ async function confinedCommands(host: BootedDebian): Promise<void> {
     "0\n",
   );
   await host.run("! systemctl show shop-web | grep nothing.so && ! find /var/tmp -name ran | grep .");
-  equal(await host.run("ps -o comm= -u app-shop | sort -u"), "busybox\nsh\n");
+  equal(await host.run("ps -o comm= -u app-shop | sort -u"), "busybox\ncat\nsh\n");
   await host.run(": >/root/.env");
 }
 

@@ -9,7 +9,7 @@ import { downloadWithDependencies, Reader } from "./tutorial_hosts.ts";
 
 const [ADD_SHOP, _PROCFILE, DEPLOY, LOGS, ADD_BLOG, HTTPS, KEEP_ASSETS, STICKY, ...OTHERS] = codeBlocks(
   await readDocument("docs/apps.md"),
-);
+).filter(({ notRun }) => !/app_(?:run|single_host)_long_test/.test(notRun));
 const NAMES = ["lb", "web1", "web2", "web3"];
 const DATA = "/var/lib/serf-apps/shop/data";
 const ROLLOUT = "cd /root; serf rollout -retain -auto-rollback -observe=1s -file=app.tar.gz";
@@ -118,7 +118,10 @@ async function firstDeployments(lb: BootedDebian, reader: Reader): Promise<void>
   await packVersion(lb, "v1");
   await reader.follow(DEPLOY);
   await reader.follow(LOGS);
-  match(await lb.run("serf deployed -log=web1 shop"), /^Running build\nRunning release\ninstalled v1$/m);
+  match(
+    await lb.run("serf deployed -log=web1 shop"),
+    /^Running build\nRunning release\n(?:serf: restarted shop-\w+\n){2}installed v1$/m,
+  );
   // Python would keep these lines in its buffer.
   match(await lb.run("serf app logs shop worker"), /web1 worker +working\n[^]*web2 worker +working\n$/);
   await lb.run("cp /root/app.tar.gz /root/shop.tar.gz");

@@ -64,7 +64,7 @@ export async function packOurs(version: string, path: string): Promise<void> {
 export async function packReleased(version: keyof typeof RELEASES, path: string): Promise<void> {
   const root = releasedSources(RELEASES[version]);
   // Up to version 1.5.0, the scripts had no folders.
-  const scripts = existing(`${root}/scripts/build`) ?? `${root}/scripts`;
+  const scripts = `${root}/scripts${existing(`${root}/scripts/build/debian_package.ts`) ? "/build" : ""}`;
   const { packDebian } = await import(`file://${scripts}/debian_package.ts`);
   const { readReleaseFiles } = await import(`file://${scripts}/release_archive.ts`);
   const files = await readReleaseFiles(root, TARGET, releasedSerf(RELEASES[version]));

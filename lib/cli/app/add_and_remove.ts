@@ -1,8 +1,17 @@
 /** `serf app add` and `serf app remove`. */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE, unitOf } from "../../access/clusters.ts";
-import { type App, parseApp, parseAppName, serviceOf, stateDirectory, userOf } from "../../app/app.ts";
+import {
+  type App,
+  parseApp,
+  parseAppName,
+  scriptDirectory,
+  serviceOf,
+  stateDirectory,
+  userOf,
+} from "../../app/app.ts";
 import {
   addApp,
+  agentUnitsOf,
   filesOf,
   findAgentService,
   ownUnits,
@@ -10,14 +19,19 @@ import {
   removeApp,
   servicesLostBy,
 } from "../../app/install.ts";
+import type { AgentService } from "../../app/units.ts";
+import { attempt } from "../../base/attempt.ts";
+import { errorText } from "../../base/error_text.ts";
 import type { AgentReport } from "../../health/report.ts";
 import { listNames } from "../../health/text.ts";
 import type { Platform } from "../../platform/platform.ts";
+import { agentOfCluster } from "../../rpc/named_agent.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { isUnsupported } from "../../rpc/rpc_error.ts";
 import { sleep } from "../../support/timing.ts";
 import { chosenCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
-import { connectToStartingAgent, withClient } from "../rpc_options.ts";
+import { connectToAgent, connectToStartingAgent, withClient } from "../rpc_options.ts";
 import { requireRootAndSystemd } from "./host_rights.ts";
 
 type Context = CommandContext<Platform>;
@@ -42,13 +56,7 @@ export async function add(context: Context, name: string, processes: readonly st
     const report = await orFail("Error asking the agent", client.report());
     refuseOpenAgent(report);
     const agent = await findAgentService(agentUnit(report.cluster), platform);
-    const isPresent = ownUnits(name, platform).length > 0;
-    if (
-      isPresent &&
-      filesOf(app, agent, platform).some(({ path, text }) => readFile(path, platform)?.text !== text)
-    ) {
-      await orFail("Error asking the agent", awaitDeployments(client, name, report.name, platform));
-    }
+    await orFail("Error asking the agent", prepareAgent(client, app, agent, report, platform));
     const stopped = servicesLostBy(app, platform);
     await orFail(`Error adding ${name}`, addApp(app, agent, platform));
     platform.ui.out(addedText(app, stopped));
@@ -60,6 +68,31 @@ function notesOnPorts({ processes }: App): string[] {
     .map(({ name, port }) =>
       `Note: in ${name}=${port}, ${port} is a port. For two copies, give the Procfile the lines ${name} and ${name}2, and name both here`
     );
+}
+
+async function prepareAgent(
+  client: RpcClient,
+  app: App,
+  agent: AgentService,
+  { name: member, deployed = [] }: AgentReport,
+  platform: Platform,
+): Promise<void> {
+  const isNew = ownUnits(app.name, platform).length === 0;
+  const isChanged = filesOf(app, agent, platform).some(({ path, text }) =>
+    readFile(path, platform)?.text !== text
+  );
+  if (!isNew && isChanged) await awaitDeployments(client, app.name, member, platform);
+  // The versions were deleted, and no `remove` has told the agent.
+  const isEmpty = attempt(() => Deno.lstatSync(`${stateDirectory(app.name)}/current`)) === undefined;
+  const isListed = deployed.some(({ name, state }) => name === app.name && state === "ok");
+  if (isEmpty && (isNew || isListed)) {
+    await forget(client, app.name).catch((error) => isUnsupported(error) || Promise.reject(error));
+  }
+}
+
+/** Afterwards, the host catches up like a new one. */
+async function forget(client: RpcClient, app: string): Promise<void> {
+  await client.ask("deployed-forget", { name: app, command: `${scriptDirectory(app)}/switch` });
 }
 
 /** A deployment fails if one of its processes goes away. */
@@ -91,15 +124,36 @@ function addedText({ name, processes }: App, stopped: readonly string[]): string
   ].join("\n");
 }
 
-export async function remove({ platform }: Context, name: string): Promise<number> {
+export async function remove(context: Context, name: string): Promise<number> {
+  const { platform } = context;
   const root = stateDirectory(parseAppName(name));
   requireRootAndSystemd(platform, ACTION);
+  const agentUnits = agentUnitsOf(name, platform);
   await orFail(`Error removing ${name}`, removeApp(name, platform));
+  for (const unit of agentUnits) {
+    await tellOfRemoval(context, unit, name).catch((error) => {
+      const effect = `so 'serf deployed' still lists this host until the next 'serf app add ${name}'`;
+      platform.ui.err(`Warning: the agent was not told, ${effect}: ${errorText(error)}\n`);
+    });
+  }
   platform.ui.out(
     `Removed ${name} from this host. Its data stays in ${root}/data, beside its versions with their secrets.\n` +
-      `To delete all that: rm -r ${root} && userdel ${userOf(name)}\n`,
+      `To delete all that: rm -r ${root} && userdel ${userOf(name)}\n` +
+      `The agent keeps its own copy of the retained version, with .env, for 7 more days.\n`,
   );
   return 0;
+}
+
+/** @param unit such as `serf@cache`. */
+async function tellOfRemoval(context: Context, unit: string, app: string): Promise<void> {
+  const agent = agentOfCluster(unit.split("@")[1] ?? DEFAULT_CLUSTER, context.platform);
+  const client = await connectToAgent(context, agent);
+  try {
+    await client.accepted;
+    await forget(client, app);
+  } finally {
+    client.close();
+  }
 }
 
 function agentUnit(cluster: string = DEFAULT_CLUSTER): string {

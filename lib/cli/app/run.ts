@@ -8,8 +8,10 @@ import type { Platform } from "../../platform/platform.ts";
 import { type CommandContext, CommandFailure } from "../command.ts";
 import { requireRootAndSystemd } from "./host_rights.ts";
 
-/** They end the command. The exit codes are those of a shell. */
-const EXIT_CODES = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
+/** The signals that end the command, with their numbers. */
+const SIGNALS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
+/** After a signal, a shell exits with this number plus that of the signal. */
+const SIGNAL_CODE_BASE = 128;
 
 export async function run(
   { platform }: CommandContext<Platform>,
@@ -25,9 +27,9 @@ export async function run(
   const unit = oneOffUnitName(app, crypto.randomUUID().slice(0, 8));
   const { child, copied } = start(app, unit, command);
   let signalCode: number | undefined;
-  const removers = Object.entries(EXIT_CODES).map(([signal, code]) =>
-    platform.onSignal(signal as keyof typeof EXIT_CODES, () => {
-      signalCode ??= code;
+  const removers = SIGNALS.filter(([, number]) => !isIgnored(number)).map(([signal, number]) =>
+    platform.onSignal(signal, () => {
+      signalCode ??= SIGNAL_CODE_BASE + number;
       attempt(() => child.kill());
     })
   );
@@ -37,6 +39,12 @@ export async function run(
   await copied;
   for (const remove of removers) remove();
   return signalCode ?? code;
+}
+
+/** True if the caller has turned the signal off, as `nohup` does. A listener would turn it on again. */
+function isIgnored(signal: number): boolean {
+  const mask = /^SigIgn:\s*(\w+)$/m.exec(Deno.readTextFileSync("/proc/self/status"))?.[1] ?? "0";
+  return (BigInt(`0x${mask}`) & 1n << BigInt(signal - 1)) !== 0n;
 }
 
 /** The application must never get root's terminal, with which it could read what root types later. */
