@@ -35,6 +35,8 @@ export interface UnitRecords {
   readonly startedAtMs: number | undefined;
   /** When `serf app add` has written the unit. */
   readonly writtenAtMs: number | undefined;
+  /** True if a boot does not start the unit. */
+  readonly isDisabled: boolean;
 }
 
 /** An end of the process that nobody has asked for. */
@@ -62,16 +64,18 @@ export async function explanationLines(
 ): Promise<string[]> {
   const facts = processFacts(await readRecords(service, platform), platform.clock.wallMs());
   // The log of a process that somebody has stopped shows no fault.
-  const shown = facts.state === "stopped" ? [] : log;
+  const shown = facts.state === "stopped" || facts.state === "disabled" ? [] : log;
   return [...shown.map(({ atUs, text }) => `${timeText(atUs / 1_000)} ${text}`), encodeProcessLine(facts)];
 }
 
 export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts {
-  const { messages, startedAtMs, writtenAtMs = -Infinity } = records;
+  const { messages, startedAtMs, writtenAtMs = -Infinity, isDisabled } = records;
   const { stoppedAtMs, end, restarts = 0 } = courseOf(messages);
   const since = (state: ProcessFacts["state"], atMs: number, text: string) => {
     return { state, ageMs: nowMs - atMs, text };
   };
+  const stopped = (atMs: number, text: string) =>
+    isDisabled ? since("disabled", atMs, `${text}, and its unit is disabled`) : since("stopped", atMs, text);
   const history = end && `${end.text} at ${timeText(end.atMs)}. ${restartsText(restarts)}`;
   if (end !== undefined && (startedAtMs === undefined || nowMs - end.atMs < RECENT_END_MS)) {
     return since(end.state, end.atMs, history!);
@@ -81,9 +85,9 @@ export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts 
     return since("running", writtenAtMs, `was set up at ${timeText(writtenAtMs)}, and starts`);
   }
   if (stoppedAtMs !== undefined && stoppedAtMs >= (startedAtMs ?? 0)) {
-    return since("stopped", stoppedAtMs, `was stopped at ${timeText(stoppedAtMs)}`);
+    return stopped(stoppedAtMs, `was stopped at ${timeText(stoppedAtMs)}`);
   }
-  if (startedAtMs === undefined) return since("stopped", nowMs, "has not been started");
+  if (startedAtMs === undefined) return stopped(nowMs, "has not been started");
   const earlier = history === undefined ? "" : `. The one before ${history}`;
   return since("running", startedAtMs, `was started at ${timeText(startedAtMs)}, and runs${earlier}`);
 }
@@ -100,6 +104,7 @@ async function readRecords(service: string, platform: Pick<Platform, "runScript"
     messages: output.split("\n").map((line) => attempt(() => JSON.parse(line) as Message) ?? {}),
     startedAtMs,
     writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
+    isDisabled: modifiedAtMs(`${UNIT_DIRECTORY}/multi-user.target.wants/${service}.service`) === undefined,
   };
 }
 

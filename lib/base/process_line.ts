@@ -3,8 +3,18 @@
  * cut of a long output removes it. `serf app` writes such commands.
  */
 
-/** `exited`, `killed` and `out-of-memory` also hold for a process that was restarted after such an end a moment ago. */
-export const PROCESS_STATES = ["stopped", "exited", "killed", "out-of-memory", "running"] as const;
+/**
+ * A `disabled` process is stopped, and a boot does not start it. `exited`, `killed` and `out-of-memory` also hold for a
+ * process that was restarted after such an end a moment ago.
+ */
+export const PROCESS_STATES = [
+  "stopped",
+  "disabled",
+  "exited",
+  "killed",
+  "out-of-memory",
+  "running",
+] as const;
 export type ProcessState = typeof PROCESS_STATES[number];
 
 export const PROCESS_LINE_START = "serf: the process ";

@@ -10,6 +10,7 @@ import type { ProbePlatform } from "./probes.ts";
 
 /** A process has this time from its start to pass its check. */
 const START_MS = 60_000;
+const END_STATES: readonly Explanation["process"][] = ["exited", "killed", "out-of-memory"];
 
 export class Check {
   readonly runner: CheckRunner;
@@ -99,8 +100,7 @@ export class Check {
   /** After a run that has passed, the state of the process still holds only if it tells how an earlier one has ended. */
   #explanation(): Explanation | undefined {
     const { newest } = this.explainer;
-    const isOutdated = this.#hasLastRunPassed &&
-      (newest?.process === "stopped" || newest?.process === "running");
-    return isOutdated ? { atMs: newest.atMs, lines: newest.lines } : newest;
+    if (newest === undefined || !this.#hasLastRunPassed || END_STATES.includes(newest.process)) return newest;
+    return { atMs: newest.atMs, lines: newest.lines };
   }
 }

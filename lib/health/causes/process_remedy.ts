@@ -38,6 +38,8 @@ function adviceFor({ state, unit }: ToldProcess, hosts: string): string {
   switch (state) {
     case "stopped":
       return advise`Run \`systemctl start ${unit}\` on ${hosts}.`;
+    case "disabled":
+      return advise`Run \`systemctl enable --now ${unit}\` on ${hosts}, so that it also starts at each boot.`;
     case "out-of-memory":
       return advise`Let it use less memory, or give it more on ${hosts}: \`systemctl edit ${unit}\` sets \`MemoryMax\`.`;
     case "killed":

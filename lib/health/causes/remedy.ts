@@ -63,13 +63,9 @@ export function remedyFor(facts: ReportIndex, fault: HostFault): Remedy {
 }
 
 function stoppedProcess(fault: HostFault, _spread: Spread, facts: ReportIndex): Remedy | undefined {
-  const process = processOf(fault.checks);
-  if (process?.state !== "stopped") return undefined;
-  const change = suspectChange(fault);
-  if (change?.kind !== "boot") return { culprit: "host", reasons: [], advice: processAdvice(facts, fault)! };
-  const advice =
-    advise`Run \`systemctl enable --now ${process.unit}\` on ${fault.report.name}, so that it starts at each boot.`;
-  return { culprit: "host", reasons: [change.text], advice };
+  const state = processOf(fault.checks)?.state;
+  if (state !== "stopped" && state !== "disabled") return undefined;
+  return { culprit: "host", reasons: [], advice: processAdvice(facts, fault)! };
 }
 
 function fullDisk(fault: HostFault): Remedy | undefined {

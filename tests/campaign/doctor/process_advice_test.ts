@@ -117,7 +117,7 @@ Deno.test("doctor: a young process that has passed does not start any more", asy
 
 Deno.test("doctor: a boot gives no warning while the process starts, and one if it does not", async () => {
   const [site, _n0, n1] = await start();
-  for (const state of ["running", "stopped"]) {
+  for (const state of ["running", "disabled"]) {
     await site.until(n1.agent.leave());
     n1.shutdown();
     await site.run(5_000);

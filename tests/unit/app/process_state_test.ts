@@ -52,6 +52,7 @@ Deno.test("a process without messages runs, is about to start, or was never star
   equal(told([], { startedAtMs: 100_000 }, 9_000), `running: was started ${AT}, and runs`);
   equal(told([], { writtenAtMs: 100_000 }), `running: was set up ${AT}, and starts`);
   equal(told([], { writtenAtMs: 100_000 }, 120), "stopped: has not been started");
+  equal(told([], { isDisabled: true }), "disabled: has not been started, and its unit is disabled");
   equal(told([STOPPED], { writtenAtMs: 99_000 }), `stopped: was stopped ${AT}`);
 });
 
