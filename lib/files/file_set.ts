@@ -61,11 +61,15 @@ export function isValidSet({ id, digest, files }: FileSet): boolean {
   return isSetId(id) && isHash(digest) && faultOfFiles(files, SET_BYTES_MAX) === "";
 }
 
+export function isFileName(name: string): boolean {
+  return FILE_NAME.test(name);
+}
+
 /** @returns why these files cannot be a set, or "". */
 export function faultOfFiles(files: readonly NamedSize[], bytesMax: number): string {
   if (files.length === 0) return "a set needs a file";
   if (files.length > FILES_MAX) return `a version has at most ${FILES_MAX} files. Pack them into an archive`;
-  const invalid = files.find(({ name }) => !FILE_NAME.test(name));
+  const invalid = files.find(({ name }) => !isFileName(name));
   if (invalid !== undefined) {
     return `'${invalid.name.slice(0, 128)}' cannot be the name of a file. ` +
       "Write -file=NAME=PATH, with a name of up to 128 letters, digits and ._-+@%~";

@@ -3,13 +3,7 @@ import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import { selectionFlags } from "../../deploy/model/advised_command.ts";
 import { capabilityOf } from "../../deploy/model/capability.ts";
-import {
-  absentTexts,
-  hasNothingToDo,
-  type Outcome,
-  outcomeOf,
-  planExitCode,
-} from "../../deploy/model/outcome.ts";
+import { absentTexts, hasNothingToDo, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail, UsageFailure } from "../command.ts";
@@ -134,27 +128,15 @@ async function report(
   if (isText && end !== undefined) ui.out(printable`${outcome.summary}\n`);
   if (isText && outcome.hasFailure && end?.rollbackId === undefined) {
     const hasPayload = request.payload?.length !== 0 || flags.get("file") !== undefined;
-    const back = await selectingAgain(request, outcome, follower);
+    const back = end?.hasChangedTags
+      ? { ...request, filterNodes: plan.targets, filterTags: new Map<string, string>() }
+      : request;
     const selection = { filterNodes: back.filterNodes, filterTags: Object.fromEntries(back.filterTags) };
     const typed = { ...request, flags: selectionFlags(selection), hasPayload };
     ui.err(`${await failureText(outcome, plan, typed, () => follower.previewRollback(back))}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
   return outcome.exitCode;
-}
-
-/** A request that selects the hosts with a result again. It names them if a handler has changed their tags. */
-async function selectingAgain(
-  request: Request,
-  { results }: Outcome,
-  follower: RolloutFollower,
-): Promise<Request> {
-  if (request.filterTags.size === 0) return request;
-  const { plan } = await follower.previewRollback(request);
-  const selected = new Set(plan && [...plan.targets, ...plan.down, ...plan.silent, ...plan.left]);
-  const members = results.map(({ member }) => member);
-  if (members.every((member) => selected.has(member))) return request;
-  return { ...request, filterNodes: members, filterTags: new Map() };
 }
 
 function resultJson({ plan, results: all, end }: Followed): object {

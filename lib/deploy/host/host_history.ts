@@ -98,7 +98,13 @@ export class HostHistory {
     const { records } = this.#host;
     const newest = this.#newestRelease(name);
     if (newest === undefined) return undefined;
-    const { targets: _targets, namedFiles: _namedFiles, isTarget: _isTarget, ...release } = newest;
+    const {
+      targets: _targets,
+      namedFiles: _namedFiles,
+      isTarget: _isTarget,
+      hasSucceeded: _hasSucceeded,
+      ...release
+    } = newest;
     const { releases, marks } = records.releases.of(name);
     const end = releases.find(({ revision }) => isSameRevision(revision, release.revision))?.end;
     const runs = records.markedRuns(name);

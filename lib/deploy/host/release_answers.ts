@@ -42,7 +42,7 @@ export class ReleaseAnswers {
     calls.serve(RECORD_OUTCOME, ({ name, outcome }) => {
       if (isValidName(name) && isValidOutcome(outcome)) {
         this.#cluster.order.observeStamp(name, revisionOfOutcome(outcome).stamp);
-        this.#host.records.releases.addOutcome(name, outcome);
+        this.#host.records.releases.addOutcome(name, outcome, this.#cluster.roster.localMember().name);
       }
       return {};
     });

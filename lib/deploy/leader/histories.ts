@@ -4,6 +4,7 @@ import { Capability, capabilityOf } from "../model/capability.ts";
 import { encodePayload, versionIn } from "../model/entry.ts";
 import type { RunSummary } from "../model/inventory.ts";
 import { isHashedVersion } from "../model/labels.ts";
+import { isValidOutcome } from "../model/release_outcome.ts";
 import { hasSelection, type Settings } from "../model/request.ts";
 import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { HISTORY, type HostFacts, PAYLOAD, RUNS } from "../peers/calls.ts";
@@ -70,7 +71,7 @@ export async function askMember(
   const capability = facts === undefined ? Capability.releases : capabilityOf(facts);
   if (capability >= Capability.releases) {
     const reply = await calls.ask(member, HISTORY, { name });
-    return reply && { ...reply, takesFiles };
+    return reply && { ...reply, outcomes: reply.outcomes.filter(isValidOutcome), takesFiles };
   }
   const reply = capability < Capability.records
     ? undefined

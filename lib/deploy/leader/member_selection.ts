@@ -49,7 +49,11 @@ export async function findMembers(
     members.map((member) => ({ member, name: member.name, tags: fleet.tagsOf(member) }));
   const kept = new Set(alsoNodes);
   const select = async () => {
-    const matching = new Set((await selectByTags(tagged(named), filterTags, clock)).map(({ name }) => name));
+    // `-auto-rollback` acts on the hosts of its own command.
+    const candidates = alsoNodes !== undefined && settings.isAutomatic ? [] : named;
+    const matching = new Set(
+      (await selectByTags(tagged(candidates), filterTags, clock)).map(({ name }) => name),
+    );
     return new Set(named.filter(({ name }) => matching.has(name) || kept.has(name)));
   };
   // Only a member itself knows whether the tag of one of its checks counts.
@@ -72,8 +76,21 @@ export async function findMembers(
     outside: namesOf(all.filter((member) => !selected.has(member) && isTarget(member))),
     warnings: selected.size === 0
       ? [await whyNobody(tagged(named), filterTags, clock)]
-      : checkPlainWords(tagged(targets), filterTags),
+      : checkPlainWords(tagged(alsoNodes === undefined ? targets : []), filterTags),
   };
+}
+
+/** True if `-tag` no longer selects one of these targets, because a handler has changed its tags. */
+export async function hasLostTargets(
+  { roster, clock }: Cluster,
+  fleet: Fleet,
+  { filterTags }: Settings,
+  targets: readonly string[],
+): Promise<boolean> {
+  if (Object.keys(filterTags).length === 0) return false;
+  const tagged = targets.flatMap((name) => roster.member(name) ?? [])
+    .map((member) => ({ name: member.name, tags: fleet.tagsOf(member) }));
+  return (await selectByTags(tagged, new Map(Object.entries(filterTags)), clock)).length < tagged.length;
 }
 
 /** Groups the members that cannot take part by their reasons. */

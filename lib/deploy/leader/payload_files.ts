@@ -2,6 +2,7 @@
  * Keeps `-keep-files` from putting the files of one payload under another. Each release records which files `-file` has
  * named, and these belong to its payload. The functions are pure.
  */
+import { isFileName } from "../../files/file_set.ts";
 import { listNames } from "../../health/text.ts";
 import type { Base } from "../files/command_upload.ts";
 import { belongsTo, type KnownRelease } from "../model/release.ts";
@@ -33,7 +34,9 @@ export function payloadFilesOf(
     hosts.filter(([member, host]) => release.isSelection === false || wasTarget(member, host, release))
       .length;
   const unnamed = (some: readonly KnownRelease[]) =>
-    [...new Set(some.flatMap(({ namedFiles = [] }) => namedFiles))].filter((name) => !named.includes(name))
+    [...new Set(some.flatMap(({ namedFiles = [] }) => namedFiles))].filter((name) =>
+      isFileName(name) && !named.includes(name)
+    )
       .sort();
   const own = releases.filter((release) => release.version === version);
   const last = releases.findLast((release) => reached(release) > 0);

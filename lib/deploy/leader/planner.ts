@@ -6,7 +6,7 @@ import { amountOf, isRollback, type Settings } from "../model/request.ts";
 import { identityOf, labelField } from "../model/version_identity.ts";
 import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import { quoted } from "../rollback/history.ts";
+import { releasedAgainText } from "../rollback/guard.ts";
 import { repeatsRelease } from "../rollback/take_back.ts";
 import type { Target } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
@@ -119,10 +119,12 @@ async function planForward(
   const good = plan.targets.flatMap((name) => fleet.facts.get(name)!.good ?? []);
   const { label } = labelField(identityOf(settings), good.map(identityOf));
   const takenBack = isRepair ? [] : plan.targets.filter((name) => fleet.facts.get(name)!.wasTakenBack);
-  const again = `${
-    quoted({ version: settings.version, files: label ? settings.files : "" })
-  } was taken back on ${listNames(takenBack)}, and is released again`;
-  const warnings = [takenBack.length > 0 ? again : undefined, warning, settings.keptWarning];
+  const shown = { version: settings.version, files: label ? settings.files : "" };
+  const warnings = [
+    takenBack.length > 0 ? releasedAgainText(shown, takenBack) : undefined,
+    warning,
+    settings.keptWarning,
+  ];
   return {
     ...plan,
     outside: settings.retain ? members.outside : [],

@@ -5,13 +5,13 @@ import { Capability, capabilityOf } from "../model/capability.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import {
+  areFew,
   changesGoodVersion,
   type GoodVersion,
   goodVersionOf,
   MARK_VERSIONS_MAX,
   type Release,
   type Role,
-  TARGETS_LENGTH_MAX,
 } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
 import type { Outcome } from "../model/outcome.ts";
@@ -79,6 +79,8 @@ export class ReleaseRecorder {
   /** The revision at which the roll-out was requested; undefined for a rollback. */
   #requested: Revision | undefined = undefined;
   #release: Release | undefined = undefined;
+  /** After a restart of the leader, this revision stands in for that of the request. */
+  #restoredTurn: Revision | undefined = undefined;
 
   constructor(leader: LeaderContext, fleet: Fleet, settings: Settings, onRelease: () => void) {
     this.#onRelease = onRelease;
@@ -120,8 +122,9 @@ export class ReleaseRecorder {
   }
 
   /** Continues with the release from before a restart of the leader. */
-  restore(release: Release | undefined): void {
+  restore(release: Release | undefined, turn: Revision): void {
     this.#release = release;
+    this.#restoredTurn = turn;
   }
 
   /**
@@ -198,16 +201,17 @@ export class ReleaseRecorder {
    * @param isFailure true if failures have stopped it.
    */
   async recordEnd(plan: RolloutPlan, { exitCode, results }: Outcome, isFailure: boolean): Promise<void> {
-    const revision = this.#release?.revision ?? this.#requested;
-    if (revision === undefined || this.#release?.isWithdrawn) return;
+    const revision = this.#release?.revision ?? this.#requested ?? this.#restoredTurn;
+    if (revision === undefined || isRollback(this.#settings) || this.#release?.isWithdrawn) return;
     const mark = markOfRollout(identityOf(this.#settings), revision);
     if (exitCode !== 1) return await this.#tellOutcome(plan, { kind: "succeeded", mark });
     if (this.#release === undefined) return;
-    await this.#tellOutcome(plan, {
-      kind: isFailure && !plan.isRepeat ? "failed" : "stopped",
-      mark,
-      ...results.every(({ hasNotBegun }) => hasNotBegun) && { hasNotBegun: true },
-    });
+    if (results.every(({ hasNotBegun }) => hasNotBegun)) {
+      return await this.#tellOutcome(plan, { kind: "not-begun", mark });
+    }
+    if (!isFailure || plan.isRepeat) return;
+    const failedHosts = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
+    await this.#tellOutcome(plan, { kind: "failed", mark, ...areFew(failedHosts) && { failedHosts } });
   }
 
   /** What a host records with its run. */
@@ -238,14 +242,14 @@ export class ReleaseRecorder {
 
   #tellOutcome({ targets, down, silent, left }: RolloutPlan, outcome: ReleaseOutcome): Promise<void> {
     const { calls, roster, clock } = this.#leader.cluster;
-    const hosts = [...targets, ...down, ...silent, ...left].sort();
-    const selection = hasSelection(this.#settings) && areFew(hosts) && { hosts };
-    const request = { name: this.#settings.name, outcome: { ...outcome, ...selection } };
-    const members = [roster.localMember().name, ...peersOf(roster)];
-    const told = calls.askEach(
-      members,
-      (member) => askTwice(() => calls.ask(member, RECORD_OUTCOME, request)),
-    );
+    const hostsFor = hasSelection(this.#settings)
+      ? selectionFor(targets, [...down, ...silent, ...left])
+      : () => undefined;
+    const told = calls.askEach([roster.localMember().name, ...peersOf(roster)], (member) => {
+      const hosts = hostsFor(member);
+      const request = { name: this.#settings.name, outcome: { ...outcome, ...hosts && { hosts } } };
+      return askTwice(() => calls.ask(member, RECORD_OUTCOME, request));
+    });
     return waitAtMost(clock, told, TELL_MS);
   }
 
@@ -259,6 +263,15 @@ export class ReleaseRecorder {
   }
 }
 
-function areFew(members: readonly string[]): boolean {
-  return members.join(" ").length <= TARGETS_LENGTH_MAX;
+/** @returns the field `hosts` of an outcome, for each member that is told. */
+function selectionFor(
+  targets: readonly string[],
+  away: readonly string[],
+): (member: string) => string[] | undefined {
+  const all = [...new Set([...targets, ...away])].sort();
+  if (areFew(all)) return () => all;
+  const selected = new Set(targets);
+  // Without the names of those that are away, the outcome must count for all.
+  if (!targets.every((member) => areFew([member, ...away]))) return () => undefined;
+  return (member) => selected.has(member) ? [member, ...away] : [...away];
 }

@@ -16,7 +16,7 @@ import {
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import { presentVersions } from "../rollback/alternatives.ts";
-import { givenUpWarning } from "../rollback/guard.ts";
+import { checkDestinations, givenUpWarning } from "../rollback/guard.ts";
 import { type ClusterHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
 import { decideRetention } from "../rollback/retention.ts";
 import { fallbacksOf, routesOf } from "../rollback/routes.ts";
@@ -78,6 +78,7 @@ export async function planWayBack(
   const history = await askHistory(leader, fleet, settings, members);
   const mark = markOf(settings, until);
   const routes = routesOf(history, mark);
+  if (!settings.hasNamedVersion && !settings.isAutomatic) checkDestinations(history, mark, routes);
   const main = identityOf(settings);
   const targets = [...history.hosts.keys()];
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;

@@ -111,7 +111,7 @@ export class Rollout {
       leasesOf(leader, settings, fleet, leaseId || plan.id),
     );
     rollout.#saved = saved;
-    rollout.#recorder.restore(saved.release);
+    rollout.#recorder.restore(saved.release, saved.event.revision);
     rollout.#isStopped = saved.isStopped;
     rollout.#fault = saved.fault;
     rollout.#drive(() => rollout.#controller.resume(saved, leader.awayMs(settings.name)));
@@ -335,6 +335,7 @@ export class Rollout {
     if (rollback === undefined) await Promise.all([lease.giveBack(), batchLease.giveBack()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
 
+    const hasChangedTags = state.outcome.hasFailure && await state.hasLostTargets(this.#leader.cluster);
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;
     deadline.reset();
     this.#files.end();
@@ -343,6 +344,7 @@ export class Rollout {
       isRetained,
       retainFault: this.#fault,
       skipped: state.skipped,
+      ...hasChangedTags && { hasChangedTags },
       ...rollback && { rollbackId: rollback.plan.id },
     };
     this.#sinceMs = clock.nowMs();

@@ -12,9 +12,11 @@ import type {
   SkippedHost,
 } from "../model/progress.ts";
 import type { Settings } from "../model/request.ts";
+import type { Cluster } from "../peers/cluster.ts";
 import { fitting } from "../peers/peer_calls.ts";
 import type { FleetEvidence } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
+import { hasLostTargets } from "./member_selection.ts";
 import { retainsWith, rolesOf } from "./planner.ts";
 import type { RollbackRole, TargetTracker } from "./target_tracker.ts";
 
@@ -64,6 +66,11 @@ export class RolloutState {
 
   get outcome(): Outcome {
     return outcomeOf(this.#plan, this.#results, this.end, this.settings.retain);
+  }
+
+  /** See {@linkcode hasLostTargets}. */
+  hasLostTargets(cluster: Cluster): Promise<boolean> {
+    return hasLostTargets(cluster, this.#fleet, this.settings, this.#plan.targets).catch(() => false);
   }
 
   /** Takes a new plan. The hosts that have a result, or have the payload, keep their state. */

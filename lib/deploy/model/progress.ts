@@ -153,7 +153,9 @@ const END = objectOf({
   skipped: listOf(SKIPPED_HOST),
   /** The id of the rollback that `-auto-rollback` has started. */
   rollbackId: NUMBER,
-}, ["rollbackId"]);
+  /** After a failure: true if `-tag` no longer selects all targets. Advice must then name them. */
+  hasChangedTags: FLAG,
+}, ["rollbackId", "hasChangedTags"]);
 export type RolloutEnd = Of<typeof END>;
 
 /** For the client that has planned the roll-out. The results only grow, so it asks for the rest of them. */

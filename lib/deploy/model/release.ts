@@ -4,7 +4,7 @@
  * other is a _repair_. Members record which one it was, and revisions order the releases. See deploy-rules.md.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
-import { FILES_MAX } from "../../files/file_set.ts";
+import { FILES_MAX, isFileName } from "../../files/file_set.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { SENDER_LENGTH_MAX } from "./entry.ts";
 import { RESULT } from "./phases.ts";
@@ -12,7 +12,7 @@ import { isValidRevision, REVISION, type Revision, REVISION_FIELD } from "./revi
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./version_identity.ts";
 
 /** A release names its targets if their names have at most this length together. */
-export const TARGETS_LENGTH_MAX = 400;
+const TARGETS_LENGTH_MAX = 400;
 /** A mark has room for this many versions. */
 export const MARK_VERSIONS_MAX = 16;
 const IDENTITY_LENGTH_MAX = 96;
@@ -57,8 +57,14 @@ export const ROLE = oneOf(...ROLES.toReversed());
 export type Role = Of<typeof ROLE>;
 
 /** A release, as a member tells of it. */
-export const KNOWN_RELEASE = objectOf({ ...RELEASE_FIELDS, ageMs: NUMBER, isTarget: FLAG }, [
+export const KNOWN_RELEASE = objectOf({
+  ...RELEASE_FIELDS,
+  ageMs: NUMBER,
+  isTarget: FLAG,
+  hasSucceeded: FLAG,
+}, [
   ...OPTIONAL_RELEASE_FIELDS,
+  "hasSucceeded",
 ]);
 export type KnownRelease = Of<typeof KNOWN_RELEASE>;
 
@@ -97,12 +103,17 @@ export const TAKE_BACK = objectOf({
 }, ["to", "since", "until"]);
 export type TakeBack = Of<typeof TAKE_BACK>;
 
+/** True if a record can name these members. */
+export function areFew(members: readonly string[]): boolean {
+  return members.join(" ").length <= TARGETS_LENGTH_MAX;
+}
+
 /** True if a release or a turn from another member is within the limits of what a member stores. */
 export function isValidRelease(release: Release): boolean {
   const { revision, version, files = "", by, from, targets = [], namedFiles = [] } = release;
-  return isValidRevision(revision) && targets.join(" ").length <= TARGETS_LENGTH_MAX &&
-    namedFiles.length <= FILES_MAX &&
-    [version, files, by, from, ...namedFiles].every(({ length }) => length <= SENDER_LENGTH_MAX);
+  return isValidRevision(revision) && areFew(targets) &&
+    namedFiles.length <= FILES_MAX && namedFiles.every(isFileName) &&
+    [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
 
 export function isValidMark({ versions, to, since, until }: TakeBack): boolean {

@@ -2,24 +2,29 @@
  * What has become of a roll-out, and what a rollback has taken back. The leader tells all members, because a host that
  * was away at that time has no record of it. rollback/outcomes.ts reads these records.
  */
-import { FLAG, listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
-import { isValidMark, TAKE_BACK, type TakeBack, TARGETS_LENGTH_MAX } from "./release.ts";
+import { listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { areFew, isValidMark, TAKE_BACK, type TakeBack } from "./release.ts";
 import type { Revision } from "./revision.ts";
 import type { VersionIdentity } from "./version_identity.ts";
 
+/**
+ * `failed`: failures have stopped a release that a host had begun, which gives its version up. `not-begun`: a release has
+ * ended without any host beginning it. Any other end without a success says nothing, and is not recorded.
+ */
+const KINDS = ["succeeded", "failed", "rollback", "auto-rollback", "not-begun"] as const;
+
 export const RELEASE_OUTCOME = objectOf({
-  /**
-   * `failed`: failures have stopped a release, which gives its version up. `stopped`: any other end without a success,
-   * which says nothing about the version.
-   */
-  kind: oneOf("succeeded", "failed", "rollback", "auto-rollback", "stopped"),
+  kind: oneOf(...KINDS),
   /** For a roll-out, this has its version, and both revisions are that of its request. */
   mark: TAKE_BACK,
-  /** The selected members. Missing without a selection, and if they are many. */
+  /**
+   * The selected members; missing for all. If they are many, each member is told only of itself, and of those that are
+   * away.
+   */
   hosts: listOf(TEXT),
-  /** True if a release has ended without any host beginning it. */
-  hasNotBegun: FLAG,
-}, ["hosts", "hasNotBegun"]);
+  /** The hosts on which a release has failed. Missing if they are many. */
+  failedHosts: listOf(TEXT),
+}, ["hosts", "failedHosts"]);
 export type ReleaseOutcome = Of<typeof RELEASE_OUTCOME>;
 
 /** The field `mark` for a roll-out. */
@@ -27,19 +32,15 @@ export function markOfRollout(version: VersionIdentity, revision: Revision): Tak
   return { versions: [version], since: revision, until: revision };
 }
 
-export function isValidOutcome({ mark, hosts = [] }: ReleaseOutcome): boolean {
-  return isValidMark(mark) && hosts.join(" ").length <= TARGETS_LENGTH_MAX;
+export function isValidOutcome({ kind, mark, hosts = [], failedHosts = [] }: ReleaseOutcome): boolean {
+  return KINDS.includes(kind) && isValidMark(mark) && areFew(hosts) && areFew(failedHosts);
 }
 
 /** When it has happened, in the order of its name. */
-export function revisionOfOutcome({ mark }: ReleaseOutcome): Revision {
+export function revisionOfOutcome({ mark }: Pick<ReleaseOutcome, "mark">): Revision {
   return mark.until!;
 }
 
-export function isRollbackOutcome({ kind }: ReleaseOutcome): boolean {
+export function isRollbackOutcome({ kind }: Pick<ReleaseOutcome, "kind">): boolean {
   return kind === "rollback" || kind === "auto-rollback";
-}
-
-export function hasSelected({ hosts }: ReleaseOutcome, member: string): boolean {
-  return hosts?.includes(member) ?? true;
 }

@@ -4,7 +4,7 @@
  * may be dead.
  */
 import { setNewest } from "../../base/newest_entries.ts";
-import { listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";
+import { FLAG, listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { RELEASE_END, type ReleaseEnd } from "../model/inventory.ts";
@@ -19,16 +19,20 @@ import {
   TAKE_BACK,
   type TakeBack,
 } from "../model/release.ts";
-import { RELEASE_OUTCOME, type ReleaseOutcome } from "../model/release_outcome.ts";
+import { RELEASE_OUTCOME, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { Turn } from "../peers/calls.ts";
 import { newestOf } from "./handler_cursors.ts";
 
 /** Only the leader of a release records its `end`. */
-const ENTRY = objectOf({ ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE, end: RELEASE_END }, [
-  ...OPTIONAL_RELEASE_FIELDS,
-  "end",
-]);
+const ENTRY = objectOf(
+  { ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE, end: RELEASE_END, hasSucceeded: FLAG },
+  [
+    ...OPTIONAL_RELEASE_FIELDS,
+    "end",
+    "hasSucceeded",
+  ],
+);
 export type LoggedRelease = Of<typeof ENTRY>;
 
 /** Each list has the oldest first. */
@@ -42,12 +46,14 @@ export type NameLog = Of<typeof NAME_LOG>;
 const EMPTY: NameLog = { releases: [], outcomes: [], marks: [] };
 const PREFIX = "releases of ";
 const NAMES_MAX = 256;
-/** For the releases of this host, and again for the others, so that those of staging do not push out production's. */
+/**
+ * For the releases of this host, and again for the others, so that those of staging do not push out production's. The
+ * same limit applies to the outcomes.
+ */
 const RELEASES_MAX = 16;
 /** The newest marks stay even if they apply to no recorded run, because a run may still be open. */
 const NEWEST_MARKS = 4;
 const MARKS_MAX = 24;
-const OUTCOMES_MAX = 32;
 
 export class ReleaseLog {
   readonly #extras: ExtraFile;
@@ -120,16 +126,26 @@ export class ReleaseLog {
     if (releases.length > 0) this.#set(name, { ...log, releases });
   }
 
-  /** Adds an outcome. A success matters only after another outcome of its version, so it is not stored otherwise. */
-  addOutcome(name: string, outcome: ReleaseOutcome): void {
+  /**
+   * Adds an outcome. The list gets a success only after another outcome of its version, which it then clears.
+   * @param self the name of this member.
+   */
+  addOutcome(name: string, outcome: ReleaseOutcome, self: string): void {
     const log = this.of(name);
+    const isSuccess = outcome.kind === "succeeded";
+    const hasSucceeded = ({ revision }: LoggedRelease) =>
+      isSuccess && isSameRevision(revision, revisionOfOutcome(outcome));
+    const releases = log.releases.map((each) => hasSucceeded(each) ? { ...each, hasSucceeded: true } : each);
     const isAboutSame = ({ kind, mark }: ReleaseOutcome) =>
       kind !== "succeeded" &&
       mark.versions.some(({ version }) => version === outcome.mark.versions[0]?.version);
-    if (outcome.kind === "succeeded" && !log.outcomes.some(isAboutSame)) return;
-    const others = log.outcomes.filter((each) => subjectOf(each) !== subjectOf(outcome));
-    this.#set(name, { ...log, outcomes: [...others, outcome].slice(-OUTCOMES_MAX) });
-    void this.#extras.save();
+    const added = !isSuccess || log.outcomes.some(isAboutSame) ? [outcome] : [];
+    if (added.length === 0 && !log.releases.some(hasSucceeded)) return;
+    const all = [...log.outcomes.filter((each) => subjectOf(each) !== subjectOf(outcome)), ...added];
+    const groups = Map.groupBy(all, ({ hosts }) => hosts?.includes(self) ?? true).values();
+    const kept = new Set(groups.flatMap((group) => group.slice(-RELEASES_MAX)));
+    this.#set(name, { ...log, releases, outcomes: all.filter((each) => kept.has(each)) });
+    if (added.length > 0) void this.#extras.save();
   }
 
   /** Adds the mark of a rollback. @param isInUse tells whether an earlier mark still applies to a run. */

@@ -11,7 +11,7 @@ import {
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import { type ClusterHistory, concerning, lastRunOf, releaseOf, releasesOf } from "./history.ts";
-import { outcomeOfRelease, outcomesOf, reasonsToAvoid } from "./outcomes.ts";
+import { hasEndedWell, reasonsToAvoid } from "./outcomes.ts";
 import { knownVersions } from "./take_back.ts";
 
 /** A version, and the revision of its release. */
@@ -52,15 +52,12 @@ export function earlierVersions(history: ClusterHistory): VersionIdentity[] {
     .filter((version) => reasonsToAvoid(history, version, [...history.hosts.keys()]).length === 0);
 }
 
-/** The releases without a bad outcome, of which no host has a run any more, as after a rebuild of all hosts. */
+/** The successful releases of which no host has a run any more, as after a rebuild of all hosts. */
 function withoutRecords(
   history: ClusterHistory,
   releases: readonly KnownRelease[],
   runs: readonly PastRun[],
 ): Released[] {
-  const outcomes = outcomesOf(history);
-  const hasEndedWell = (release: KnownRelease) =>
-    (outcomeOfRelease(outcomes, release)?.kind ?? "succeeded") === "succeeded";
   return concerning(history, releases)
     .filter((release) => hasEndedWell(release) && !runs.some((run) => belongsTo(run, release)))
     .map((release) => ({ ...identityOf(release), revision: release.revision }));

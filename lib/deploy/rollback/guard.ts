@@ -1,20 +1,14 @@
 /** Checks the finished plan of a rollback. It only refuses, and never chooses. */
 import { listNames } from "../../health/text.ts";
-import type { TakeBack } from "../model/release.ts";
-import { hasSelected } from "../model/release_outcome.ts";
+import type { KnownRelease, TakeBack } from "../model/release.ts";
+import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, isRunning, quoted, Refusal, takenBackBy } from "./history.ts";
-import {
-  givenUpText,
-  hasRecordedEnd,
-  outcomeOfRelease,
-  outcomesOf,
-  reasonsToAvoid,
-  rollbacksOf,
-} from "./outcomes.ts";
+import { getsNoOutcome, hasNotBegun, type KnownOutcome, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
 import { hasVersion, type Routes } from "./routes.ts";
 
 /**
+ * Checks the first plan.
  * @param isAutomatic true for `-auto-rollback`, which only restores what was there before its own command.
  * @throws {Refusal} if the rollback would not do what the user expects of it.
  */
@@ -24,11 +18,30 @@ export function checkRoutes(
   routes: Routes,
   isAutomatic: boolean,
 ): void {
-  const reason = mark.to !== undefined
-    ? whyNobodyGets(history, mark.to, routes)
-    : whyAllStay(history, mark, routes) ??
-      (isAutomatic ? undefined : whyNoChange(history, mark, routes) ?? whyGivenUp(history, routes));
-  if (reason !== undefined) throw new Refusal(reason);
+  if (mark.to !== undefined) return refuseIf(whyNobodyGets(history, mark.to, routes));
+  refuseIf(whyAllStay(history, mark, routes));
+  if (isAutomatic) return;
+  refuseIf(whyNoHostHasIt(history, mark, routes));
+  checkDestinations(history, mark, routes);
+}
+
+/**
+ * Checks each plan of `serf rollback` without a version, because further hosts can have begun the release meanwhile.
+ * @throws {Refusal} if a host would get a version that is given up.
+ */
+export function checkDestinations(history: ClusterHistory, mark: TakeBack, { destinations }: Routes): void {
+  const isOwn = (outcome: KnownOutcome) =>
+    outcome.kind === "rollback" && isSameRevision(outcome.mark.since, mark.since);
+  for (const same of Map.groupBy(destinations, ([, version]) => identityKey(version)).values()) {
+    const version = same[0]![1];
+    const members = same.map(([member]) => member);
+    const reasons = reasonsToAvoid(history, version, members).filter((outcome) => !isOwn(outcome));
+    if (reasons.length === 0) continue;
+    const why = reasons.some(({ kind }) => kind === "rollback")
+      ? "was taken back"
+      : "has failed in its roll-out";
+    throw new Refusal(`${listNames(members)} would go back to ${quoted(version)}, which ${why}`);
+  }
 }
 
 /** The warning for a rollback that names a version which was given up; undefined for none. */
@@ -41,12 +54,21 @@ export function givenUpWarning(
   const members = [...routes.destinations.keys()];
   const reasons = reasonsToAvoid(history, to, members);
   const takenBack = members.filter((member) =>
-    reasons.some((reason) => reason.kind === "rollback" && hasSelected(reason, member))
+    reasons.some(({ kind, hasSelected }) => kind === "rollback" && hasSelected(member))
   );
-  const where = takenBack.length > 0 ? ` on ${listNames(takenBack)}` : "";
-  return reasons.length === 0
-    ? undefined
-    : `${quoted(to)} ${givenUpText(reasons)}${where}, and is released again`;
+  return reasons.length === 0 ? undefined : releasedAgainText(to, takenBack);
+}
+
+/** @param takenBack the hosts on which the version was taken back; none if its roll-out has failed. */
+export function releasedAgainText(version: VersionIdentity, takenBack: readonly string[]): string {
+  const what = takenBack.length > 0
+    ? `was taken back on ${listNames(takenBack)}`
+    : "has failed in its roll-out";
+  return `${quoted(version)} ${what}, and is released again`;
+}
+
+function refuseIf(reason: string | undefined): void {
+  if (reason !== undefined) throw new Refusal(reason);
 }
 
 function whyNobodyGets(
@@ -69,36 +91,29 @@ function whyAllStay({ hosts }: ClusterHistory, { versions }: TakeBack, routes: R
   return `Taking back ${quoted(last)} would lead to the same version again`;
 }
 
-/**
- * The user may not know that no host has the last release, and then means the one before it. A host that is away can
- * have it, unless its leader has recorded that none has begun it.
- */
-function whyNoChange(history: ClusterHistory, mark: TakeBack, routes: Routes): string | undefined {
-  const outcomes = outcomesOf(history);
+/** A user who asks to take back a release that no host has probably wants to leave the version that runs. */
+function whyNoHostHasIt(history: ClusterHistory, mark: TakeBack, routes: Routes): string | undefined {
   const releases = takenBackBy(history, mark);
   const last = releases.at(-1);
-  // The same rollback can be repeated, and one that stops a release has done something.
-  if (last === undefined || !hasRecordedEnd(last) || releases.some((each) => isRunning(history, each))) {
+  if (last === undefined || getsNoOutcome(last)) return undefined;
+  // It is enough for a rollback to stop a release, or to repeat an earlier rollback.
+  if (releases.some((each) => isRunning(history, each)) || wasTakenBack(history, last, "rollback")) {
     return undefined;
   }
-  const rollbacks = rollbacksOf(outcomes, last);
-  if (rollbacks.some(({ kind }) => kind === "rollback")) return undefined;
   const version = quoted(identityOf(last));
-  if (releases.every((release) => outcomeOfRelease(outcomes, release)?.hasNotBegun)) {
+  if (releases.every((each) => hasNotBegun(history, each))) {
     return `No host has begun the last release, ${version}`;
   }
-  const isNeeded = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
-    routes.value === "taken-back" || history.hasAbsent || rollbacks.length > 0;
-  return isNeeded ? undefined : `No host has the last release, ${version}`;
+  const mayHaveIt = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
+    routes.value === "taken-back" || history.hasAbsent;
+  return mayHaveIt || wasTakenBack(history, last, "auto-rollback")
+    ? undefined
+    : `No host has the last release, ${version}`;
 }
 
-function whyGivenUp(history: ClusterHistory, { destinations }: Routes): string | undefined {
-  for (const same of Map.groupBy(destinations, ([, version]) => identityKey(version)).values()) {
-    const version = same[0]![1];
-    const members = same.map(([member]) => member);
-    const reasons = reasonsToAvoid(history, version, members);
-    if (reasons.length === 0) continue;
-    return `${listNames(members)} would go back to ${quoted(version)}, which ${givenUpText(reasons)}`;
-  }
-  return undefined;
+/** True if a rollback of this kind has taken the release back on all selected hosts. */
+function wasTakenBack(history: ClusterHistory, release: KnownRelease, kind: KnownOutcome["kind"]): boolean {
+  return rollbacksOf(history, release).some((rollback) =>
+    rollback.kind === kind && history.hosts.keys().every(rollback.hasSelected)
+  );
 }

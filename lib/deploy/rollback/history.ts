@@ -187,5 +187,6 @@ function merged(told: readonly KnownRelease[]): KnownRelease[] {
   return Array.from(Map.groupBy(told, ({ revision }) => hashRevision(revision)).values(), (same) => ({
     ...bestRecord(same),
     isTarget: same.some(({ isTarget }) => isTarget),
+    hasSucceeded: same.some(({ hasSucceeded }) => hasSucceeded),
   })).sort(byRevision);
 }

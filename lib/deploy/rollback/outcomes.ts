@@ -1,84 +1,96 @@
 /**
- * Reads the recorded outcomes of roll-outs and rollbacks. A version is _given up_ once failures have stopped its release,
- * or the user has taken it back. Leaders before version 1.7.0 record no outcomes, so they give nothing up.
+ * Reads the recorded outcomes of roll-outs and rollbacks. A version is _given up_ for the selected hosts once failures
+ * have stopped its release, or the user has taken it back.
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";
-import {
-  hasSelected,
-  isRollbackOutcome,
-  type ReleaseOutcome,
-  revisionOfOutcome,
-} from "../model/release_outcome.ts";
+import { isRollbackOutcome, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityOf, isCompatible, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, concerning, releasesOf } from "./history.ts";
 
-/** The outcomes that any member knows. */
-export function outcomesOf({ hosts, others }: ClusterHistory): ReleaseOutcome[] {
+/** An outcome, joined from what the members tell of it. */
+export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
+  hasSelected(member: string): boolean;
+}
+
+/** A cache, because each member of a large fleet tells the same outcomes. */
+const known = new WeakMap<ClusterHistory, readonly KnownOutcome[]>();
+
+export function outcomesOf(history: ClusterHistory): readonly KnownOutcome[] {
+  const outcomes = known.get(history) ?? joinOutcomes(history);
+  known.set(history, outcomes);
+  return outcomes;
+}
+
+function joinOutcomes({ hosts, others }: ClusterHistory): KnownOutcome[] {
   const told = [...hosts.values(), ...others].flatMap(({ outcomes = [] }) => outcomes);
-  return [...new Map(told.map((outcome) => [JSON.stringify(outcome), outcome])).values()];
+  const keyOf = (outcome: ReleaseOutcome) => {
+    const { stamp, log } = revisionOfOutcome(outcome);
+    return `${outcome.kind} ${stamp} ${log}`;
+  };
+  return Array.from(Map.groupBy(told, keyOf).values(), (same) => {
+    const { hosts, ...outcome } = same[0]!;
+    const selected = hosts && new Set(same.flatMap((each) => each.hosts ?? []));
+    return { ...outcome, hasSelected: (member) => selected?.has(member) ?? true };
+  });
 }
 
-/** False for an event, and for the release of a leader before version 1.7.0. Only later ones record the named files. */
-export function hasRecordedEnd({ namedFiles }: KnownRelease): boolean {
-  return namedFiles !== undefined;
+/** True for an event, and for the release of a leader before version 1.7.0. Later leaders record the named files. */
+export function getsNoOutcome({ namedFiles }: KnownRelease): boolean {
+  return namedFiles === undefined;
 }
 
-/** How a release has ended; undefined while it runs, and if that is not recorded. */
-export function outcomeOfRelease(
-  outcomes: readonly ReleaseOutcome[],
-  { revision }: KnownRelease,
-): ReleaseOutcome | undefined {
-  return outcomes.find((each) =>
-    !isRollbackOutcome(each) && isSameRevision(revisionOfOutcome(each), revision)
+/** A release that gets no outcome counts as a success. */
+export function hasEndedWell(release: KnownRelease): boolean {
+  return release.hasSucceeded === true || getsNoOutcome(release);
+}
+
+/** True if its leader has recorded that no host has begun the release. */
+export function hasNotBegun(history: ClusterHistory, { revision }: KnownRelease): boolean {
+  return outcomesOf(history).some((each) =>
+    each.kind === "not-begun" && isSameRevision(revisionOfOutcome(each), revision)
   );
 }
 
 /** The rollbacks that have taken a release back. */
-export function rollbacksOf(outcomes: readonly ReleaseOutcome[], release: KnownRelease): ReleaseOutcome[] {
-  return outcomes.filter((each) =>
+export function rollbacksOf(history: ClusterHistory, release: KnownRelease): KnownOutcome[] {
+  return outcomesOf(history).filter((each) =>
     isRollbackOutcome(each) && isMarkedBy(each.mark, { ...release, intent: "release" })
   );
 }
 
-/** The outcomes that have given a version up for one of these hosts, unless something has cleared them since. */
+/** Why a version is given up for some of these hosts; empty if it is not. */
 export function reasonsToAvoid(
   history: ClusterHistory,
   version: VersionIdentity,
   members: readonly string[],
-): ReleaseOutcome[] {
+): KnownOutcome[] {
   const outcomes = outcomesOf(history);
-  const bad = outcomes.filter((outcome) => givesUp(outcome, version, members));
+  const bad = outcomes.filter((outcome) => givesUp(outcome, version));
   if (bad.length === 0) return [];
-  // An event and a roll-out of an older leader have no outcome, and count as a success.
   const unjudged = concerning(history, releasesOf(history)).filter((release) =>
-    !hasRecordedEnd(release) && isCompatible(identityOf(release), version)
+    getsNoOutcome(release) && isCompatible(identityOf(release), version)
   );
-  return bad.filter((outcome) =>
-    !outcomes.some((later) => clears(later, outcome, version)) &&
-    !unjudged.some(({ revision }) => isNewer(revision, revisionOfOutcome(outcome)))
-  );
+  return bad.filter((outcome) => {
+    const revision = revisionOfOutcome(outcome);
+    if (unjudged.some((release) => isNewer(release.revision, revision))) return false;
+    const later = outcomes.filter((each) =>
+      asksFor(each, version) && isNewer(revisionOfOutcome(each), revision)
+    );
+    const isCleared = (member: string) => later.some(({ hasSelected }) => hasSelected(member));
+    // A success on the hosts that had failed completes the release for the others too.
+    if (outcome.failedHosts?.every(isCleared)) return false;
+    return members.some((member) => outcome.hasSelected(member) && !isCleared(member));
+  });
 }
 
-/** A failure counts for all hosts, and a rollback only for those that it has selected. */
-function givesUp(outcome: ReleaseOutcome, version: VersionIdentity, members: readonly string[]): boolean {
-  const { kind, mark: { versions, to } } = outcome;
-  const applies = kind === "failed" ||
-    kind === "rollback" && members.some((member) => hasSelected(outcome, member));
-  const isNamed = to !== undefined && isSameIdentity(to, version);
-  return applies && !isNamed && versions.some((each) => isSameIdentity(each, version));
+function givesUp({ kind, mark: { versions } }: KnownOutcome, version: VersionIdentity): boolean {
+  return (kind === "failed" || kind === "rollback") && versions.some((each) => isSameIdentity(each, version));
 }
 
-/** A success in staging says nothing about a failure in production, so both must share a host. */
-function clears(later: ReleaseOutcome, bad: ReleaseOutcome, version: VersionIdentity): boolean {
-  const wanted = later.kind === "succeeded" ? later.mark.versions[0] : later.mark.to;
-  return wanted !== undefined && isSameIdentity(wanted, version) &&
-    isNewer(revisionOfOutcome(later), revisionOfOutcome(bad)) &&
-    (bad.hosts?.some((member) => hasSelected(later, member)) ?? true);
-}
-
-/** Such as `was taken back`. */
-export function givenUpText(reasons: readonly ReleaseOutcome[]): string {
-  return reasons.some(({ kind }) => kind === "rollback") ? "was taken back" : "has failed in its roll-out";
+/** True for a success of the version, and for a rollback that has named it. */
+function asksFor({ kind, mark }: KnownOutcome, version: VersionIdentity): boolean {
+  const wanted = kind === "succeeded" ? mark.versions[0] : mark.to;
+  return wanted !== undefined && isSameIdentity(wanted, version);
 }

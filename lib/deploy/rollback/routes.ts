@@ -2,7 +2,7 @@
 import { listNames } from "../../health/text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
-import { hasSelected, isRollbackOutcome, type ReleaseOutcome } from "../model/release_outcome.ts";
+import { isRollbackOutcome } from "../model/release_outcome.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import {
   type ClusterHistory,
@@ -15,7 +15,7 @@ import {
   releasesOf,
   takenBackBy,
 } from "./history.ts";
-import { outcomesOf, rollbacksOf } from "./outcomes.ts";
+import { type KnownOutcome, outcomesOf, rollbacksOf } from "./outcomes.ts";
 
 export interface Routes {
   /** The hosts that must run, each with its version. */
@@ -124,10 +124,10 @@ function markHosts(history: ClusterHistory, mark: TakeBack): MarkedHost[] {
 function leftOverTest(history: ClusterHistory, mark: TakeBack): (member: string, run: PastRun) => boolean {
   const rollbacks = outcomesOf(history).filter(isRollbackOutcome);
   const last = takenBackBy(history, mark).at(-1);
-  const repeated = last === undefined ? [] : rollbacksOf(rollbacks, last);
+  const repeated = last === undefined ? [] : rollbacksOf(history, last);
   return (member, run) => {
-    const hasMarked = (rollback: ReleaseOutcome) =>
-      hasSelected(rollback, member) && isMarkedBy(rollback.mark, run);
+    const hasMarked = (rollback: KnownOutcome) =>
+      rollback.hasSelected(member) && isMarkedBy(rollback.mark, run);
     return rollbacks.some(hasMarked) && !repeated.some(hasMarked);
   };
 }

@@ -22,7 +22,7 @@ import {
   releasesOf,
   wasTarget,
 } from "./history.ts";
-import { outcomeOfRelease, outcomesOf } from "./outcomes.ts";
+import { hasEndedWell } from "./outcomes.ts";
 
 /** For `serf rollback NAME`: the last release that concerns the hosts, and those that the rollback stops. */
 export function takeBackLast(history: ClusterHistory): TakeBack {
@@ -49,10 +49,9 @@ export function takeBackOwn(history: ClusterHistory, own: VersionIdentity, revis
 
 /** True if an earlier release has brought a version to all its targets, and was no canary of the planned roll-out. */
 export function repeatsRelease(history: ClusterHistory, own: VersionIdentity): boolean {
-  const outcomes = outcomesOf(history);
   return releasesBefore(history, undefined).some((release) =>
     isSameIdentity(identityOf(release), own) && !isCanary(history, release) &&
-    (outcomeOfRelease(outcomes, release)?.kind ?? "succeeded") === "succeeded"
+    hasEndedWell(release)
   );
 }
 
@@ -64,12 +63,13 @@ function releasesBefore(history: ClusterHistory, revision: Revision | undefined)
 }
 
 /**
- * True if a release has left out a host that was live then, and is selected now. A live host has heard of the release,
- * unless it is older than version 1.6.0. A leader of that age does not tell whether it has left out any.
+ * True if a release has left out a host that was live then, and is selected now. A live host has heard of the release.
+ * For a host before version 1.6.0, only the names of the targets tell that, and the releases of such a leader all count.
  */
 function isCanary({ hosts }: ClusterHistory, release: KnownRelease): boolean {
   const wasLeftOut = ([member, host]: [string, MemberHistory]) =>
-    (knows(host, release) || host.isSaved === undefined) && !wasTarget(member, host, release);
+    (host.isSaved === undefined ? release.targets !== undefined : knows(host, release)) &&
+    !wasTarget(member, host, release);
   return release.isSelection === undefined || release.isSelection && [...hosts].some(wasLeftOut);
 }
 
@@ -163,7 +163,7 @@ function lastVersion({ name, hosts }: ClusterHistory, releases: readonly KnownRe
   );
 }
 
-/** @throws {Error} if a newer version has come as a retained value, and no member knows its release. */
+/** @throws {Refusal} if a newer version has come as a retained value, and no member knows its release. */
 function checkKnown(
   history: ClusterHistory,
   releases: readonly KnownRelease[],

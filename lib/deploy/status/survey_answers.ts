@@ -138,10 +138,11 @@ export class SurveyAnswers {
     const { history, records } = this.#host;
     const newest = <T>(items: readonly T[], share: number) =>
       fitting(items.toReversed(), REPLY_BYTES_MAX * share).reverse();
+    // The shares also use the room that a message has beside `REPLY_BYTES_MAX`.
     return {
       runs: newest(history.runsOf(name, this.#state.allRuns(name)), 0.55),
       releases: newest(history.releasesOf(name), 0.3),
-      outcomes: fitting(records.releases.of(name).outcomes.toReversed(), RELEASES_BYTES_MAX).reverse(),
+      outcomes: newest(records.releases.of(name).outcomes, 0.2),
       heard: newest(this.#heard.of(name), 0.08),
       running: [...this.#leader.runningReleases(name), ...this.#runningForOlderLeader(name)],
       hasRetained: this.#state.retainedHandlersOf(name).length > 0,

@@ -61,3 +61,20 @@ releaseScenario("The history names an empty payload that was taken back", webHos
     /A rollback of the empty payload/,
   );
 });
+
+releaseScenario(
+  "A rollback keeps the hosts whose handlers change the tag that has selected them",
+  webHosts(3),
+  async (fleet, ...hosts) => {
+    for (const host of hosts) {
+      host.beforeRun = (payload) => fleet.world.type(host, `tags -set=version=${payload}`);
+    }
+    await fleet.rollOut("v1");
+    await fleet.failOn(hosts[1], "v2", "-tag=version=v1", "-auto-rollback");
+    await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v1" });
+    await fleet.rollOut("v3");
+    fleet.world.release("v1", { crashMs: 0, hosts: ["w2"] });
+    const { output } = await fleet.rollBack("-tag=version=v3");
+    match(output, /To finish the rollback, run: serf rollback -node=w1 -node=w2 -node=w3 deploy$/);
+  },
+);

@@ -72,6 +72,11 @@ a b | v1; bad fail=b; v2; rb | v2 v2, nothing retained, exit 1
 a b | v1; v2 fail=b; v2; v3; rb | v2 v2, nothing retained, exit 0
 a b | v1 app=1 env=e1 fail=a; v1 K env=e2 | v1(1,e2) v1(1,e2), nothing retained, exit 0
 a b s | v1 app=1 env=e1; v2 app=2 env=stage @s; v2 K app=2 @a,b | v2(2,e1) v2(2,e1) v2(2,stage), nothing retained, exit 0
+a b s | v1; bad; fix nobuild; rb v1 @s; rb | bad bad v1, nothing retained, exit 1
+a b | v1; v2; v1 nobuild; rb; paste | v1 v1, nothing retained, exit 0
+a b s | v1; v2 @s fail=s; v2 @a,b; v3 @a,b; rb @a,b | v2 v2 v2, nothing retained, exit 0
+a b s | v1; bad fail=b; bad @s; v2; rb @a,b | v2 v2 v2, nothing retained, exit 1
+a b | v1; v2 fail=b; v2 @b; v3; rb | v2 v2, nothing retained, exit 0
 a b | v1; v2 tag=v1 A fail=a | v1 v1, nothing retained, exit 1
 a b | v1 R; v2 tag=v1 A fail=b | v1 v1, retained v1, exit 1
 `.trim().split("\n");

@@ -40,10 +40,11 @@ const NOT_BEGUN = { hosts: { a: "v1@10:led v2@20:led" }, known: "v3@30:led" };
 
 // deno-fmt-ignore
 const CASES = [
-  ["a failure elsewhere", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { hosts: ["b"] })] }, FAILED],
-  ["a roll-out that the user has stopped", { hosts: THREE, outcomes: [ended("stopped", "v2", 20)] }, "a v2"],
-  ["a success on the host that had failed", { hosts: THREE, outcomes: [ended("failed", "v2", 20), ended("succeeded", "v2", 30, { hosts: ["b"] })] }, "a v2"],
-  ["a success in staging after a failure in production", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { hosts: ["a", "b"] }), ended("succeeded", "v2", 30, { hosts: ["s"] })] }, FAILED],
+  ["a failure on another host of the release", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { failedHosts: ["b"] })] }, FAILED],
+  ["a failure in staging", { hosts: THREE, outcomes: [ended("failed", "v2", 30, { hosts: ["s"] })] }, "a v2"],
+  ["a roll-out that the user has stopped", { hosts: THREE, outcomes: [] }, "a v2"],
+  ["a success on the host that had failed", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { failedHosts: ["b"] }), ended("succeeded", "v2", 30, { hosts: ["b"] })] }, "a v2"],
+  ["a success in staging after a failure in production", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { failedHosts: ["b"] }), ended("succeeded", "v2", 30, { hosts: ["s"] })] }, FAILED],
   ["a success before the failure", { hosts: THREE, outcomes: [ended("succeeded", "v2", 15), ended("failed", "v2", 20)] }, FAILED],
   ["a later release by an older leader", { hosts: { a: "v1@10:led v2@20:led v2@30 v3@50:led" }, outcomes: [ended("failed", "v2", 20)] }, "a v2"],
   ["a rollback in staging", { hosts: THREE, outcomes: [takenBack("v2", 20, 30, ["s"])] }, "a v2"],
@@ -51,7 +52,9 @@ const CASES = [
   ["the unfinished rollback of an older leader", { hosts: { a: "v1@10 v2@20:marked v3@50:led" } }, "a v1"],
   ["the unfinished rollback of an earlier release", { hosts: { a: "v1@10:led v2@20:marked:led", b: "v1@10:led v3@50:led" }, outcomes: [takenBack("v2", 20, 30)] }, "b v1"],
   ["an unfinished rollback that has stopped two releases", { hosts: { a: "v1@10:led v2@20:marked:led" }, known: "v3@25:led", outcomes: [{ kind: "rollback", mark: { versions: ["v2", "v3"].map(identity), since: at(20), until: at(30) } }] }, "a v1"],
-  ["a release that no host has begun, while a host is away", { ...NOT_BEGUN, hasAbsent: true, outcomes: [ended("failed", "v3", 30, { hasNotBegun: true })] }, "No host has begun the last release, v3"],
+  ["a release that no host has begun, while a host is away", { ...NOT_BEGUN, hasAbsent: true, outcomes: [ended("not-begun", "v3", 30)] }, "No host has begun the last release, v3"],
+  ["a release that no host has begun, and a rollback in staging", { ...NOT_BEGUN, outcomes: [ended("not-begun", "v3", 30), takenBack("v3", 30, 40, ["s"])] }, "No host has begun the last release, v3"],
+  ["a rollback of so many hosts that each knows only of itself", { hosts: { a: [THREE.a, { outcomes: [takenBack("v2", 20, 30, ["a"])] }] }, outcomes: [takenBack("v2", 20, 30, [])] }, "a would go back to v2, which was taken back"],
   ["a release that only an absent host has", { ...NOT_BEGUN, hasAbsent: true, outcomes: [ended("failed", "v3", 30)] }, ""],
   ["a release that no host has any more", { ...NOT_BEGUN, outcomes: [ended("failed", "v3", 30)] }, "No host has the last release, v3"],
   ["a host that does not answer", { hosts: { a: "v2@20:led" }, unanswered: ["b"] }, "No target that answers has had a good version before v2"],
@@ -70,15 +73,17 @@ Deno.test("The advice names versions that have worked, are not given up, and are
   deepEqual(earlierVersions(history).map(text), ["v3", "v0"]);
 });
 
-Deno.test("Repeats and successes do not push out the outcome of a bad version, and it survives a restart", () => {
+Deno.test("Repeats, successes and staging do not push out the outcome of a bad version, and it survives a restart", () => {
   const extras = new ExtraFile(undefined, new SimClock(), { log() {} });
   const log = new ReleaseLog(extras, false);
-  log.addOutcome("deploy", ended("failed", "bad", 10));
+  log.addOutcome("deploy", ended("failed", "bad", 10), "a");
   for (let i = 0; i < 100; i++) {
-    log.addOutcome("deploy", takenBack("v2", 20, 100 + 3 * i, ["a"]));
-    log.addOutcome("deploy", ended("succeeded", "v2", 101 + 3 * i));
-    log.addOutcome("deploy", ended("succeeded", `good${i}`, 102 + 3 * i));
+    log.addOutcome("deploy", takenBack("v2", 20, 100 + 3 * i, ["a"]), "a");
+    log.addOutcome("deploy", ended("succeeded", "v2", 101 + 3 * i), "a");
+    log.addOutcome("deploy", ended("succeeded", `good${i}`, 102 + 3 * i), "a");
+    log.addOutcome("deploy", ended("failed", `stage${i}`, 500 + i, { hosts: ["s"] }), "a");
   }
-  const kinds = new ReleaseLog(extras, false).of("deploy").outcomes.map(({ kind }) => kind);
+  const kinds = new ReleaseLog(extras, false).of("deploy").outcomes.filter(({ hosts }) => hosts?.[0] !== "s")
+    .map(({ kind }) => kind);
   deepEqual(kinds, ["failed", "rollback", "succeeded"]);
 });
