@@ -151,7 +151,9 @@ async function crashLoop(host: BootedDebian): Promise<void> {
   const output = await failure(host, `${ROLLOUT} -check-timeout=20s shop v2`);
   const [, explanation] =
     /FAILED .*the check 'shop-worker' fails.*\n +installed v2\n((?: +\| .*\n)+)/.exec(output) ?? [];
-  deepEqual(explanation?.split(/\s*\| /).slice(1).map((line) => line.trim()), [
+  const [state, ...log] = explanation?.split(/\s*\| /).slice(1) ?? [];
+  match(state, /^serf: the process exited with code 3 at /, output);
+  deepEqual(log.map((line) => line.replace(/^\S+Z /, "").trim()), [
     `serf: starting v2 in ${ROOT}/versions/2/app`,
     "begun",
     "no queue",
