@@ -1,7 +1,9 @@
 /** The program `serf`, with all commands. The executable has entries of its own: scripts/build/executable/entries. */
 import { runCli } from "./lib/cli/all_commands.ts";
 import { createPlatform } from "./lib/platform/deno_platform.ts";
+import { shareOneArena } from "./lib/platform/process/c_library.ts";
 import { runProgram } from "./lib/platform/process/run_program.ts";
 
+shareOneArena();
 const platform = createPlatform();
 runProgram(platform.ui, (args) => runCli(args, platform));

@@ -22,6 +22,7 @@ export const DISK_CONCURRENCY = 4;
 export interface StoreObserver {
   /** The store has gained or lost this piece. */
   onChanged(hash: string): void;
+  /** The text for the note in the directory. */
   note(): string;
   /** This piece was missing or changed when it was read. */
   onDamaged(hash: string): void;

@@ -34,6 +34,7 @@ import type { EvictableClient } from "./client_eviction.ts";
 import { EventReplies } from "./event_replies.ts";
 import type { CommandUpload } from "../deploy/files/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
+import { PIECE_BYTES } from "../files/file_set.ts";
 import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import type { LogStream } from "./log_stream.ts";
@@ -49,8 +50,6 @@ import { RpcErrorText } from "./rpc_error.ts";
 export const REQUEST_BYTES_MAX = 1 << 20;
 /** The maximum size of a request from a client that is not authenticated yet, in bytes. */
 export const EARLY_REQUEST_BYTES_MAX = 1 << 16;
-/** The buffers that an upload needs beside those of the session: one for reads, and one for a piece. */
-const UPLOAD_BYTES = 1 << 20;
 /** The time that a client has to read the last replies of a session. Then the server closes the connection. */
 const LINGER_MS = 2_000;
 
@@ -123,7 +122,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get bufferedBytes(): number {
-    return this.outbox.bufferedBytes + this.#decoder.ownBytes + (this.#isUploading ? UPLOAD_BYTES : 0);
+    // An upload has a buffer for one piece.
+    return this.outbox.bufferedBytes + this.#decoder.ownBytes + (this.#isUploading ? PIECE_BYTES : 0);
   }
 
   get transferredBytes(): number {
@@ -281,7 +281,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
 
   async #serve(): Promise<void> {
     while (this.isOpen) {
-      const chunk = await this.#connection.read(this.#isUploading);
+      const chunk = await this.#connection.read();
       if (chunk === null) return this.#onEndOfStream();
       this.onBytes(chunk);
       // Also after the session was closed, wait for the current request, because its error must be caught.

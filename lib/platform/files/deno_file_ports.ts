@@ -1,19 +1,12 @@
 /** Large files with Deno's functions. */
-import { reuseFreedBlocks } from "../process/c_library.ts";
 import { DenoFileCrypto } from "./deno_file_crypto.ts";
 import { DenoFileDisk, roomOf } from "./deno_file_disk.ts";
 import type { DiskRoom, FilePorts } from "./file_ports.ts";
 import { absolutePath } from "./working_directory.ts";
 
-/** More than the largest buffer for a piece. WebCrypto doubles that to about 1 MiB when it appends the tag. */
-const BLOCK_BYTES = 1_200_000;
-
 export const FILE_PORTS: FilePorts = {
   crypto: new DenoFileCrypto(),
-  openDisk(path) {
-    reuseFreedBlocks(BLOCK_BYTES);
-    return new DenoFileDisk(path === undefined ? undefined : absolutePath(path));
-  },
+  openDisk: (path) => new DenoFileDisk(path === undefined ? undefined : absolutePath(path)),
   roomAt,
 };
 

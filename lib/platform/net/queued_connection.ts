@@ -11,8 +11,6 @@ import { addressOf, closeQuietly } from "./stream_io.ts";
  */
 const READ_BYTES_FIRST = 4 * 1024;
 const READ_BYTES_MAX = 64 * 1024;
-/** The maximum during an upload. Only a client that may deploy can begin one. */
-const UPLOAD_READ_BYTES_MAX = 512 * 1024;
 
 /** A connection over TCP or a Unix socket, with a send queue. */
 export class QueuedConnection implements StreamConnection {
@@ -58,13 +56,13 @@ export class QueuedConnection implements StreamConnection {
     return this.#broken;
   }
 
-  async read(isUpload = false): Promise<Uint8Array | null> {
+  async read(): Promise<Uint8Array | null> {
     if (this.#broken) return null;
     try {
       const count = await this.#conn.read(this.#readBuffer);
       if (count === null) return null;
       const bytes = this.#readBuffer.subarray(0, count);
-      this.#resizeReadBuffer(count, isUpload ? UPLOAD_READ_BYTES_MAX : READ_BYTES_MAX);
+      this.#resizeReadBuffer(count);
       return bytes;
     } catch {
       return null;
@@ -100,10 +98,10 @@ export class QueuedConnection implements StreamConnection {
     await this.#written;
   }
 
-  #resizeReadBuffer(count: number, sizeMax: number): void {
+  #resizeReadBuffer(count: number): void {
     const size = this.#readBuffer.length;
-    if (count === size && size < sizeMax) this.#readBuffer = new Uint8Array(size * 2);
-    else if (size > sizeMax || size > READ_BYTES_FIRST && Math.max(count, this.#lastReadBytes) < size / 8) {
+    if (count === size && size < READ_BYTES_MAX) this.#readBuffer = new Uint8Array(size * 2);
+    else if (size > READ_BYTES_FIRST && Math.max(count, this.#lastReadBytes) < size / 8) {
       this.#readBuffer = new Uint8Array(READ_BYTES_FIRST);
     }
     this.#lastReadBytes = count;

@@ -6,11 +6,8 @@ import type { TransportSink } from "../../base/ports.ts";
 export interface StreamConnection {
   /** The address of the peer, such as `10.0.0.5:40000` or `[::1]:40000`. For a Unix socket: `unix:PATH`. */
   readonly remote: string;
-  /**
-   * Returns the next bytes, which are valid until the next read; null at the end or after any error.
-   * @param isUpload true allows a larger buffer, and so fewer reads.
-   */
-  read(isUpload?: boolean): Promise<Uint8Array | null>;
+  /** Returns the next bytes, which are valid until the next read; null at the end or after any error. */
+  read(): Promise<Uint8Array | null>;
   /**
    * Copies `bytes` to the end of the send queue. Never throws. Does nothing after an error.
    * @returns the new {@linkcode queuedBytes}.

@@ -39,8 +39,7 @@ type Library = Deno.DynamicLibrary<typeof FUNCTIONS>;
 const CLOCK_MONOTONIC = 1;
 const LOCK_EX = 2;
 const LOCK_NB = 4;
-const M_TRIM_THRESHOLD = -1;
-const M_MMAP_THRESHOLD = -3;
+const M_ARENA_MAX = -8;
 const O_RDONLY = 0;
 const RLIMIT_NOFILE = 7;
 const SOL_SOCKET = 1;
@@ -139,15 +138,11 @@ export function trimHeap(): void {
 }
 
 /**
- * Makes the C library reuse the memory of freed blocks up to this size. By itself, it soon returns them to the system,
- * which must then clear new pages for the next ones. This replaces its adaptive limits in the whole process. Each thread
- * then keeps up to four free blocks, and {@linkcode trimHeap} returns only those of the main thread.
+ * Makes all further threads share the memory that they free. By itself, the C library gives each thread an arena of its
+ * own, which {@linkcode trimHeap} does not shrink. This changes the whole process, so a library must not call it.
  */
-export function reuseFreedBlocks(bytes: number): void {
-  withLibrary(({ mallopt }) => {
-    mallopt(M_MMAP_THRESHOLD, bytes);
-    mallopt(M_TRIM_THRESHOLD, 4 * bytes);
-  });
+export function shareOneArena(): void {
+  withLibrary(({ mallopt }) => mallopt(M_ARENA_MAX, 1));
 }
 
 /** Makes a thread of Deno's pool wait until the process ends. */

@@ -6,7 +6,7 @@ import { memoryKib } from "./measure.ts";
 import { figure, type Group } from "./meter.ts";
 
 const ROLLOUTS = 200;
-const FILE_BYTES = 5_000_000;
+const FILE_BYTES = 2_000_000;
 /** An agent collects its garbage when it has been idle for 4 s. */
 const REST_MS = 15_000;
 /** It prints 1.1 kB in short lines, as a build does. */

@@ -177,29 +177,6 @@ Deno.test("StreamConnection.read() enlarges its buffer for a burst, and shrinks 
   equal(await stream.read(), null);
 });
 
-Deno.test("StreamConnection.read() has a larger buffer only as long as an upload lasts", async () => {
-  const conn = new FakeConn();
-  const stream = new QueuedConnection(conn, "", new BlockPool());
-  conn.inputs.push(...Array(14).fill(Infinity));
-  for (let i = 0; i < 14; i++) await stream.read(i < 9);
-  deepEqual(conn.offered.map((bytes) => bytes / 1024), [
-    4,
-    8,
-    16,
-    32,
-    64,
-    128,
-    256,
-    512,
-    512,
-    512,
-    4,
-    8,
-    16,
-    32,
-  ]);
-});
-
 Deno.test("StreamConnection.released() resolves when it is closed and no write is in progress", async () => {
   const fake = new FakeConn();
   const { promise: peerReads, resolve: read } = Promise.withResolvers<void>();
