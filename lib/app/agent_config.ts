@@ -1,6 +1,14 @@
 /** The configuration file that gives the agent the checks and the handlers of an application. */
 import { isObject, type JsonObject } from "../base/go_json.ts";
-import { type App, logsQueryOf, type Process, publicPortOf, scriptDirectory, serviceOf } from "./app.ts";
+import {
+  type App,
+  logsQueryOf,
+  type Process,
+  publicPortOf,
+  scriptDirectory,
+  SCRIPTS_PARENT,
+  serviceOf,
+} from "./app.ts";
 
 /** A check or a handler. The keys that the file has for it replace the defaults. */
 interface Entry {
@@ -41,7 +49,10 @@ function merge(
   items: readonly unknown[],
   isObsolete = (_item: unknown) => false,
 ): unknown[] {
-  const found = entries.map(({ matches }) => items.filter(isObject).find(matches) ?? {});
+  // A check of the user can have the same tag, so those come first that name a script of `serf app`.
+  const isGenerated = (item: JsonObject) => Number(JSON.stringify(item).includes(SCRIPTS_PARENT));
+  const candidates = items.filter(isObject).sort((a, b) => isGenerated(b) - isGenerated(a));
+  const found = entries.map(({ matches }) => candidates.find(matches) ?? {});
   const merged = entries.map(({ defaults, fixed }, index) => {
     const present = found[index]!;
     return { ...fixed?.(present), ...defaults, ...present, ...fixed?.(present) };

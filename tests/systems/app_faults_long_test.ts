@@ -134,7 +134,7 @@ async function removedAndAdded(host: BootedDebian): Promise<void> {
     );
   };
   const removed = await host.run("serf app remove shop");
-  match(removed, /The agent keeps .* \.env, for 7 more days/);
+  match(removed, /^The agent .* \.env, .*7 /m);
   await host.run(`${/To delete all that: (.*)/.exec(removed)[1]} && systemctl restart serf`);
   const screens =
     (await host.try("serf deployed; serf deployed -history shop; serf doctor | grep -v service-removed"))

@@ -147,7 +147,8 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   },
   services: {
     type: "array of strings",
-    about: "The services that are drained then, and that must pass their checks. The default is all.",
+    about: "The services that are drained then, and that must pass their checks. The default is all. " +
+      "After the command has printed the line 'serf: restarted SERVICE', that service can return to DNS before the command ends.",
     read(value) {
       const isValid = Array.isArray(value) && value.every((name) => typeof name === "string" && name !== "");
       check(isValid, 'an array of tags of checks, such as ["web"]');

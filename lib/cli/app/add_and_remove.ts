@@ -56,7 +56,7 @@ export async function add(context: Context, name: string, processes: readonly st
     const report = await orFail("Error asking the agent", client.report());
     refuseOpenAgent(report);
     const agent = await findAgentService(agentUnit(report.cluster), platform);
-    await orFail("Error asking the agent", prepareAgent(client, app, agent, report, platform));
+    await orFail(`Error adding ${name}`, prepareAgent(client, app, agent, report, platform));
     const stopped = servicesLostBy(app, platform);
     await orFail(`Error adding ${name}`, addApp(app, agent, platform));
     platform.ui.out(addedText(app, stopped));
@@ -70,6 +70,7 @@ function notesOnPorts({ processes }: App): string[] {
     );
 }
 
+/** Waits for what a change would disturb, and corrects the agent's record if the host has no version. */
 async function prepareAgent(
   client: RpcClient,
   app: App,
@@ -139,7 +140,7 @@ export async function remove(context: Context, name: string): Promise<number> {
   platform.ui.out(
     `Removed ${name} from this host. Its data stays in ${root}/data, beside its versions with their secrets.\n` +
       `To delete all that: rm -r ${root} && userdel ${userOf(name)}\n` +
-      `The agent keeps its own copy of the retained version, with .env, for 7 more days.\n`,
+      "The agent deletes its own copies of the versions, with their .env, within 7 days.\n",
   );
   return 0;
 }

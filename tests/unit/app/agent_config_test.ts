@@ -27,6 +27,9 @@ function edited() {
 
 Deno.test("all edits of the file survive a repeated add", () => {
   deepEqual(added("web=8080/health worker", edited()), edited());
+  const own = { tags: { "shop-web": "80" }, command: "warm" };
+  const { checks } = added("web=80");
+  deepEqual(added("web=80", { checks: [own, ...checks] }).checks, [...checks, own]);
 });
 
 Deno.test("other processes change only what follows from them", () => {

@@ -1,10 +1,10 @@
-/** The generated checks, with their paths moved to a temporary directory. */
+/** The generated scripts, with their paths moved to a temporary directory. */
 import { parseApp } from "../../../lib/app/app.ts";
 import { REACH_FUNCTION } from "../../../lib/app/listeners.ts";
 import { scriptsOf } from "../../../lib/app/scripts.ts";
 import { outputOf } from "../../../lib/app/shell.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
-import { equal } from "../../support/assert.ts";
+import { equal, match } from "../../support/assert.ts";
 
 Deno.test({
   name: "the check of a worker says why it fails, and follows no link",
@@ -42,6 +42,18 @@ Deno.test({
   } finally {
     await Deno.remove(root, { recursive: true });
   }
+});
+
+Deno.test({
+  name: "a step that could not report its own end gets a last line",
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  const script = scriptsOf(parseApp("shop", ["worker"]), "serf").get("ended");
+  const lineAfter = (result, status) =>
+    outputOf(`SERVICE_RESULT=${result} EXIT_STATUS=${status}; set -- prepare\n${script}`, createPlatform());
+  equal(await lineAfter("success", 0) + await lineAfter("exit-code", 1), "");
+  equal(await lineAfter("oom-kill", "TERM"), "The step prepare was killed for lack of memory");
+  match(await lineAfter("exit-code", 137), /^The step prepare was killed or has crashed \(exit-code 137\)/);
 });
 
 Deno.test({
