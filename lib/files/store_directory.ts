@@ -53,7 +53,11 @@ export class StoreDirectory {
       await this.#disk.remove(name);
     } catch (error) {
       if (isCopyName(name)) setNewest(this.#unremoved, name, errorText(error), UNREMOVED_MAX);
-      this.#reporter.warn(`Unused files stay on the disk: ${errorText(error)}. Unmount or delete them`);
+      this.#reporter.warn(
+        `Unused files stay on the disk: ${
+          errorText(error)
+        }. Unmount what is mounted there, and then delete them`,
+      );
     }
   }
 
