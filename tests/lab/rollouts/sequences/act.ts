@@ -49,9 +49,10 @@ export interface Act {
   readonly retainedBefore: string | undefined;
 }
 
-/** True if the command has failed before it asked anything of a host. */
-export function isRefused({ exitCode, runs, hasPrepared }: Act): boolean {
-  return exitCode === 1 && runs.length === 0 && !hasPrepared;
+/** True if the command has ended with an error before it came to a host. Otherwise it counts the hosts that have failed. */
+export function isRefused({ exitCode, runs, hasPrepared, output }: Act): boolean {
+  const hasFailedHosts = output.some((line) => /^(?:Failed|Stopped): .* [1-9]\d* failed/.test(line));
+  return exitCode === 1 && runs.length === 0 && !hasPrepared && !hasFailedHosts;
 }
 
 export function liveHosts(state: FleetState): [string, HostState][] {

@@ -131,13 +131,12 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
   if (order.kind !== "rollout") return;
   for (const { host, version: { text } } of partsOf(act).back) {
     if (earlierTexts(host, act, order, past).includes(text) && act.before.get(host)!.isWorking) continue;
-    const worked = past.workedOn(host).map((version) => version.text);
     const others = [...act.before, ...act.after].filter(([name, { isWorking }]) =>
       name !== host && isWorking
     );
     const allowed = [
-      worked.at(-1),
-      worked.findLast((each) => !past.takenBack.has(each, host)),
+      past.workedOn(host).at(-1)?.text,
+      past.lastGoodOn(host)?.text,
       ...others.map(([, { version }]) => version?.text),
     ];
     if (past.takenOff.has(text, host)) yield `${host} gets ${text}, which a rollback has taken it off`;
@@ -170,7 +169,7 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
  */
 function* runsOtherCode(act: Act, _order: Order, past: Past): Findings {
   const { forward, back } = partsOf(act);
-  for (const { host, version } of [...forward, ...back.filter((run) => past.rankOf(run.version) < 0)]) {
+  for (const { host, version } of [...forward, ...back.filter((run) => !past.hasRun(run.version))]) {
     const codesSentTo = (hosts: readonly string[]) =>
       [...past.acts, act].filter((each) =>
         !isRefused(each) && each.selected.some((name) => hosts.includes(name))

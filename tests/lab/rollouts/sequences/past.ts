@@ -43,7 +43,7 @@ export class Past {
   readonly secretsSent = new HostSets();
   /** The secrets that a successful roll-out to all hosts has replaced, and that no rollback has restored. */
   readonly replacedSecrets = new Set<string>();
-  /** The last version that a command has begun on a host on which another one had worked last. */
+  /** The last version that a command has begun on a host whose last good version was another one. */
   lastChange: Version | undefined;
   /** True if a rollback has followed that change. */
   isChangeUndone = false;
@@ -58,15 +58,26 @@ export class Past {
     return this.#worked.get(host) ?? [];
   }
 
-  /** The version's position in {@linkcode versions}. */
-  rankOf({ text }: Version): number {
-    return this.versions.findIndex((each) => each.text === text);
+  /** The last version that has worked on a host, and that no rollback has taken back there. */
+  lastGoodOn(host: string): Version | undefined {
+    return this.workedOn(host).findLast(({ text }) => !this.takenBack.has(text, host));
+  }
+
+  hasRun({ text }: Version): boolean {
+    return this.versions.some((each) => each.text === text);
+  }
+
+  /** The number of the step that has first rolled the version out, even if no host has begun it then. */
+  rankOf({ text, payload }: Version): number {
+    const begun = this.acts.findIndex((act) => partsOf(act).forward[0]?.version.text === text);
+    if (begun >= 0) return begun;
+    return this.acts.findIndex(({ step }) => step.kind === "rollout" && step.payload === payload);
   }
 
   add(act: Act): void {
     const { step, runs, after } = act;
     this.acts.push(act);
-    for (const { version } of runs) if (this.rankOf(version) < 0) this.versions.push(version);
+    for (const { version } of runs) if (!this.hasRun(version)) this.versions.push(version);
     if (isOrder(step) && !isRefused(act)) {
       if (step.kind === "rollback") this.#addRollback(act, step);
       else this.#addRollout(act, step);
@@ -100,7 +111,10 @@ export class Past {
     else if (act.runs.length > 0) this.canaries = [];
     if (order.env !== undefined) this.secretsSent.add(order.env, scopeOf(act, order));
     if (version === undefined) return;
-    if (forward.some(({ host }) => this.workedOn(host).at(-1)?.text !== version.text)) this.#change(version);
+    if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text)) {
+      this.lastChange = version;
+      this.isChangeUndone = false;
+    }
     if (back.length > 0) this.isChangeUndone = true;
     if (exitCode === 0) this.#clear(version);
     if (exitCode === 1 && version.text !== this.#common?.text) this.givenUp.add(version.text, [ALL]);
@@ -124,23 +138,19 @@ export class Past {
     }
     const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
     if (named === undefined) return;
-    const isRevived = act.runs.some(({ host }) => this.givenUp.has(named.text, host)) &&
-      left.some((version) => this.rankOf(version) < this.rankOf(named));
     for (const { text } of left) this.leftBehind.add(text, scope);
-    this.#takeBack(this.versions.slice(this.rankOf(named) + 1), scope);
+    this.#takeBack(this.versions.filter((each) => this.rankOf(each) > this.rankOf(named)), scope);
     this.#clear(named);
-    if (isRevived) this.#change(named);
-    else if (act.runs.length > 0) this.isChangeUndone = true;
+    // A rollback that names the last roll-out makes that change anew.
+    const last = this.acts.findLast((each) => each.step.kind === "rollout" && !isRefused(each))
+      ?.step as Order;
+    const isLast = named.text === this.lastChange?.text && named.payload === last.payload;
+    if (act.runs.length > 0) this.isChangeUndone = !isLast;
   }
 
   /** The version with this payload that the selected hosts have. */
   #present({ after, selected }: Act, payload: string): Version | undefined {
     return selected.map((host) => after.get(host)!.version).find((version) => version?.payload === payload);
-  }
-
-  #change(version: Version): void {
-    this.lastChange = version;
-    this.isChangeUndone = false;
   }
 
   #takeBack(versions: readonly Version[], hosts: readonly string[]): void {
