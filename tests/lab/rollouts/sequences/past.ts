@@ -30,7 +30,7 @@ export class Past {
   readonly versions: Version[] = [];
   /**
    * By the text of a version. It is _given up_ for a host if a rollback that selected the host has taken it back, or
-   * if its roll-out has stopped on failures while it was not yet on all hosts.
+   * if a roll-out that selected the host has stopped on failures while it was not yet on all hosts.
    */
   readonly givenUp = new HostSets();
   /** The part of {@linkcode givenUp} that rollbacks have caused. */
@@ -117,7 +117,9 @@ export class Past {
     }
     if (back.length > 0) this.isChangeUndone = true;
     if (exitCode === 0) this.#clear(version);
-    if (exitCode === 1 && version.text !== this.#common?.text) this.givenUp.add(version.text, [ALL]);
+    if (exitCode === 1 && version.text !== this.#common?.text) {
+      this.givenUp.add(version.text, scopeOf(act, order));
+    }
     if (exitCode === 0 && !hasSelection(order)) {
       for (const { env } of this.versions) if (env !== undefined) this.replacedSecrets.add(env);
       this.replacedSecrets.delete(version.env ?? "");
