@@ -55,9 +55,11 @@ export function hasNotBegun(history: ClusterHistory, { revision }: KnownRelease)
 
 /** The rollbacks that have taken a release back. */
 export function rollbacksOf(history: ClusterHistory, release: KnownRelease): KnownOutcome[] {
-  return outcomesOf(history).filter((each) =>
-    isRollbackOutcome(each) && isMarkedBy(each.mark, { ...release, intent: "release" })
-  );
+  return outcomesOf(history).filter((each) => isRollbackOutcome(each) && takesBack(each, release));
+}
+
+function takesBack({ mark }: KnownOutcome, release: KnownRelease): boolean {
+  return isMarkedBy(mark, { ...release, intent: "release" });
 }
 
 /** Why a version is given up for some of these hosts; empty if it is not. */
@@ -69,11 +71,16 @@ export function reasonsToAvoid(
   const outcomes = outcomesOf(history);
   const bad = outcomes.filter((outcome) => givesUp(outcome, version));
   if (bad.length === 0) return [];
-  const unjudged = concerning(history, releasesOf(history)).filter((release) =>
-    getsNoOutcome(release) && isCompatible(identityOf(release), version)
+  const releases = concerning(history, releasesOf(history)).filter((each) =>
+    isCompatible(identityOf(each), version)
   );
+  const unjudged = releases.filter(getsNoOutcome);
   return bad.filter((outcome) => {
     const revision = revisionOfOutcome(outcome);
+    // A named rollback can also undo an earlier rollback. That says nothing against the version which that one has chosen.
+    if (outcome.mark.to !== undefined && !releases.some((release) => takesBack(outcome, release))) {
+      return false;
+    }
     if (unjudged.some((release) => isNewer(release.revision, revision))) return false;
     const later = outcomes.filter((each) =>
       asksFor(each, version) && isNewer(revisionOfOutcome(each), revision)
