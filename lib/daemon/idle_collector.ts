@@ -12,6 +12,11 @@ const REST_CPU_MS = 80;
  */
 const GROWTH_BYTES_MIN = 2 * 1024 * 1024;
 /**
+ * Ordinary collections leave V8's heap with many half-empty pages. When they have left this much more than the first one
+ * or the last thorough one, a thorough one follows. After 200 roll-outs, it returns about 15 MiB.
+ */
+const RESIDUE_BYTES_MAX = 8 * 1024 * 1024;
+/**
  * The agent requests no garbage collection if V8's heap is larger than this. The collection would stop the agent for
  * too long.
  */
@@ -21,7 +26,8 @@ export interface CollectorPlatform {
   readonly clock: Clock;
   cpuTimeMs(): number;
   memoryUsage(): MemoryUsage;
-  collectGarbage(): void;
+  /** @param isThorough true also compacts the heap and returns its free pages, which takes twice as long. */
+  collectGarbage(isThorough: boolean): void;
 }
 
 /**
@@ -35,6 +41,8 @@ export class IdleCollector {
   #cpuMs = 0;
   /** The lowest memory of the process since the last requested collection. The first one frees the garbage of the start. */
   #keptBytes = 0;
+  /** The lowest memory after a collection, since the last thorough one. */
+  #compactBytes = Infinity;
 
   /** Starts the timer. */
   constructor(platform: CollectorPlatform) {
@@ -62,7 +70,15 @@ export class IdleCollector {
     // The system takes back pages of the executable that are not in use. That must not hide the growth of the rest.
     this.#keptBytes = Math.min(this.#keptBytes, residentBytes);
     if (residentBytes - this.#keptBytes < GROWTH_BYTES_MIN || usedBytes > HEAP_BYTES_MAX) return;
-    this.#platform.collectGarbage();
+    this.#collect(false);
+    this.#compactBytes = Math.min(this.#compactBytes, this.#keptBytes);
+    if (this.#keptBytes - this.#compactBytes < RESIDUE_BYTES_MAX) return;
+    this.#collect(true);
+    this.#compactBytes = this.#keptBytes;
+  }
+
+  #collect(isThorough: boolean): void {
+    this.#platform.collectGarbage(isThorough);
     this.#keptBytes = this.#platform.memoryUsage().residentBytes;
   }
 }

@@ -37,10 +37,10 @@ export function memoryRoom(): MemoryRoom {
   return { machineBytes: Deno.systemMemoryInfo().available, heapBytes: limit - used };
 }
 
-/** Collects all garbage now. Does nothing without the V8 flag `--expose-gc`. */
-export function collectGarbage(): void {
+/** See `Platform.collectGarbage`. Does nothing without the V8 flag `--expose-gc`. */
+export function collectGarbage(isThorough: boolean): void {
   const { gc } = globalThis as { gc?: (options: Readonly<Record<string, string>>) => void };
-  gc?.({ type: "major", execution: "sync", flavor: "regular" });
+  gc?.({ type: "major", execution: "sync", flavor: isThorough ? "last-resort" : "regular" });
   // Another thread frees the dead buffers. Each collection first waits for that thread, and a minor one is short.
   gc?.({ type: "minor", execution: "sync" });
 }

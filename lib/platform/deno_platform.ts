@@ -54,8 +54,8 @@ export function createPlatform(): Platform {
     openFiles: () => Promise.resolve(readOpenFiles()),
     listeningPorts: async () => (await import("./listening_ports.ts")).listeningPorts(),
     cpuTimeMs: () => clock.cpuMs(),
-    collectGarbage() {
-      collectGarbage();
+    collectGarbage(isThorough) {
+      collectGarbage(isThorough);
       trimHeap();
     },
     openMulticast: async (options, onPacket) =>

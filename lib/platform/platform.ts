@@ -365,8 +365,11 @@ export interface Platform {
   listeningPorts(): Promise<ReadonlySet<number> | undefined>;
   /** Processor time of the process since its start, user and system together, in milliseconds. */
   cpuTimeMs(): number;
-  /** Collects all garbage now, if the runtime has the V8 flag `--expose-gc`, and returns free memory to the system. */
-  collectGarbage(): void;
+  /**
+   * Collects all garbage now, if the runtime has the V8 flag `--expose-gc`, and returns free memory to the system.
+   * @param isThorough true also compacts the heap.
+   */
+  collectGarbage(isThorough: boolean): void;
   /**
    * Joins the multicast groups in `options.groups`. Ignores a group that cannot be joined.
    *

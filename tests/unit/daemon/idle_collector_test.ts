@@ -69,6 +69,17 @@ Deno.test("IdleCollector collects the garbage that checks leave over time, witho
   ok(process.collections <= 15, `${process.collections} collections`);
 });
 
+Deno.test("IdleCollector compacts the heap when collections have left 8 MiB, and not again for what is in use", () => {
+  const { process } = create();
+  const thoroughAt = [];
+  process.collectGarbage = (isThorough) => void (isThorough && thoroughAt.push(process.residentBytes / MIB));
+  for (const mib of [53, 56, 59, 62, 65, 68]) {
+    process.residentBytes = mib * MIB;
+    process.run(8);
+  }
+  deepEqual(thoroughAt, [59, 68]);
+});
+
 Deno.test("IdleCollector sees growth also after the system has taken back pages of the executable", () => {
   const { process } = create();
   process.residentBytes = 30 * MIB;
