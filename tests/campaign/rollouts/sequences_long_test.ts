@@ -22,7 +22,7 @@ Deno.test("No sequence of two operations violates an invariant, and few rollback
   const tally = new Tally();
   for (const family of FAMILIES) for await (const verdict of allSequences(family, 2)) tally.add(verdict);
   assertNoViolation(tally);
-  ok(tally.rollbacks > 400 && tally.refusedShare <= REFUSED_SHARE_MAX, tally.summary);
+  ok(tally.rollbacks.size > 400 && tally.refusedShare <= REFUSED_SHARE_MAX, tally.summary);
 });
 
 Deno.test("No random sequence of up to eight operations violates an invariant", async () => {

@@ -18,6 +18,9 @@ import { hasSelection, Past } from "./past.ts";
 type Findings = Generator<string, void>;
 type Invariant = (act: Act, order: Order, past: Past) => Findings;
 
+/** A refusal says this in place of a command. */
+export const NO_EARLIER_VERSION = /No earlier version is known to work/;
+
 export interface Violation {
   /** The name of the invariant. */
   readonly kind: string;
@@ -236,7 +239,7 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
       .map(({ host, version }) => `the advised command gives ${host} the given-up ${version.text}`);
   }
   if (order.kind !== "rollback" || !isRefused(act) || adviceOf(act) !== undefined) return;
-  if (!/No earlier version is known to work/.test(act.output.at(-1)!)) {
+  if (!NO_EARLIER_VERSION.test(act.output.at(-1)!)) {
     return yield "the refusal has no advice";
   }
   const live = liveHosts(act.before).filter(([host]) => act.selected.includes(host));

@@ -35,7 +35,7 @@ export class Past {
   readonly givenUp = new HostSets();
   /** The part of {@linkcode givenUp} that rollbacks have caused. */
   readonly takenBack = new HostSets();
-  /** An older version that a rollback has left for a named one. It may count as given up, or not. */
+  /** An older version that was rolled out again after one that a rollback has named. It may count as given up. */
   readonly leftBehind = new HostSets();
   /** The hosts that a rollback has taken off a version, and on which that has not worked again. */
   readonly takenOff = new HostSets();
@@ -128,9 +128,9 @@ export class Past {
 
   #addRollback(act: Act, order: Order): void {
     const scope = scopeOf(act, order);
-    const left = leftBy(act);
     this.canaries = [];
     if (order.payload === undefined) {
+      const left = leftBy(act);
       const isAway = ({ text }: Version) =>
         [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
       if (this.lastChange !== undefined && isAway(this.lastChange)) left.push(this.lastChange);
@@ -140,7 +140,10 @@ export class Past {
     }
     const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
     if (named === undefined) return;
-    for (const { text } of left) this.leftBehind.add(text, scope);
+    const since = this.acts.slice(this.rankOf(named)).flatMap((each) =>
+      each.step.kind === "rollout" ? partsOf(each).forward : []
+    );
+    for (const { version } of since) this.leftBehind.add(version.text, scope);
     this.#takeBack(this.versions.filter((each) => this.rankOf(each) > this.rankOf(named)), scope);
     this.#clear(named);
     // A rollback that names the last roll-out makes that change anew.

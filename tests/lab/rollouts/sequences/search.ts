@@ -1,5 +1,6 @@
 /** Finds violations: in all sequences of a length, or in random ones. */
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
+import { NO_EARLIER_VERSION } from "./invariants.ts";
 import { FAMILIES, type Family, patternsOf, Prefix } from "./operations.ts";
 import { runTrial, type TrialOptions, type Verdict } from "./trial.ts";
 
@@ -62,22 +63,22 @@ export const REFUSED_SHARE_MAX = 0.15;
 
 export class Tally {
   sequences = 0;
-  rollbacks = 0;
-  refusals = 0;
-  /** The refusals for which no earlier version has worked. */
-  impossible = 0;
+  /** For each plain rollback, by the sequence up to it: its refusal, or "". */
+  readonly rollbacks = new Map<string, string>();
   /** The sequences with a violation, by its kind. */
   readonly faulty = new Map<string, Verdict[]>();
 
+  get refusals(): string[] {
+    return [...this.rollbacks.values()].filter((refusal) => refusal !== "");
+  }
+
   get refusedShare(): number {
-    return this.refusals / Math.max(1, this.rollbacks);
+    return this.refusals.length / Math.max(1, this.rollbacks.size);
   }
 
   add(verdict: Verdict): void {
     this.sequences++;
-    if (verdict.rollback !== undefined) this.rollbacks++;
-    if (verdict.rollback === "refused" || verdict.rollback === "impossible") this.refusals++;
-    if (verdict.rollback === "impossible") this.impossible++;
+    for (const [sequence, refusal] of Object.entries(verdict.refusals)) this.rollbacks.set(sequence, refusal);
     for (const kind of new Set(verdict.violations.map(({ kind }) => kind))) {
       this.faulty.set(kind, [...this.faulty.get(kind) ?? [], verdict]);
     }
@@ -96,9 +97,10 @@ export class Tally {
 
   get summary(): string {
     const faulty = new Set([...this.faulty.values()].flat()).size;
+    const impossible = this.refusals.filter((refusal) => NO_EARLIER_VERSION.test(refusal)).length;
     const percent = (100 * this.refusedShare).toFixed(1);
     return `${faulty} of ${this.sequences} sequences have a violation. ` +
-      `${this.refusals} of ${this.rollbacks} final rollbacks refuse (${percent} %), ` +
-      `${this.impossible} of them without an earlier version that has worked`;
+      `${this.refusals.length} of ${this.rollbacks.size} plain rollbacks refuse (${percent} %), ` +
+      `${impossible} of them without an earlier version that has worked`;
   }
 }

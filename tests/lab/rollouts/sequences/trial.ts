@@ -10,8 +10,8 @@ export interface Verdict {
   /** The number of operations that were played. */
   readonly length: number;
   readonly violations: readonly Violation[];
-  /** If the last operation was `rb`. It is `impossible` if it has refused, and no earlier version has worked. */
-  readonly rollback?: "accepted" | "refused" | "impossible";
+  /** For each beginning of the sequence that ends with `rb`: its refusal, or "" if it was accepted. */
+  readonly refusals: Readonly<Record<string, string>>;
 }
 
 export interface TrialOptions {
@@ -37,7 +37,7 @@ export async function runTrial(operations: readonly string[], options: TrialOpti
     return act;
   };
   let length = 0;
-  let command: Act | undefined;
+  const refusals: Record<string, string> = {};
   for (const steps of parts) {
     const acts: Act[] = [];
     for (const step of steps) {
@@ -47,7 +47,10 @@ export async function runTrial(operations: readonly string[], options: TrialOpti
       if (isAdvised && !options.ignoresAdvice) await play(parseStep("paste"));
     }
     length++;
-    command = acts.find(({ exitCode }) => exitCode !== undefined);
+    const command = acts.find(({ exitCode }) => exitCode !== undefined);
+    if (operations[length - 1] === "rb") {
+      refusals[operations.slice(0, length).join("; ")] = isRefused(command!) ? command!.output.at(-1)! : "";
+    }
     if (violations.length > 0 || options.endsWhenIdle && command !== undefined && isIdle(command, acts)) {
       break;
     }
@@ -56,13 +59,8 @@ export async function runTrial(operations: readonly string[], options: TrialOpti
     played: player.acts.map(({ step, isPasted }) => isPasted ? "paste" : step.text).join("; "),
     length,
     violations,
-    ...operations[length - 1] === "rb" && { rollback: fateOf(command!) },
+    refusals,
   };
-}
-
-function fateOf(rollback: Act): NonNullable<Verdict["rollback"]> {
-  if (!isRefused(rollback)) return "accepted";
-  return adviceOf(rollback) === undefined ? "impossible" : "refused";
 }
 
 function isIdle(command: Act, operation: readonly Act[]): boolean {
