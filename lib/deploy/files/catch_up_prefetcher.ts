@@ -3,7 +3,7 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";
-import type { RunSetFetcher } from "./run_set_fetcher.ts";
+import type { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
 
 /** The pause after a failed attempt doubles within these limits. */
 const RETRY_MS_MIN = 1_000;
@@ -19,14 +19,14 @@ export interface PrefetchListener {
 }
 
 export class CatchUpPrefetcher {
-  readonly files: RunSetFetcher;
+  readonly files: FetchAndCopyTask;
   readonly sinceWallMs: number;
   isReady = false;
   isOverdue = false;
   #isClosed = false;
 
   /** @param count the number of handlers with `files`. */
-  constructor(clock: Clock, files: RunSetFetcher, count: number, listener: PrefetchListener) {
+  constructor(clock: Clock, files: FetchAndCopyTask, count: number, listener: PrefetchListener) {
     this.files = files;
     this.sinceWallMs = clock.wallMs();
     void this.#keepTrying(clock, count, listener);

@@ -1,12 +1,12 @@
 /** Gives each handler of a run its copy of the files. A run whose handlers take no files costs nothing here. */
 import type { FileSet } from "../../files/file_set.ts";
 import type { RunRequest } from "../model/run_request.ts";
-import type { RunSetFetcher } from "./run_set_fetcher.ts";
+import type { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
 
 export interface FileSource {
   /** Nothing is fetched before the run asks for copies. */
-  forRun(request: RunRequest): RunSetFetcher;
-  onRunEnded(files: RunSetFetcher): void;
+  forRun(request: RunRequest): FetchAndCopyTask;
+  onRunEnded(files: FetchAndCopyTask): void;
 }
 
 export class HandlerCopyProvider {
@@ -15,7 +15,7 @@ export class HandlerCopyProvider {
   readonly #source: FileSource;
   readonly #wakeQueues: () => void;
   readonly #request: RunRequest;
-  #files: RunSetFetcher | undefined = undefined;
+  #files: FetchAndCopyTask | undefined = undefined;
   #isPreparing = false;
 
   /** @param wakeQueues lets the queues of the handlers ask again whether they may start. */

@@ -30,7 +30,7 @@ import { FileClaims } from "./file_claims.ts";
 import { FileDistribution } from "./file_distribution.ts";
 import { Offers } from "./offers.ts";
 import { type FileSupport, openSets } from "./open_store.ts";
-import { RunSetFetcher } from "./run_set_fetcher.ts";
+import { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
 import { firstOfEachSet, usesOf } from "./set_policy.ts";
 import { SetRetention } from "./set_retention.ts";
 import { SetSearch } from "./set_search.ts";
@@ -39,7 +39,7 @@ import { ValueSets } from "./value_sets.ts";
 /** A reply about one version has at most this many sets. */
 const KNOWN_MAX = 8;
 
-export interface SetKeeperOptions {
+export interface FileCoordinatorOptions {
   readonly cluster: Cluster;
   readonly support: FileSupport;
   readonly serf: Serf;
@@ -54,9 +54,9 @@ export interface SetKeeperOptions {
   onChanged(): void;
 }
 
-export class SetKeeper {
+export class FileCoordinator {
   readonly search: SetSearch;
-  readonly #options: SetKeeperOptions;
+  readonly #options: FileCoordinatorOptions;
   readonly #claims: FileClaims;
   readonly #retention: SetRetention;
   readonly #offers: Offers;
@@ -64,7 +64,7 @@ export class SetKeeper {
   /** The files of each retained value with which a catch-up is due. */
   readonly #awaited = new Map<RetainedEntry, CatchUpPrefetcher>();
 
-  constructor(options: SetKeeperOptions) {
+  constructor(options: FileCoordinatorOptions) {
     const { cluster, support, extras, logger } = options;
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
@@ -152,14 +152,14 @@ export class SetKeeper {
   }
 
   /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
-  forRun(request: RunRequest): RunSetFetcher {
+  forRun(request: RunRequest): FetchAndCopyTask {
     const isRequested = ({ revision }: RetainedEntry) => isSameRevision(revision, request.revision);
     const [, awaited] = [...this.#awaited].find(([value]) => isRequested(value)) ?? [];
     return request.trigger === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(request);
   }
 
   /** Call it at the end of a run. The files of a catch-up stay for its next attempt, if no handler has got them. */
-  onRunEnded(files: RunSetFetcher): void {
+  onRunEnded(files: FetchAndCopyTask): void {
     const [value] = [...this.#awaited].find(([, awaited]) => awaited.files === files) ?? [];
     if (value !== undefined && !files.isUsed && files.fault === "") return;
     this.#awaited.delete(value!);
@@ -235,7 +235,7 @@ export class SetKeeper {
     for (const awaited of this.#awaited.values()) awaited.stop();
   }
 
-  #newFiles(request: RunRequest): RunSetFetcher {
+  #newFiles(request: RunRequest): FetchAndCopyTask {
     const claim = async () => {
       const set = await this.#resolve(request);
       if (set === undefined) return undefined;
@@ -246,7 +246,7 @@ export class SetKeeper {
     const advice = request.trigger === "rollout" && request.intent !== "rollback"
       ? "Roll out with -file, or start a host that has them"
       : `Start a host that has them, or roll out with ${flags}`;
-    return new RunSetFetcher(this.#options.cluster.clock, claim, advice);
+    return new FetchAndCopyTask(this.#options.cluster.clock, claim, advice);
   }
 
   /**

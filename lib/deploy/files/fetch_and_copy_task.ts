@@ -12,7 +12,7 @@ const POLL_MS = 1_000;
 /** Without a piece for this time, people are told that the files do not come. */
 const QUIET_MS = 10_000;
 
-export class RunSetFetcher {
+export class FetchAndCopyTask {
   /** True after a handler has got a copy. */
   isUsed = false;
   readonly #clock: Clock;
