@@ -2,7 +2,7 @@
  * Builds the deployments of an agent, and connects their parts. architecture.md follows a deployment through them.
  *
  * Each folder imports only those before it. The named file says what its folder does: model/revision.ts,
- * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/file_coordinator.ts, host/host.ts,
+ * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/local_set_manager.ts, host/host.ts,
  * rollback/history.ts, leader/leader.ts, status/survey.ts.
  */
 import { SizeLimitError } from "../base/errors.ts";
@@ -20,7 +20,7 @@ import type { Serf } from "../serf/serf.ts";
 import type { HostServices } from "../services/host_services.ts";
 import type { ExtraFile } from "../support/extra_file.ts";
 import type { CommandUpload } from "./files/command_upload.ts";
-import { FileCoordinator } from "./files/file_coordinator.ts";
+import { LocalSetManager } from "./files/local_set_manager.ts";
 import type { FileSupport } from "./files/open_store.ts";
 import { Deployer } from "./host/deployer.ts";
 import type { Host } from "./host/host.ts";
@@ -69,7 +69,7 @@ export interface DeploymentsOptions {
 
 export class Deployments implements RunAdmitter {
   readonly retained: RetainedValues;
-  readonly files: FileCoordinator;
+  readonly files: LocalSetManager;
   /** Asks the other members. It is loaded on demand. */
   readonly survey: () => Promise<Survey>;
   readonly #options: DeploymentsOptions;
@@ -236,9 +236,9 @@ export class Deployments implements RunAdmitter {
     );
   }
 
-  #openFiles(): FileCoordinator {
+  #openFiles(): LocalSetManager {
     const { serf, extras, fileSupport } = this.#options;
-    return new FileCoordinator({
+    return new LocalSetManager({
       cluster: this.#cluster,
       support: fileSupport,
       serf,

@@ -7,7 +7,7 @@ import type { Clock, Logger } from "../../base/ports.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { HostServices } from "../../services/host_services.ts";
-import type { FileCoordinator } from "../files/file_coordinator.ts";
+import type { LocalSetManager } from "../files/local_set_manager.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { BootPlatform } from "./boot.ts";
@@ -20,7 +20,7 @@ export interface Host {
   readonly records: Records;
   readonly history: HostHistory;
   readonly retained: RetainedValues;
-  readonly files: FileCoordinator;
+  readonly files: LocalSetManager;
   readonly clock: Clock;
   readonly platform: BootPlatform;
   readonly logger: Logger;

@@ -1,6 +1,6 @@
 /** What all roll-outs of one leader share. */
 import type { ExtraFile } from "../../support/extra_file.ts";
-import type { FileCoordinator } from "../files/file_coordinator.ts";
+import type { LocalSetManager } from "../files/local_set_manager.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";
@@ -9,7 +9,7 @@ import type { RetainedValues } from "../retained/retained_values.ts";
 export interface LeaderContext {
   readonly cluster: Cluster;
   readonly retained: RetainedValues;
-  readonly files: FileCoordinator;
+  readonly files: LocalSetManager;
   /** The leases that this member has granted, also to other leaders. */
   readonly leases: GrantedLeases;
   /** These two keep a roll-out over a restart of its leader. See saved_rollout.ts. */

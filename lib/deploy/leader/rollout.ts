@@ -19,7 +19,7 @@ import { type Cluster, newId } from "../peers/cluster.ts";
 import { checkFiles, checkFilesExist, chooseFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
-import { BaseVersionChooser } from "./base_version_chooser.ts";
+import { KeepFilesResolver } from "./keep_files_resolver.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
@@ -71,7 +71,7 @@ export class Rollout {
   ): Promise<Rollout> {
     const { dryRun = false } = request;
     const requested = settingsOf(request);
-    const keptFiles = requested.keepFiles ? new BaseVersionChooser(leader, upload!) : undefined;
+    const keptFiles = requested.keepFiles ? new KeepFilesResolver(leader, upload!) : undefined;
     const settings = await keptFiles?.atStart(requested, dryRun) ?? requested;
     const rollout = await Rollout.#plan(leader, listener, settings, undefined, dryRun);
     rollout.#files.kept = keptFiles;

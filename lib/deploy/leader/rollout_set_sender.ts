@@ -5,13 +5,13 @@ import type { TransferView } from "../model/transfer_view.ts";
 import { newId } from "../peers/cluster.ts";
 import { receiversOf } from "./file_plan.ts";
 import type { Fleet } from "./fleet.ts";
-import type { BaseVersionChooser } from "./base_version_chooser.ts";
+import type { KeepFilesResolver } from "./keep_files_resolver.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import type { RolloutState } from "./rollout_state.ts";
 
 export class RolloutSetSender {
   /** Only with `-keep-files`. */
-  kept: BaseVersionChooser | undefined = undefined;
+  kept: KeepFilesResolver | undefined = undefined;
   readonly #leader: LeaderContext;
   readonly #state: RolloutState;
   readonly #fleet: Fleet;
@@ -41,7 +41,7 @@ export class RolloutSetSender {
     );
   }
 
-  /** See {@linkcode BaseVersionChooser.atTurn}. @returns true if the settings have changed. */
+  /** See {@linkcode KeepFilesResolver.atTurn}. @returns true if the settings have changed. */
   async updateBase(requested: Revision | undefined): Promise<boolean> {
     const { settings } = this.#state;
     this.#state.settings = await this.kept?.atTurn(settings, requested) ?? settings;

@@ -24,7 +24,7 @@ interface BaseOptions {
   readonly own: PayloadFiles;
 }
 
-export class BaseVersionChooser {
+export class KeepFilesResolver {
   readonly #leader: LeaderContext;
   readonly #upload: CommandUpload;
   /** True if the payload has named the base at the start. The command then changes only files, such as a secret. */

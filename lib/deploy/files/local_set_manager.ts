@@ -39,7 +39,7 @@ import { ValueSets } from "./value_sets.ts";
 /** A reply about one version has at most this many sets. */
 const KNOWN_MAX = 8;
 
-export interface FileCoordinatorOptions {
+export interface LocalSetManagerOptions {
   readonly cluster: Cluster;
   readonly support: FileSupport;
   readonly serf: Serf;
@@ -54,9 +54,9 @@ export interface FileCoordinatorOptions {
   onChanged(): void;
 }
 
-export class FileCoordinator {
+export class LocalSetManager {
   readonly search: SetSearch;
-  readonly #options: FileCoordinatorOptions;
+  readonly #options: LocalSetManagerOptions;
   readonly #claims: FileClaims;
   readonly #retention: SetRetention;
   readonly #offers: Offers;
@@ -64,7 +64,7 @@ export class FileCoordinator {
   /** The files of each retained value with which a catch-up is due. */
   readonly #awaited = new Map<RetainedEntry, CatchUpPrefetcher>();
 
-  constructor(options: FileCoordinatorOptions) {
+  constructor(options: LocalSetManagerOptions) {
     const { cluster, support, extras, logger } = options;
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
