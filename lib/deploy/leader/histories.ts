@@ -52,7 +52,9 @@ export async function askHistory(
       members.targets.flatMap((member) => answers.has(member) ? [[member, answers.get(member)!]] : []),
     ),
     unanswered: members.selected.filter(isSilent).map((member) => member.name),
-    hasAbsent: members.selected.some(({ name }) => !answers.has(name) && facts.get(name)?.isTarget !== false),
+    absent: members.selected.map((member) => member.name).filter((member) =>
+      !answers.has(member) && facts.get(member)?.isTarget !== false
+    ),
     others: [...answers].filter(([member]) => !targets.has(member)).map(([, answer]) => answer),
     selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
     hasOtherTargets: members.outside.length > 0,

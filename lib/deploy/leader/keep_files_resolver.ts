@@ -13,7 +13,13 @@ import { Fleet } from "./fleet.ts";
 import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
-import { missingFilesText, otherFilesWarning, type PayloadFiles, payloadFilesOf } from "./payload_files.ts";
+import {
+  leftOutBy,
+  missingFilesText,
+  otherFilesWarning,
+  type PayloadFiles,
+  payloadFilesOf,
+} from "./payload_files.ts";
 
 /** An error lists at most this many versions. */
 const LISTED_MAX = 8;
@@ -22,6 +28,8 @@ interface BaseOptions {
   /** The good versions of the targets. */
   readonly candidates: readonly Base[];
   readonly own: PayloadFiles;
+  /** See {@linkcode leftOutBy}. */
+  leftOutBy(base: Base): string[];
 }
 
 export class KeepFilesResolver {
@@ -89,6 +97,7 @@ export class KeepFilesResolver {
     return {
       candidates: await this.#candidates(fleet, settings.name, members.targets),
       own: payloadFilesOf(history, earlier, settings.version, settings.namedFiles),
+      leftOutBy: (base) => leftOutBy(history, earlier, base),
     };
   }
 
@@ -148,14 +157,20 @@ export class KeepFilesResolver {
  * @returns undefined if no target has had a version.
  * @throws {Error} in doubt.
  */
-function chooseBase(
-  { version }: Settings,
-  { candidates, own: { missing, ownSet } }: BaseOptions,
-): Base | undefined {
+function chooseBase({ version }: Settings, options: BaseOptions): Base | undefined {
+  const { candidates, own: { missing, ownSet } } = options;
   const haveSamePayload = candidates.length > 0 && candidates.every((base) => base.version === version);
-  if (missing.length === 0 || haveSamePayload) return onlyBase(candidates);
-  if (ownSet !== undefined) return ownSet;
-  throw new Error(missingFilesText(version, missing));
+  if (missing.length > 0 && !haveSamePayload) {
+    if (ownSet !== undefined) return ownSet;
+    throw new Error(missingFilesText(version, missing));
+  }
+  const base = onlyBase(candidates);
+  const leftOut = base === undefined ? [] : options.leftOutBy(base);
+  if (leftOut.length === 0) return base;
+  throw new Error(
+    `${quoted(base!)} has not gone to ${listNames(leftOut)}, so it is not clear whose files to keep. ` +
+      "Select hosts with one version, or name all files without -keep-files",
+  );
 }
 
 /** @returns undefined if no target has had a version. @throws {Error} if they differ. */

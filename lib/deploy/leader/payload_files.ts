@@ -6,7 +6,7 @@ import { isFileName } from "../../files/file_set.ts";
 import { listNames } from "../../health/text.ts";
 import type { Base } from "../files/command_upload.ts";
 import { belongsTo, type KnownRelease } from "../model/release.ts";
-import { identityOf } from "../model/version_identity.ts";
+import { identityOf, isSameIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted, wasTarget } from "../rollback/history.ts";
 
 /** What the earlier releases of a payload mean for a command with `-keep-files`. */
@@ -49,6 +49,23 @@ export function payloadFilesOf(
     missingElsewhere: unnamed(own.filter((release) => reached(release) === 0)),
     ownSet: holder && { ...identityOf(last!), holder: holder[0] },
   };
+}
+
+/**
+ * The targets seem to agree on the version of a canary while the other hosts are away. Its files must not spread to a new
+ * host for that.
+ * @returns the absent hosts that the release of this base has left out, if a target would newly get its files.
+ */
+export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelease[], base: Base): string[] {
+  const targets = releases.findLast((release) => isSameIdentity(identityOf(release), base))?.targets;
+  if (targets === undefined || history.hosts.keys().every((member) => targets.includes(member))) return [];
+  const isSelective = releases.every((release) =>
+    release.isSelection || !isSameIdentity(identityOf(release), base)
+  );
+  const wasDeployedTo = (member: string) => releases.some((release) => release.targets?.includes(member));
+  return isSelective
+    ? history.absent.filter((member) => !targets.includes(member) && wasDeployedTo(member))
+    : [];
 }
 
 export function missingFilesText(version: string, missing: readonly string[]): string {

@@ -105,7 +105,7 @@ function whyNoHostHasIt(history: ClusterHistory, mark: TakeBack, routes: Routes)
     return `No host has begun the last release, ${version}`;
   }
   const mayHaveIt = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
-    routes.value === "taken-back" || history.hasAbsent;
+    routes.value === "taken-back" || history.absent.length > 0;
   return mayHaveIt || wasTakenBack(history, last, "auto-rollback")
     ? undefined
     : `No host has the last release, ${version}`;

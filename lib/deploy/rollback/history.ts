@@ -57,8 +57,8 @@ export interface ClusterHistory {
   readonly hosts: ReadonlyMap<string, MemberHistory>;
   /** The selected live members that may have a handler, and have not answered. */
   readonly unanswered: readonly string[];
-  /** True if a selected member may have a handler, and is down, has left, or has told no records. */
-  readonly hasAbsent: boolean;
+  /** The selected members that may have a handler, and are down, have left, or have told no records. */
+  readonly absent: readonly string[];
   /** The other members that have answered. */
   readonly others: readonly MemberHistory[];
   /** The names of all selected members, also of those that are down. Undefined without a selection. */

@@ -78,6 +78,7 @@ export function historyOf(
     hosts: new Map(Object.entries(hosts).map(([name, host]) => [name, member(...[host].flat())])),
     others: [leader],
     unanswered: [],
+    absent: [],
     selected: selected && new Set(selected),
     hasOtherTargets,
     value: value && runsOf(value)[0],
