@@ -132,6 +132,7 @@ async function removedAndAdded(host: BootedDebian): Promise<void> {
     await host.untilSucceeds(
       `${PAGE} | grep -x v2 && serf deployed | grep '^shop  *v2  *${node} .*Retained'`,
     );
+    await host.untilSucceeds(`serf deployed -format=json shop | grep '"state": *"ok"'`);
   };
   const removed = await host.run("serf app remove shop");
   match(removed, /^The agent .* \.env, .*7 /m);

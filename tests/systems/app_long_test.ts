@@ -189,7 +189,7 @@ async function crash(lb: BootedDebian, web1: BootedDebian): Promise<void> {
   const output = await failure(lb, `${ROLLOUT} -check-timeout=30s -file=.env shop v3`);
   match(
     output,
-    /\| ModuleNotFoundError: No module named 'flaks'[^]*Taking back v3[^]*^Done: 1 ok, 1 skipped\. Retained$/m,
+    /\| \S+Z ModuleNotFoundError: No module named 'flaks'[^]*Taking back v3[^]*^Done: 1 ok, 1 skipped\. Retained$/m,
   );
   equal(await web1.run(`cat ${DATA}/releases`), "v1\nv1\nv2\nv3\n");
   // The rollback has built nothing.
