@@ -85,6 +85,11 @@ export function isFlapping({ status, falls = 0, isExcused }: ServiceCheck): bool
   return status === "passing" && falls > 0 && !isExcused;
 }
 
+/** True if the check has failed, and has passed since for less than {@linkcode STEADY_MS}. */
+export function hasJustPassed({ status, failures, sinceMs }: ServiceCheck, nowMs: number): boolean {
+  return status === "passing" && failures > 0 && nowMs - sinceMs < STEADY_MS;
+}
+
 /** @param delayMs that of a check that flaps. */
 export function flapText(delayMs: number): string {
   return `It flaps, so it must pass for ${durationText(delayMs)} before its tags return`;

@@ -3,6 +3,7 @@
  */
 import { repair } from "../../base/schema.ts";
 import { type AgentReport, REPORT } from "../../health/report.ts";
+import { hasJustPassed, type ServiceCheck } from "../../health/service_checks.ts";
 import { ANSWER_BYTES_MAX, ASK_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
 
@@ -31,13 +32,16 @@ export function encodeReport(report: AgentReport): Uint8Array {
     ...member,
     tags: {},
   }));
-  const serviceChecks = report.serviceChecks?.filter(({ status, falls = 0, isExcused, isStarting }) =>
-    (status === "failing" || falls > 0) && (!isExcused || isStarting)
-  ).slice(
-    0,
-    FAILING_MAX,
-  );
+  const serviceChecks = report.serviceChecks && toldChecks(report.serviceChecks, report.writtenAtMs);
   return encodeWithin({ ...report, members, ...(serviceChecks !== undefined && { serviceChecks }) });
+}
+
+/** The checks that fail or flap, and then those that have just recovered. Such a host is no proof that a version works. */
+function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceCheck[] {
+  const counted = checks.filter(({ isExcused, isStarting }) => !isExcused || isStarting);
+  const isBad = ({ status, falls = 0 }: ServiceCheck) => status === "failing" || falls > 0;
+  const recovered = counted.filter((check) => !isBad(check) && hasJustPassed(check, nowMs));
+  return [...counted.filter(isBad), ...recovered].slice(0, FAILING_MAX);
 }
 
 /**

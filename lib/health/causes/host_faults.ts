@@ -106,10 +106,15 @@ export function isDiskFull({ freeBytes = Infinity, diskBytes = Infinity }: Agent
   return freeBytes < FULL_DISK_BYTES && freeBytes <= diskBytes / 10;
 }
 
-/** True if the service has failed before the run began, although the run before it had succeeded. */
+/** True if all failing checks have failed before the run began, although the run before it had succeeded. */
 export function precedesRun({ run, checks, installation }: HostFault): boolean {
   if (run === undefined || !installation?.hasWayBack || run.details?.followsFailure) return false;
-  return checks.some(({ status, sinceMs }) => status === "failing" && sinceMs < run.atMs - ROUNDING_MS);
+  return checks.some(({ status }) => status === "failing") && !hasFailedSinceRun(run, checks);
+}
+
+/** True if a check has begun to fail during the run, or after it. */
+export function hasFailedSinceRun(run: BrokenRun, checks: readonly ServiceCheck[]): boolean {
+  return checks.some(({ status, sinceMs }) => status === "failing" && sinceMs >= run.atMs - ROUNDING_MS);
 }
 
 export function installationOn(report: AgentReport, name: string | undefined): Installation | undefined {

@@ -170,8 +170,15 @@ function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undef
     reasons: [
       `The service had failed on ${fault.report.name} before this run began, so the fault is on this host.`,
     ],
-    advice: hostAdvice(fault),
+    // The run has replaced the process of an application, so the earlier fault may be gone, and this may be another one.
+    advice: hostAdvice(fault) + (processOf(fault.checks) === undefined ? "" : logAlternative(fault)),
   };
+}
+
+function logAlternative({ run }: HostFault): string {
+  return advise` If its log shows a fault of the new version, take that back: \`${
+    rollbackCommand(run!.name)
+  }\`.`;
 }
 
 function sharedCause(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
@@ -286,9 +293,7 @@ function versionText({ report, deployment }: HostFault): string {
 }
 
 function unprovenText(fault: HostFault, unproven: readonly string[]): string {
-  return `${versionText(fault)} still passes on ${
-    listNames(unproven)
-  }, but is too new there to prove anything.`;
+  return `${versionText(fault)} passes on ${listNames(unproven)}, but not for long enough to prove anything.`;
 }
 
 function hostAlternative(fault: HostFault): string {

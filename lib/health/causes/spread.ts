@@ -1,9 +1,9 @@
 /** Compares a host that has a fault with the other hosts of its service. */
 import type { ReportIndex } from "../report_index.ts";
 import { isFlapping } from "../service_checks.ts";
-import { faultAgeMs, type HostFault, precedesRun } from "./host_faults.ts";
+import { faultAgeMs, hasFailedSinceRun, type HostFault, precedesRun } from "./host_faults.ts";
 import { runsOn, type SurveyedRuns } from "./surveyed.ts";
-import { checksOn, servicesOf, unprovenHosts } from "./timing.ts";
+import { checksOn, hasJustRecovered, servicesOf, unprovenHosts } from "./timing.ts";
 
 /** A release that fails everywhere is at fault if that has begun within this time. */
 export const FRESH_RELEASE_MS = 3_600_000;
@@ -19,7 +19,7 @@ export interface Spread {
   /** The hosts with the version of the faulty host, and those with other versions. */
   readonly same: Hosts;
   readonly other: Hosts;
-  /** They pass with the same version, but have not had it for long enough to prove it. `same.serving` lacks them. */
+  /** They pass with the same version, but not for long enough to prove it. `same.serving` lacks them. */
   readonly unproven: readonly string[];
 }
 
@@ -35,8 +35,16 @@ export function spreadOf(
       services.includes(service) && !isAtWork
     )
       .map(({ state }) => state);
-  // A service that crashes again and again passes most of the time.
-  const flapsOn = (member: string) => checksOn(facts.reportOf(member), fault).some(isFlapping);
+  const own = runsOn(deployment, report.name);
+  const isSame = ({ version, files }: SurveyedRuns) => version === own?.version && files === own.files;
+  const groups = own === undefined ? [] : deployment!.runs;
+  const peers = new Set(groups.filter(isSame).flatMap(({ members }) => members));
+  const hasJustFailed = (member: string) =>
+    peers.has(member) && hasJustRecovered(facts.reportOf(member), fault);
+  // A service that crashes again and again passes most of the time. If its run has failed here, one crash there is enough.
+  const flapsOn = (member: string) =>
+    checksOn(facts.reportOf(member), fault).some(isFlapping) ||
+    fault.run !== undefined && hasJustFailed(member);
   const hostsOf = (groups: readonly SurveyedRuns[]): Hosts => {
     const hosts = groups.flatMap(({ members, state }) =>
       members.map((member) => {
@@ -51,11 +59,9 @@ export function spreadOf(
       failing: hosts.filter(({ fails }) => fails).map(({ member }) => member).sort(),
     };
   };
-  const own = runsOn(deployment, report.name);
-  const isSame = ({ version, files }: SurveyedRuns) => version === own?.version && files === own.files;
-  const groups = own === undefined ? [] : deployment!.runs;
   const { serving, failing } = hostsOf(groups.filter(isSame));
-  const unproven = unprovenHosts(facts, fault, serving, failing);
+  const tooNew = unprovenHosts(facts, fault, serving, failing);
+  const unproven = serving.filter((member) => tooNew.includes(member) || hasJustFailed(member));
   return {
     same: { serving: serving.filter((member) => !unproven.includes(member)), failing },
     other: hostsOf(groups.filter((group) => !isSame(group))),
@@ -74,6 +80,7 @@ export function isReleaseAtFault(fault: HostFault, { same, other }: Spread): boo
   if (!(release.version || release.files) || same.serving.length > 0 || precedesRun(fault)) return false;
   const delayMs = release.ageMs - faultAgeMs(fault);
   // What failed before the release has another cause, unless that was an earlier bad version, or the lack of any.
-  if (delayMs < -SURVEY_MS && installation?.hasWayBack && !run?.details?.followsFailure) return false;
+  const isOlder = delayMs < -SURVEY_MS && !(run !== undefined && hasFailedSinceRun(run, fault.checks));
+  if (isOlder && installation?.hasWayBack && !run?.details?.followsFailure) return false;
   return other.serving.length > 0 || other.failing.length === 0 && delayMs <= FRESH_RELEASE_MS;
 }

@@ -4,7 +4,7 @@
  */
 import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
-import type { ServiceCheck } from "../service_checks.ts";
+import { hasJustPassed, type ServiceCheck } from "../service_checks.ts";
 import { type HostFault, installationOn } from "./host_faults.ts";
 
 /** The checks of two hosts notice the same change up to this far apart. */
@@ -41,6 +41,16 @@ export function unprovenHosts(
     .map(({ installedMs, failedMs }) => installedMs - failedMs);
   const proofMs = Math.min(Math.max(...lifetimes) + CHECK_LAG_MS, PROOF_MS_MAX);
   return passing.filter((member) => (installedMsOn(facts.reportOf(member), fault) ?? Infinity) <= proofMs);
+}
+
+/** True if a check of this host has failed since the version was installed there, and has passed only for a short time. */
+export function hasJustRecovered(report: AgentReport | undefined, fault: HostFault): boolean {
+  const installedMs = installedMsOn(report, fault);
+  if (report === undefined || installedMs === undefined) return false;
+  const observedMs = Math.min(installedMs, report.writtenAtMs - report.startedAtMs) - CHECK_LAG_MS;
+  return checksOn(report, fault).some((check) =>
+    hasJustPassed(check, report.writtenAtMs) && report.writtenAtMs - check.sinceMs < observedMs
+  );
 }
 
 /** True if the version had passed on all these hosts, and has failed at one moment, although they got it at different times. */

@@ -285,7 +285,7 @@ visit("a host that was deployed last does not prove a release", webHosts(3), asy
   await world.reach(() => !w2.application.answers(8080));
   await world.pass(3_000);
   const { evidence, advice, commands } = await onlyFinding(world, "check-failing w1,w2");
-  match(evidence, /`deploy v2` still passes on w3/);
+  match(evidence, /`deploy v2` passes on w3, but not for long enough/);
   equal(advice, "Take the release back: `serf rollback deploy`.");
   await world.pass(30_000);
   match((await onlyFinding(world, "service-down w1,w2,w3")).advice, /^Take the release back.* If .* share/);
