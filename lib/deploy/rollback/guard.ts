@@ -18,7 +18,7 @@ export function checkRoutes(
   routes: Routes,
   isAutomatic: boolean,
 ): void {
-  if (mark.to !== undefined) return refuseIf(whyNobodyGets(history, mark.to, routes));
+  if (mark.to !== undefined) return refuseIf(whyNobodyGets(history, mark, routes));
   refuseIf(whyAllStay(history, mark, routes));
   if (isAutomatic) return;
   refuseIf(whyNoHostHasIt(history, mark, routes));
@@ -71,15 +71,16 @@ function refuseIf(reason: string | undefined): void {
   if (reason !== undefined) throw new Refusal(reason);
 }
 
+/** A rollback moves no host forward. So without a run, it must find the named version, and none that it takes back. */
 function whyNobodyGets(
   { hosts }: ClusterHistory,
-  named: VersionIdentity,
+  { to, versions }: TakeBack,
   routes: Routes,
 ): string | undefined {
-  const hasIt = routes.destinations.size > 0 || hosts.values().some((host) => hasVersion(host, named));
-  return hasIt
-    ? undefined
-    : `No host would get ${quoted(named)}, because none that answers has had a later version`;
+  const isPresent = (version: VersionIdentity | undefined) =>
+    hosts.values().some((host) => hasVersion(host, version));
+  if (routes.destinations.size > 0 || isPresent(to) && !versions.some(isPresent)) return undefined;
+  return `No host would get ${quoted(to!)}, because those that lack it have had no later version`;
 }
 
 function whyAllStay({ hosts }: ClusterHistory, { versions }: TakeBack, routes: Routes): string | undefined {

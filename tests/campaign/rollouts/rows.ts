@@ -79,6 +79,7 @@ a b s | v1; bad fail=b; bad @s; v2; rb @a,b | v2 v2 v2, nothing retained, exit 1
 a b | v1; v2 fail=b; v2 @b; v3; rb | v2 v2, nothing retained, exit 0
 a b | v1; v2; rb; rb v2; rb; paste | v1 v1, nothing retained, exit 0
 a b | v1 app=1 env=e1; v1 K env=e2 @a; join c; down b; v2 K | v1(1,e2) none, nothing retained, exit 1
+a b | v1 R; v2 R A fail=a; v2 @a; rb v2 | v2 v1, retained v1, exit 1
 a b | v1; v2 tag=v1 A fail=a | v1 v1, nothing retained, exit 1
 a b | v1 R; v2 tag=v1 A fail=b | v1 v1, retained v1, exit 1
 a b s | v1; v2 @a,b; v2 @s fail=s; v3 @a,b; rb @a,b | v2 v2 v2, nothing retained, exit 0
