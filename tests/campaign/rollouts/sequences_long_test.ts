@@ -22,6 +22,7 @@ Deno.test("No sequence of two operations violates an invariant, and few rollback
   const tally = new Tally();
   for (const family of FAMILIES) for await (const verdict of allSequences(family, 2)) tally.add(verdict);
   assertNoViolation(tally);
+  // The share leaves out the rollbacks that have no earlier version to go to.
   ok(tally.rollbacks.size > 400 && tally.refusedShare <= REFUSED_SHARE_MAX, tally.summary);
 });
 

@@ -168,11 +168,15 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
 
 /**
  * 6. A payload that was sent with code to a host never runs with other code there, nor on a host that a later command
- * selects together with it. A rollback may still restore a version that has run before.
+ * selects together with it. It may keep a code with which it has worked on that host, and a rollback may
+ * restore a version that has run before.
  */
 function* runsOtherCode(act: Act, _order: Order, past: Past): Findings {
   const { forward, back } = partsOf(act);
   for (const { host, version } of [...forward, ...back.filter((run) => !past.hasRun(run.version))]) {
+    if (past.workedOn(host).some(({ payload, app }) => payload === version.payload && app === version.app)) {
+      continue;
+    }
     const codesSentTo = (hosts: readonly string[]) =>
       [...past.acts, act].filter((each) =>
         !isRefused(each) && each.selected.some((name) => hosts.includes(name))

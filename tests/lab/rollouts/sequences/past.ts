@@ -150,7 +150,7 @@ export class Past {
     const last = this.acts.findLast((each) => each.step.kind === "rollout" && !isRefused(each))
       ?.step as Order;
     const isLast = named.text === this.lastChange?.text && named.payload === last.payload;
-    if (act.runs.length > 0) this.isChangeUndone = !isLast;
+    this.isChangeUndone = !isLast;
   }
 
   /** The version with this payload that the selected hosts have. */

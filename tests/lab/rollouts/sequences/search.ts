@@ -58,7 +58,7 @@ export function randomSequence(seed: number): string[] {
   return [...prefix.operations, "rb"];
 }
 
-/** The share of the plain rollbacks that may refuse. */
+/** The limit for {@linkcode Tally.refusedShare}. A rollback without an earlier version can only refuse. */
 export const REFUSED_SHARE_MAX = 0.15;
 
 export class Tally {
@@ -68,12 +68,9 @@ export class Tally {
   /** The sequences with a violation, by its kind. */
   readonly faulty = new Map<string, Verdict[]>();
 
-  get refusals(): string[] {
-    return [...this.rollbacks.values()].filter((refusal) => refusal !== "");
-  }
-
+  /** The share of the refusals among the plain rollbacks that have an earlier version to go to. */
   get refusedShare(): number {
-    return this.refusals.length / Math.max(1, this.rollbacks.size);
+    return shareOf([...this.rollbacks.values()].filter((refusal) => !NO_EARLIER_VERSION.test(refusal)));
   }
 
   add(verdict: Verdict): void {
@@ -97,10 +94,14 @@ export class Tally {
 
   get summary(): string {
     const faulty = new Set([...this.faulty.values()].flat()).size;
-    const impossible = this.refusals.filter((refusal) => NO_EARLIER_VERSION.test(refusal)).length;
-    const percent = (100 * this.refusedShare).toFixed(1);
-    return `${faulty} of ${this.sequences} sequences have a violation. ` +
-      `${this.refusals.length} of ${this.rollbacks.size} plain rollbacks refuse (${percent} %), ` +
-      `${impossible} of them without an earlier version that has worked`;
+    const percent = (share: number) => `${(100 * share).toFixed(1)} %`;
+    return `${faulty} of ${this.sequences} sequences have a violation. Of ${this.rollbacks.size} plain rollbacks, ` +
+      `${percent(shareOf([...this.rollbacks.values()]))} refuse, and ${
+        percent(this.refusedShare)
+      } of those with an earlier version`;
   }
+}
+
+function shareOf(refusals: readonly string[]): number {
+  return refusals.filter((refusal) => refusal !== "").length / Math.max(1, refusals.length);
 }
