@@ -2,7 +2,7 @@
 import { autoRollbackText, failureText } from "../../../lib/cli/deploy/advice_text.ts";
 import { RUNS } from "../../../lib/deploy/peers/calls.ts";
 import { PeerCalls } from "../../../lib/deploy/peers/peer_calls.ts";
-import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { defineCommand } from "./commands.ts";
 import { FILE_HANDLER, LITTLE_ROOM, send, startWithFiles } from "./file_fleet.ts";
 import { HANDLER, startLed } from "./fleet.ts";
@@ -87,10 +87,10 @@ Deno.test("prepare runs before the handler of a plain event, and a catch-up repe
   deepEqual(await versionsOf(fleet, leader), ["bad failed not begun h1,h2", "v1 ok h1"]);
 });
 
-Deno.test("A rollback after a failed prepare runs nothing", async () => {
+Deno.test("A rollback after a failed prepare is refused, and runs nothing", async () => {
   const [fleet, leader, h1] = await startLed(1, withBuild());
   for (const version of ["v1", "v2", "bad"]) await fleet.rollOut(leader, version, FAST);
-  await fleet.finish(await fleet.planRollback(leader));
+  await rejects(fleet.planRollback(leader), /^Error: No host has begun the last release, bad.* deploy v1$/);
   deepEqual(h1.payloads, ["v1", "v2"]);
 });
 
@@ -159,8 +159,10 @@ Deno.test("After a failed prepare, a check that fails is not explained, and a co
 
 Deno.test("An automatic rollback says so if no host has begun the version", async () => {
   const [fleet, leader] = await startLed(2, withBuild());
-  for (const version of ["v1", "bad"]) await fleet.rollOut(leader, version, FAST);
-  const rollback = await fleet.planRollback(leader);
+  await fleet.rollOut(leader, "v1", FAST);
+  const bad = await fleet.plan(leader, "bad", { ...FAST, autoRollback: true });
+  await fleet.finish(bad);
+  const rollback = await leader.agent.deployments.rollout(bad.rollbackId);
   await fleet.finish(rollback);
   const { plan } = rollback.progress(0);
   equal(autoRollbackText(plan), "Taking back bad changes nothing, because no host has begun it");

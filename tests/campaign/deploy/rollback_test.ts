@@ -10,7 +10,7 @@ Deno.test("After a roll-out whose first host was never reached, a rollback leave
   const rollout = await fleet.plan(leader, "v2");
   h1.cutPower();
   deepEqual(await fleet.finish(rollout), ["h1 failed it does not answer, and was not started"]);
-  await fleet.finish(await fleet.planRollback(leader));
+  await rejects(fleet.planRollback(leader), /No host has begun the last release, v2\. Now v1 runs on h2/);
   deepEqual([h2.payloads, atob(leader.agent.deployments.retained.list()[0].payload)], [["v0", "v1"], "v1"]);
 });
 
