@@ -12,6 +12,10 @@ export function processScripts(app: string): Record<string, string> {
 function startScript(app: string): string {
   return `version=$(readlink -f ${stateDirectory(app)}/current)
 started=$RUNTIME_DIRECTORY/started
+if [ ! -d "$version/app" ] || [ ! -d "$version/run" ]; then
+  echo "serf: the installed files of this version are missing. To install them again, run: serf rollout -node=HOST ${app} VERSION"
+  exit 1
+fi
 printf '${STARTED_MARK}%s in %s\\n' "$(cat "$version/label")" "$version/app"
 if [ ! -e "$version/run/$1" ]; then
   echo "serf: the Procfile of this version has no process $1"

@@ -84,3 +84,26 @@ Deno.test({
     await Deno.remove(root, { recursive: true });
   }
 });
+
+Deno.test({
+  name: "a process does not start if the files of its version are deleted",
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  const root = await Deno.makeTempDir();
+  const script = scriptsOf(parseApp("shop", ["worker"]), "serf").get("start").replaceAll(
+    "/var/lib/serf-apps",
+    root,
+  );
+  try {
+    await Deno.mkdir(`${root}/shop/versions`, { recursive: true });
+    await Deno.symlink("versions/1", `${root}/shop/current`);
+    const options = { args: ["10", "sh", "-c", script, "start", "worker"], env: { RUNTIME_DIRECTORY: root } };
+    const { code, stdout } = await new Deno.Command("timeout", options).output();
+    match(
+      `${code} ${new TextDecoder().decode(stdout)}`,
+      /^1 serf: the installed files of this version are missing/,
+    );
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+});
