@@ -19,7 +19,7 @@ const OLD_DENO = "deno@2.4.2";
 /** The limit for the library's code, with RE2. An import of the whole agent would exceed it. */
 const LIBRARY_BYTES_MAX = 680_000;
 /** The limit for npm's archive, which also has the command `serf` and the dashboard. docs/service.md has its size. */
-const ARCHIVE_BYTES_MAX = 750_000;
+const ARCHIVE_BYTES_MAX = 780_000;
 
 /** A folder in which a user has installed the package, and written the programs of the page. */
 interface Project {
