@@ -56,16 +56,19 @@ if (Deno.args.length > 0) {
  *
  * @param directory the bundle's directory.
  * @param compile makes executables for this system. Omit it in a build for another system.
+ * @param isReproducible false takes the first cache. On a busy machine, Deno 2.9 seldom makes equal ones.
  * @throws {BuildError} when the cache cannot be made, or when V8 does not accept it.
  */
-export async function packEngine(directory: string, compile?: Compile): Promise<void> {
-  const cache = compile === undefined ? new Uint8Array(0) : await makeCache(directory, compile);
+export async function packEngine(directory: string, compile?: Compile, isReproducible = true): Promise<void> {
+  const cache = compile === undefined
+    ? new Uint8Array(0)
+    : await makeCache(directory, compile, isReproducible);
   const text = await Deno.readFile(`${directory}/${SCRIPT}`);
   await Deno.writeFile(`${directory}/${ENGINE_TEXT}`, deflateRawSync(text));
   await Deno.writeFile(`${directory}/${ENGINE_CACHE}`, deflateRawSync(cache));
 }
 
-async function makeCache(directory: string, compile: Compile): Promise<Uint8Array> {
+async function makeCache(directory: string, compile: Compile, isReproducible: boolean): Promise<Uint8Array> {
   const entry = `${directory}/cache_maker.js`;
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
@@ -80,10 +83,11 @@ async function makeCache(directory: string, compile: Compile): Promise<Uint8Arra
   // continues to run calls functions in a different order each time, and each run would make a different cache.
   const join = `127.0.0.1:${freePort()}`;
   const agent = ["agent", "-node=a", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0", `-join=${join}`];
-  await repeatUntilEqual(`${directory}/${CACHE}`, async () => {
+  const writeCache = async () => {
     const { text } = await run(directory, maker, agent, {}, true);
     if (!text.includes(`Failed to join ${join}`)) throw new BuildError(`no code cache: ${text}`);
-  });
+  };
+  await (isReproducible ? repeatUntilEqual(`${directory}/${CACHE}`, writeCache) : writeCache());
 
   const taken = await run(directory, maker, [], {}, true);
   if (!taken.ok) throw new BuildError(`V8 refuses the code cache: ${taken.text.trim()}`);
