@@ -15,7 +15,7 @@ export interface PayloadFiles {
   readonly missing: readonly string[];
   /** The same for its releases to other hosts. */
   readonly missingElsewhere: readonly string[];
-  /** The set of the payload, if all targets were meant to get it last. */
+  /** The set of the payload, if that was the last release of all targets, and one of them has begun it. */
   readonly ownSet: Base | undefined;
 }
 

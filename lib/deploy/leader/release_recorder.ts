@@ -1,4 +1,4 @@
-/** Makes the members record the intent of one roll-out: that it is a release, or what it takes back. And its outcome. */
+/** Makes the members record the intent and the outcome of one roll-out or rollback. */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";

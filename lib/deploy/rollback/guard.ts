@@ -71,7 +71,7 @@ function refuseIf(reason: string | undefined): void {
   if (reason !== undefined) throw new Refusal(reason);
 }
 
-/** A rollback moves no host forward. So without a run, it must find the named version, and none that it takes back. */
+/** A rollback moves no host forward. If no host runs, one must have the named version, and none a taken-back one. */
 function whyNobodyGets(
   { hosts }: ClusterHistory,
   { to, versions }: TakeBack,
@@ -92,7 +92,7 @@ function whyAllStay({ hosts }: ClusterHistory, { versions }: TakeBack, routes: R
   return `Taking back ${quoted(last)} would lead to the same version again`;
 }
 
-/** A user who asks to take back a release that no host has probably wants to leave the version that runs. */
+/** If no host has the last release, the user probably wants to take back the version that runs. */
 function whyNoHostHasIt(history: ClusterHistory, mark: TakeBack, routes: Routes): string | undefined {
   const releases = takenBackBy(history, mark);
   const last = releases.at(-1);

@@ -1,4 +1,4 @@
-/** What an operator who has watched all steps knows before the next one. */
+/** The facts that follow from the earlier steps of a sequence. */
 import { type Act, type FleetState, isRefused, leftBy, liveHosts, partsOf, type Version } from "./act.ts";
 import { isOrder, type Order } from "./notation.ts";
 
@@ -43,7 +43,7 @@ export class Past {
   readonly secretsSent = new HostSets();
   /** The secrets that a successful roll-out to all hosts has replaced, and that no rollback has restored. */
   readonly replacedSecrets = new Set<string>();
-  /** The last version that a command has begun on a host whose last good version was another one. */
+  /** The last version that a host has begun by a command, in place of another good version. */
   lastChange: Version | undefined;
   /** True if a rollback has followed that change. */
   isChangeUndone = false;
