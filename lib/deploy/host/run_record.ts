@@ -1,5 +1,6 @@
 /** Writes one run into the record of its name. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isOrdered } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { withCursors } from "../records/handler_cursors.ts";
@@ -68,6 +69,7 @@ export class RunRecord {
     files: RecordedRun["files"],
   ): void {
     if (handlers.some((handler) => this.#installs(handler, this.#request))) {
+      this.#moveAfterOlderRuns(deployment);
       const run = this.#run ?? { ...this.#newRun(deployment, files?.id ?? ""), ...restart && { restart } };
       this.#run = { ...run, hasRetained: run.hasRetained || handlers.some(({ retained }) => retained) };
     }
@@ -107,6 +109,18 @@ export class RunRecord {
     const files = stored?.atMs === atMs ? stored.files : undefined;
     this.#run = change({ ...files && { files }, ...this.#run });
     this.#records.put(record, this.#run);
+  }
+
+  /**
+   * The last entry of a record tells what the host has. But an older event can get its entry after this run has begun
+   * in one handler, if it has waited in the queue of another one. This run then follows it there, and so does its entry.
+   */
+  #moveAfterOlderRuns({ record, wallMs }: DeploymentState): void {
+    const run = this.#run;
+    const last = record.runs.at(-1)?.revision;
+    if (run?.revision === undefined || last === undefined || !isNewer(run.revision, last)) return;
+    this.#records.drop(record.name, run.id);
+    this.#run = { ...run, id: nextRun(record, wallMs).id };
   }
 
   /** @param files the id of the set that the run has got, or "". */

@@ -145,6 +145,13 @@ export class Records {
     this.#options.onChanged(this.of(record.name));
   }
 
+  /** Deletes one run, so that it can be put again with a later id. */
+  drop(name: string, id: number): void {
+    const record = this.of(name);
+    this.#set({ ...record, runs: record.runs.filter((run) => run.id !== id) });
+    this.#file?.outdate();
+  }
+
   /** Deletes the runs and the cursors of a name. */
   forget(name: string): void {
     this.#remove(name);

@@ -17,6 +17,11 @@ async function startHanging(world, host): Promise<void> {
   await world.pass(15_000);
 }
 
+async function shownRuns(world, viewer): Promise<string[]> {
+  const { deployments } = JSON.parse((await world.run(viewer, "deployed -format=json deploy")).output);
+  return deployments[0].runs.map(({ version, state, way }) => `${version} ${state} ${way}`);
+}
+
 scenario(
   "A killed catch-up is not repeated",
   withNewHost({ retries: 10 }),
@@ -92,6 +97,42 @@ for (const retained of [true, false]) {
         /^Done: 1 ok, 1 skipped/,
       );
       deepEqual(versionsOf(w1), ["v1"]);
+    },
+  );
+}
+
+for (
+  const [version, ofEvent, ofRollout, state] of [
+    ["v3", { handler: "works" }, { crashMs: 0 }, "failed"],
+    ["v3", { handler: "fails" }, {}, "ok"],
+    ["v4", { handler: "works" }, {}, "ok"],
+    ["v4", { handler: "fails" }, {}, "ok"],
+  ]
+) {
+  scenario(
+    `A new handler begins ${version} before an event of v3 that ${ofEvent.handler}, and ${version} shows as ${state}`,
+    webHosts(1),
+    async (world, lb, w1) => {
+      await retain(world, "v1");
+      world.release("v2", { runMs: 30_000 });
+      world.release("v3", { ...ofEvent, runMs: 5_000 });
+      for (const payload of ["v2", "v3"]) {
+        await world.run(lb, `event deploy ${payload}`);
+        await world.pass(5_000);
+      }
+      w1.reconfigure({ handlers: [DEPLOY, ASSETS] });
+      await world.pass(2_000);
+      const rollout = world.type(lb, `rollout -observe=0s -check-timeout=5s deploy ${version}`);
+      await world.reach(() => w1.payloads.includes("v3"), "the event has begun");
+      world.release(version, ofRollout);
+      await world.finish(rollout);
+      equal((await world.run(lb, "doctor")).exitCode, state === "ok" ? 0 : 1);
+      deepEqual(await shownRuns(world, lb), [`${version} ${state} rollout`]);
+      w1.cutPower();
+      await world.pass(2_000);
+      w1.start();
+      await world.pass(15_000);
+      deepEqual(await shownRuns(world, lb), [`${version} ${state} rollout`]);
     },
   );
 }
