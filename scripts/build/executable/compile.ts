@@ -18,7 +18,8 @@ const FALLBACK_DENO = "2.4.2";
  * - `--expose-gc` lets lib/daemon/idle_collector.ts start a collection when the agent is idle.
  *
  * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, and `--max-opt`
- * saves no memory. No further flag saves CPU time in a flood of events.
+ * saves no memory. No further flag saves CPU time in a flood of events. Higher values of `--invocation-count-for-maglev`
+ * and `-turbofan` save a tenth of the CPU time of a transfer, but make events, pings and RPC cost about a seventh more.
  */
 const MEMORY_FLAGS = [
   "--max-semi-space-size=4",
@@ -26,12 +27,6 @@ const MEMORY_FLAGS = [
   "--heap-growing-percent=50",
   "--expose-gc",
 ];
-
-/**
- * V8 optimizes a function later than by default, which is after 400 and 3 000 calls. A roll-out or a transfer calls
- * hundreds of functions just that often, and their optimization costs more than it saves.
- */
-const COMPILER_FLAGS = ["--invocation-count-for-maglev=5000", "--invocation-count-for-turbofan=15000"];
 
 /**
  * The options with which Deno runs the program. `deno compile` stores them in the executable.
@@ -51,7 +46,7 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   "--no-config",
   "--no-code-cache",
   "--unstable-net",
-  `--v8-flags=${[...MEMORY_FLAGS, ...COMPILER_FLAGS].join()}`,
+  `--v8-flags=${MEMORY_FLAGS.join()}`,
 ];
 
 /** The files of a bundle that an executable contains. */
