@@ -1,5 +1,5 @@
 /**
- * Measures the table "Events in larger clusters" in docs/performance.md, in the simulator. Takes half an hour.
+ * Measures "Events in larger clusters" in docs/performance.md, in the simulator. Takes half an hour.
  *
  *     deno run -A scripts/measure/spread.ts [--against SOURCES] [--sizes 10,32,100,1000]
  *
