@@ -86,11 +86,9 @@ export class RollbackRules {
 
   /** It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. */
   #value(command: Command): void {
-    const { valueBefore, valueAfter, startMs, endMs } = command;
-    // An automatic rollback has its `valueBefore` from the start of its roll-out.
-    const readMs = this.world.rollouts.find(({ sequel }) => sequel === command)?.startMs ?? startMs;
+    const { valueBefore, valueBeforeMs, valueAfter, startMs, endMs } = command;
     const deletes = this.world.commands.some((other) =>
-      other.values("delete").length > 0 && other.startMs <= endMs && readMs <= other.endMs + GOSSIP_MS
+      other.values("delete").length > 0 && other.startMs <= endMs && valueBeforeMs <= other.endMs + GOSSIP_MS
     );
     if (valueBefore === undefined || valueAfter === undefined || deletes) return;
     const has = (host: Host) => lastRunOf(host, endMs)?.payload === valueAfter;

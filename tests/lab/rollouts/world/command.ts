@@ -34,6 +34,8 @@ export class Command {
   /** The retained value of its name on its host, for a command that can send one: "" for none, undefined if unknown. */
   valueBefore: string | undefined;
   valueAfter: string | undefined;
+  /** When `valueBefore` was read. An automatic rollback can have it from the start of its roll-out. */
+  valueBeforeMs = 0;
   readonly #stage: Stage;
   readonly #end = Promise.withResolvers<void>();
   /** The command has shown the output of the runs with these numbers. */
@@ -113,7 +115,7 @@ export class Command {
 
   start(): void {
     this.#stage.tell(this.label, `${this.host.name}$ serf ${this.line}`);
-    this.#readValue((value) => this.valueBefore = value);
+    this.#readValueBefore();
     const program = this.#program = new Program(this.host, this.args, (text) => this.#onLine(text));
     void program.ended.then((code) => this.#onExit(code, program.crash));
   }
@@ -166,6 +168,11 @@ export class Command {
     for (const [, number] of text.matchAll(/run #(\d+) of/g)) this.#shown.add(Number(number));
   }
 
+  #readValueBefore(): void {
+    this.valueBeforeMs = this.#stage.nowMs;
+    this.#readValue((value) => this.valueBefore = value);
+  }
+
   /** Asks with `serf retained`, which takes no virtual time unless the agent is paused. */
   #readValue(onValue: (value: string) => void): void {
     if (!this.isRollout && !this.isEvent) return;
@@ -186,9 +193,11 @@ export class Command {
     sequel.#program = this.#program;
     sequel.startMs = Math.max(this.startMs + 1, sequel.startMs - 2 * POLL_MS);
     // A roll-out that this one has waited for can have retained another value.
-    if (/^Waiting for the roll-out of/m.test(this.output)) {
-      sequel.#readValue((value) => sequel.valueBefore = value);
-    } else sequel.valueBefore = this.valueBefore;
+    if (/^Waiting for the roll-out of/m.test(this.output)) sequel.#readValueBefore();
+    else {
+      sequel.valueBefore = this.valueBefore;
+      sequel.valueBeforeMs = this.valueBeforeMs;
+    }
     sequel.askedToStopMs = this.askedToStopMs;
     this.#finish(1);
     return sequel;
