@@ -2,13 +2,11 @@
 import { RELEASE } from "../../lib/version.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
-import { codeBlocks, readDocument } from "../support/documents.ts";
 import { pack, ROOT, WEB, WORKER } from "./app_hosts.ts";
+import { UPGRADE_HANDLER } from "./rollouts.ts";
 import { packReleased, testServices } from "./service.ts";
 import { copy, prepare, Reader } from "./tutorial_hosts.ts";
 
-const UPGRADE_HANDLER = codeBlocks(await readDocument("docs/deploy.md"))
-  .find(({ text }) => text.includes("/etc/serf/upgrade.json"));
 const ROLLOUT = "cd /root; serf rollout -observe=0";
 const PROCFILE = `build: echo build $(cat index.html) >>"$DATA_DIR/runs"
 release: echo release $(cat index.html) $PASSWORD >>"$DATA_DIR/runs"

@@ -6,7 +6,7 @@ import { codeBlocks, readDocument } from "../support/documents.ts";
 import { packOurs } from "./service.ts";
 import { build, copy, Reader, underLoad } from "./tutorial_hosts.ts";
 
-const [REBOOT_HANDLER, REBOOT, SIGN, UPGRADE_HANDLER, UPGRADE, ...OTHERS] = codeBlocks(
+export const [REBOOT_HANDLER, REBOOT, SIGN, UPGRADE_HANDLER, UPGRADE, ...OTHERS] = codeBlocks(
   await readDocument("docs/deploy.md"),
 )
   .filter(({ text }) => text.startsWith("# on "));

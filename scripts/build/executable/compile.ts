@@ -19,7 +19,8 @@ const FALLBACK_DENO = "2.4.2";
  *
  * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, and `--max-opt`
  * saves no memory. No further flag saves CPU time in a flood of events. Higher values of `--invocation-count-for-maglev`
- * and `-turbofan` save a tenth of the CPU time of a transfer, but make events, pings and RPC cost about a seventh more.
+ * and `-turbofan` save up to a tenth of the CPU time of a transfer, but make events, pings and RPC cost about a seventh
+ * more.
  */
 const MEMORY_FLAGS = [
   "--max-semi-space-size=4",
