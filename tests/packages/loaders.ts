@@ -134,7 +134,7 @@ export async function testSourceMap(folder: string): Promise<void> {
 }
 
 /** Without the hint, Node.js ends this program in silence. */
-export async function testHangHint(
+async function testHangHint(
   folder: string,
   ...[command, ...args]: [string, ...string[]]
 ): Promise<void> {
@@ -142,4 +142,13 @@ export async function testHangHint(
   await Deno.writeTextFile(`${folder}/hang.mjs`, program);
   const { stderr } = await runCommand(command, [...args, "hang.mjs"], { cwd: folder, env: ENV });
   match(stderr, /TestNetwork: leave\(\) of the member a waits, but virtual time stands still/);
+}
+
+export async function testLoading(
+  t: Deno.TestContext,
+  folder: string,
+  ...runtime: [string, ...string[]]
+): Promise<void> {
+  await t.step("import and require give the same classes", () => testSameClasses(folder, ...runtime));
+  await t.step("a test that hangs says why", () => testHangHint(folder, ...runtime));
 }

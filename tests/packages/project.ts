@@ -7,6 +7,8 @@ import { ENV, inFolder } from "../support/installation.ts";
 
 /** The JavaScript blocks of docs/library.md, in their order. */
 export const LIBRARY_PROGRAMS = ["cache.js", "divide.js", "worker.js", "partition.js", "proxy.js"];
+/** A release of the oldest Deno that the library supports. Its modules for Node.js are less complete. */
+const OLD_DENO = "deno@2.4.2";
 
 /** Runs a command, which must succeed. @returns the standard output. */
 export async function run(folder: string, command: string, ...args: string[]): Promise<string> {
@@ -50,4 +52,10 @@ export async function copyPrograms(folder: string, ...paths: string[]): Promise<
   for (const path of paths) {
     await Deno.copyFile(`${import.meta.dirname}/${path}`, `${folder}/${path.split("/").at(-1)}`);
   }
+}
+
+/** The path of the executable. `npx` would not pass signals on. */
+export async function oldDeno(): Promise<string> {
+  return (await run(ROOT, "npx", "-y", OLD_DENO, "eval", "--no-config", "console.log(Deno.execPath())"))
+    .trim();
 }
