@@ -91,7 +91,7 @@ async function build(args: BuildArguments): Promise<void> {
       const compile: Compile = args.runsWithDeno
         ? writeDenoWrapper
         : (program, file) => compileExecutable(ROOT, program, target, file, args.mayFallBack);
-      await buildTarget(directory, target, fileFor(target, args.output, host), compile, !args.runsWithDeno);
+      await buildTarget(directory, target, fileFor(target, args.output, host), compile);
     }
   } finally {
     await Deno.remove(directory, { recursive: true });
@@ -103,10 +103,9 @@ async function buildTarget(
   target: string,
   file: string,
   compile: Compile,
-  isReproducible: boolean,
 ): Promise<void> {
   await Deno.mkdir(file.slice(0, file.lastIndexOf("/")), { recursive: true });
-  await packEngine(directory, target === Deno.build.target ? compile : undefined, isReproducible);
+  await packEngine(directory, target === Deno.build.target ? compile : undefined);
   const included = [DASHBOARD, ...SCRIPT_FILES].map((name) => `${directory}/${name}`);
   await compile({ entry: `${directory}/${ENTRY}`, included }, file);
   if (target === Deno.build.target) await smokeRun(file);

@@ -31,7 +31,9 @@ const PAUSE_MS_MAX = 10;
  * The source of the program that makes the code cache, in its working directory. With arguments, the program runs the
  * script and writes the cache. Without arguments, it checks the cache: the exit code is 1 if V8 rejects it.
  *
- * The clock stands still. Otherwise, more timers would fire on a busy machine, and their functions would be in the cache.
+ * The cache has the functions that have run, so each run must call the same ones. That is why the clocks stand still,
+ * and random numbers, which set the first timers, are constant. All directories seem empty, because the agent's search
+ * for abandoned temporary files would otherwise race with its end.
  */
 const MAKER_TEXT = `import { Script } from "node:vm";
 const filename = "${SCRIPT}", path = "${CACHE}";
@@ -39,6 +41,9 @@ const source = Deno.readTextFileSync(import.meta.dirname + "/" + filename);
 Deno.unrefTimer(setTimeout(() => Deno.exit(1), ${RUN_MS_MAX}));
 const setRealTimeout = setTimeout;
 performance.now = () => 0;
+Date.now = () => 1e12;
+crypto.getRandomValues = (array) => array.fill(0x77777777);
+Deno.readDir = async function* () {};
 globalThis.setTimeout = (callback, ms) => ms <= ${PAUSE_MS_MAX} ? setRealTimeout(callback, ms) : undefined;
 if (Deno.args.length > 0) {
   const script = new Script(source, { filename });
@@ -56,19 +61,16 @@ if (Deno.args.length > 0) {
  *
  * @param directory the bundle's directory.
  * @param compile makes executables for this system. Omit it in a build for another system.
- * @param isReproducible false takes the first cache. On a busy machine, Deno 2.9 seldom makes equal ones.
  * @throws {BuildError} when the cache cannot be made, or when V8 does not accept it.
  */
-export async function packEngine(directory: string, compile?: Compile, isReproducible = true): Promise<void> {
-  const cache = compile === undefined
-    ? new Uint8Array(0)
-    : await makeCache(directory, compile, isReproducible);
+export async function packEngine(directory: string, compile?: Compile): Promise<void> {
+  const cache = compile === undefined ? new Uint8Array(0) : await makeCache(directory, compile);
   const text = await Deno.readFile(`${directory}/${SCRIPT}`);
   await Deno.writeFile(`${directory}/${ENGINE_TEXT}`, deflateRawSync(text));
   await Deno.writeFile(`${directory}/${ENGINE_CACHE}`, deflateRawSync(cache));
 }
 
-async function makeCache(directory: string, compile: Compile, isReproducible: boolean): Promise<Uint8Array> {
+async function makeCache(directory: string, compile: Compile): Promise<Uint8Array> {
   const entry = `${directory}/cache_maker.js`;
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
@@ -83,11 +85,10 @@ async function makeCache(directory: string, compile: Compile, isReproducible: bo
   // continues to run calls functions in a different order each time, and each run would make a different cache.
   const join = `127.0.0.1:${freePort()}`;
   const agent = ["agent", "-node=a", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0", `-join=${join}`];
-  const writeCache = async () => {
+  await repeatUntilEqual(`${directory}/${CACHE}`, async () => {
     const { text } = await run(directory, maker, agent, {}, true);
     if (!text.includes(`Failed to join ${join}`)) throw new BuildError(`no code cache: ${text}`);
-  };
-  await (isReproducible ? repeatUntilEqual(`${directory}/${CACHE}`, writeCache) : writeCache());
+  });
 
   const taken = await run(directory, maker, [], {}, true);
   if (!taken.ok) throw new BuildError(`V8 refuses the code cache: ${taken.text.trim()}`);
