@@ -49,12 +49,22 @@ export async function isRelease(
     (member) => capabilityOf(facts.get(member)!) >= Capability.releases ? "modern" : "older",
   );
   if (modern.some((member) => changes(member, facts.get(member)!.good))) return true;
+  if (bringsFirstFiles(settings, modern.map((member) => facts.get(member)!))) return true;
   const answers = await leader.cluster.calls.askEach(
     older,
     async (member) =>
       changes(member, await olderGoodVersion(leader, member, settings.name, facts.get(member)!)),
   );
   return answers.values().some(Boolean);
+}
+
+/**
+ * An event can retain a payload before its files were sent. The roll-out that brings them is a release too, because only
+ * a release records the named files, which `-keep-files` needs.
+ */
+function bringsFirstFiles({ namedFiles }: Settings, targets: readonly HostFacts[]): boolean {
+  const takers = targets.filter(({ takesFiles }) => takesFiles);
+  return namedFiles.length > 0 && takers.length > 0 && takers.every(({ good }) => good?.files === undefined);
 }
 
 /** A member before version 1.6.0 does not tell its good version, but its runs and its newest stamp do. */

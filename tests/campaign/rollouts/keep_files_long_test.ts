@@ -123,3 +123,39 @@ releaseScenario(
     assertFiles([w1, w2], { app: "code1", env: "key1" });
   },
 );
+
+releaseScenario(
+  "A payload that was retained before its first files gets no code of a later one",
+  withFiles(webHosts(2)),
+  async (fleet, w1, w2) => {
+    await retainWithoutFiles(fleet, "v2");
+    await fleet.rollOut("v2", "-retain", ...send(fleet, { app: "code2", env: "key1" }));
+    await fleet.rollOut("v3", ...KEEP, ...send(fleet, { app: "code3" }));
+    const secret = await fleet.attempt("v2", ...KEEP, ...send(fleet, { env: "key2" }));
+    match(secret.output, /v2 was sent with its own file app/);
+    assertFiles([w1, w2], { app: "code3", env: "key1" });
+  },
+);
+
+for (const retain of [["-retain"], []]) {
+  releaseScenario(
+    `One rollback undoes a retained event and the roll-out of its files, ${
+      retain.length > 0 ? "with" : "without"
+    } -retain`,
+    withFiles(webHosts(2)),
+    async (fleet, w1, w2) => {
+      await retainWithoutFiles(fleet, "v2");
+      await fleet.rollOut("v2", ...retain, ...send(fleet, { app: "code2", env: "key1" }));
+      match((await fleet.rollBack()).output, /Going to v1/);
+      await fleet.endsOn({ w1: "v1", w2: "v1" }, "v1");
+      assertFiles([w1, w2], { app: "code1", env: "key1" });
+    },
+  );
+}
+
+/** The hosts have v1, and wait for the files of `version`. */
+async function retainWithoutFiles(fleet: Fleet, version: string): Promise<void> {
+  await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1", env: "key1" }));
+  await fleet.world.run(fleet.lb, `event -retain deploy ${version}`);
+  await fleet.world.pass(20_000);
+}

@@ -105,7 +105,7 @@ export class FileRules {
 
   /**
    * All runs of a build with `-keep-files` get the same files. Those that it has not named are all the others of one
-   * set that has succeeded before.
+   * set that has succeeded before, or of an unproven base that the operator has asked for.
    */
   #keptFiles(run: Run, build: Build): void {
     const { world } = this;
@@ -128,9 +128,25 @@ export class FileRules {
     const hasNoBase = run.files!.size === build.files.size && build.command.values("node").length > 0 &&
       isNewHost;
     expect(
-      hasNoBase || successes.length === 0 || successes.some(fits),
+      hasNoBase || successes.length === 0 || [...successes, ...this.#unprovenBases(run, build)].some(fits),
       "has kept the files of no earlier success",
     );
+  }
+
+  /**
+   * The earlier runs whose files a build may keep although they have failed. A repeated payload keeps its own newest
+   * files. A new payload can keep those of a version that an event has retained.
+   */
+  #unprovenBases({ startMs }: Run, { number, payload }: Build): Run[] {
+    const { runs, commands } = this.world;
+    const earlier = runs.filter((run) => run.startMs < startMs && run.files !== undefined);
+    const own = this.builds.filter((build) => build.number < number && build.payload === payload);
+    if (own.length > 0) {
+      const newest = own.findLast((build) => earlier.some((run) => this.#buildOf(run) === build));
+      return earlier.filter((run) => newest !== undefined && this.#buildOf(run) === newest);
+    }
+    const events = commands.filter((each) => each.isEvent && each.has("retain") && each.startMs < startMs);
+    return earlier.filter((run) => events.some((event) => event.payload === run.payload));
   }
 
   /** A rollback to a version that was sent without files gives an empty directory, and so does its retained value. */
