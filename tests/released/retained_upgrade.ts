@@ -1,4 +1,4 @@
-/** Hosts with retained values change between a released version and this one, with their files. */
+/** Hosts with retained values change between a released version and this one, and keep their snapshots. */
 import type { Programs } from "../interop/parity/differences.ts";
 import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { equal } from "../support/assert.ts";

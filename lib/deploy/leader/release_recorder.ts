@@ -28,9 +28,11 @@ import {
 } from "../peers/calls.ts";
 import { peersOf } from "../peers/cluster.ts";
 import { askTwice } from "../peers/peer_calls.ts";
+import { isRunning, releasesOf } from "../rollback/history.ts";
 import type { Fleet } from "./fleet.ts";
-import { askMember } from "./histories.ts";
+import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
+import type { SelectedMembers } from "./member_selection.ts";
 
 /** The roll-out waits at most this long for members that only have to record something. */
 const TELL_MS = 1_000;
@@ -49,7 +51,6 @@ export async function isRelease(
     (member) => capabilityOf(facts.get(member)!) >= Capability.releases ? "modern" : "older",
   );
   if (modern.some((member) => changes(member, facts.get(member)!.good))) return true;
-  if (bringsFirstFiles(settings, modern.map((member) => facts.get(member)!))) return true;
   const answers = await leader.cluster.calls.askEach(
     older,
     async (member) =>
@@ -59,12 +60,24 @@ export async function isRelease(
 }
 
 /**
- * An event can retain a payload before its files were sent. The roll-out that brings them is a release too, because only
- * a release records the named files, which `-keep-files` needs.
+ * True if an event has retained the payload, and no member knows files for it. The roll-out that brings them is a
+ * release too, because only a release records the named files, which `-keep-files` needs.
  */
-function bringsFirstFiles({ namedFiles }: Settings, targets: readonly HostFacts[]): boolean {
-  const takers = targets.filter(({ takesFiles }) => takesFiles);
-  return namedFiles.length > 0 && takers.length > 0 && takers.every(({ good }) => good?.files === undefined);
+export async function bringsFirstFiles(
+  leader: LeaderContext,
+  fleet: Fleet,
+  settings: Settings,
+  members: SelectedMembers,
+): Promise<boolean> {
+  const { name, version, namedFiles } = settings;
+  const value = leader.retained.table.valueOf(name);
+  if (namedFiles.length === 0 || value === undefined || versionIn(value).version !== version) return false;
+  const hasTaker = members.targets.some((member) => fleet.facts.get(member)!.takesFiles);
+  if (!hasTaker || fleet.facts.values().some(({ retained }) => retained?.files)) return false;
+  const history = await askHistory(leader, fleet, settings, members);
+  // After a wait, the members know the release of this very roll-out.
+  const ended = releasesOf(history).filter((release) => !isRunning(history, release));
+  return !ended.some((release) => release.version === version && release.files);
 }
 
 /** A member before version 1.6.0 does not tell its good version, but its runs and its newest stamp do. */

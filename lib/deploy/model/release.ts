@@ -1,7 +1,8 @@
 /**
  * Releases, and what a rollback takes back. A host's _good version_ is its last success that was not taken back, or the
- * retained value if that is newer. A _release_ is a roll-out or an event that changes a target's good version, and any
- * other is a _repair_. Members record which one it was, and revisions order the releases. See deploy-rules.md.
+ * retained value if that is newer. A _release_ is a roll-out or an event that changes a target's good version, or
+ * brings a retained payload its first files. Any other is a _repair_. Members record which one it was, and revisions
+ * order the releases. See deploy-rules.md.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { FILES_MAX, isFileName } from "../../files/file_set.ts";

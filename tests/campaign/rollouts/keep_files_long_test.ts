@@ -1,4 +1,5 @@
 /** `serf rollout -keep-files`. The leader `lb` has no handler, and so holds no files. */
+import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { World } from "../../lab/rollouts/world/world.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { untilPrinted, webHosts } from "./fleets.ts";
@@ -152,6 +153,53 @@ for (const retain of [["-retain"], []]) {
     },
   );
 }
+
+releaseScenario(
+  "-auto-rollback undoes a retained event whose first files fail",
+  withFiles(webHosts(2)),
+  async (fleet, w1, w2) => {
+    await retainWithoutFiles(fleet, "v2");
+    await fleet.failOn(w2, "v2", "-retain", "-auto-rollback", ...send(fleet, { app: "code2", env: "key1" }));
+    await fleet.endsOn({ w1: "v1", w2: "v1" }, "v1");
+    assertFiles([w1, w2], { app: "code1", env: "key1" });
+  },
+);
+
+releaseScenario(
+  "Sending the retained files to a host that has missed them hides no canary from a rollback",
+  webHosts(2, { handlers: [{ ...DEPLOY, files: true, retained: false }] }),
+  async (fleet, w1, w2) => {
+    const files = send(fleet, { app: "code2" });
+    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1" }));
+    await fleet.leave(w2);
+    await fleet.rollOut("v2", "-retain", ...files);
+    await fleet.start(w2);
+    await fleet.rollOut("v3", "-node=w1", ...send(fleet, { app: "code3" }));
+    match((await fleet.rollOut("v2", "-node=w2", "-format=json", ...files)).output, /"isRepair": true/);
+    await fleet.rollBack();
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+  },
+);
+
+releaseScenario(
+  "The first files of a retained payload stay a release while their roll-out waits",
+  withFiles(webHosts(2)),
+  async (fleet, w1, w2) => {
+    await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1" }));
+    const canary = await fleet.beginCanary(
+      "v3",
+      "-node=w1",
+      "-observe=40s",
+      ...send(fleet, { app: "code3" }),
+    );
+    await fleet.world.run(fleet.lb, "event -retain deploy v2");
+    await fleet.world.pass(5_000);
+    ok(!canary.isOver, canary.output);
+    const job = await fleet.rollOut("v2", "-retain", "-format=json", ...send(fleet, { app: "code2" }));
+    ok(!job.output.includes("isRepair"), job.output);
+    assertFiles([w1, w2], { app: "code2" });
+  },
+);
 
 /** The hosts have v1, and wait for the files of `version`. */
 async function retainWithoutFiles(fleet: Fleet, version: string): Promise<void> {

@@ -105,7 +105,7 @@ export class FileRules {
 
   /**
    * All runs of a build with `-keep-files` get the same files. Those that it has not named are all the others of one
-   * set that has succeeded before, or of an unproven base that the operator has asked for.
+   * set that has succeeded before, or that the manual allows without a success.
    */
   #keptFiles(run: Run, build: Build): void {
     const { world } = this;
@@ -134,19 +134,20 @@ export class FileRules {
   }
 
   /**
-   * The earlier runs whose files a build may keep although they have failed. A repeated payload keeps its own newest
-   * files. A new payload can keep those of a version that an event has retained.
+   * The earlier runs whose files a build may keep, whatever their result was. A repeated payload keeps its own files, if
+   * they were the last ones to begin, and were sent to this host. A new payload can keep those of the retained version.
    */
-  #unprovenBases({ startMs }: Run, { number, payload }: Build): Run[] {
-    const { runs, commands } = this.world;
-    const earlier = runs.filter((run) => run.startMs < startMs && run.files !== undefined);
-    const own = this.builds.filter((build) => build.number < number && build.payload === payload);
-    if (own.length > 0) {
-      const newest = own.findLast((build) => earlier.some((run) => this.#buildOf(run) === build));
-      return earlier.filter((run) => newest !== undefined && this.#buildOf(run) === newest);
+  #unprovenBases({ startMs, host }: Run, { number, payload, command }: Build): Run[] {
+    const earlier = this.world.runs.filter((run) => run.startMs < startMs && run.files !== undefined);
+    const before = this.builds.filter((build) => build.number < number);
+    if (!before.some((build) => build.payload === payload)) {
+      return earlier.filter((run) => run.payload === command.valueBefore);
     }
-    const events = commands.filter((each) => each.isEvent && each.has("retain") && each.startMs < startMs);
-    return earlier.filter((run) => events.some((event) => event.payload === run.payload));
+    const last = before.findLast((build) => earlier.some((run) => this.#buildOf(run) === build));
+    if (last?.payload !== payload) return [];
+    return earlier.filter((run) =>
+      this.#buildOf(run) === last && (run.host === host || !last.command.hasSelection)
+    );
   }
 
   /** A rollback to a version that was sent without files gives an empty directory, and so does its retained value. */
