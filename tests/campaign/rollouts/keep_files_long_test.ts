@@ -168,7 +168,7 @@ releaseScenario(
 releaseScenario(
   "Sending the retained files to a host that has missed them hides no canary from a rollback",
   webHosts(2, { handlers: [{ ...DEPLOY, files: true, retained: false }] }),
-  async (fleet, w1, w2) => {
+  async (fleet, _w1, w2) => {
     const files = send(fleet, { app: "code2" });
     await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1" }));
     await fleet.leave(w2);
