@@ -4,8 +4,8 @@ import { eventually, PATIENCE_MS, sleep } from "../lab/agents.ts";
 import { isScript, testBoth } from "../lab/binaries.ts";
 import { RunningChild } from "../support/running_child.ts";
 
-/** A little longer than the agents' interval of ten seconds. */
-const INTERVAL_MS = 10_500;
+/** The agents' intervals begin at multiples of this time, by the wall clock. */
+const INTERVAL_MS = 10_000;
 /** Metrics of the Go runtime. */
 const OF_GO = /runtime\.(free_count|malloc_count|heap_objects|total_gc_pause_ns|total_gc_runs|gc_pause_ns)'/;
 /** Metrics that depend on timing, so that one of the agents can lack them in these intervals. */
@@ -26,6 +26,8 @@ function kindsIn(text: string): string[] {
 
 testBoth("metrics: both agents print the same names at SIGUSR1, in the same format", async (ours, theirs) => {
   const directory = await Deno.makeTempDir();
+  // The first signal must come before the first interval is over.
+  await sleep(INTERVAL_MS - Date.now() % INTERVAL_MS);
   const agents = [theirs, ours].map((program, i) => {
     const host = `127.0.108.${i + 1}`;
     const args = ["agent", "-node=a", "-profile=local", `-bind=${host}`, `-rpc-addr=${host}:7373`];
@@ -39,7 +41,7 @@ testBoth("metrics: both agents print the same names at SIGUSR1, in the same form
   try {
     for (const agent of agents) await agent.until("Log data will now stream in");
     signalBoth(); // The agents handle this signal from their start.
-    await sleep(INTERVAL_MS);
+    await sleep(INTERVAL_MS + 500);
     deepEqual(agents.map(({ stderr }) => stderr), ["", ""], "no interval was over");
     signalBoth();
     // Nothing marks the end of the output, so it counts as complete when it has not grown for a second.

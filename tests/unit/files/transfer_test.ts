@@ -1,4 +1,4 @@
-/** Transfers behind firewalls and on slow links, in virtual time. tests/faults/file_transfer_test.ts has real ones. */
+/** Transfers behind firewalls and on slow links, in virtual time. tests/faults/alone/file_transfer_test.ts has real ones. */
 import { ROUND_MS, SMALL_PIECE_BYTES as PIECE, Swarm } from "../../lab/files/swarm.ts";
 import { equal, match, ok, rejects } from "../../support/assert.ts";
 

@@ -1,9 +1,12 @@
-/** Sends files through the system's own firewalls and queues. */
-import { existing, OURS } from "../lab/binaries.ts";
-import { TransferHosts } from "../lab/files/transfer_hosts.ts";
-import { CAN_MAKE_NETWORKS } from "../lab/network/network_lab.ts";
-import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";
-import { equal, match, ok } from "../support/assert.ts";
+/**
+ * Sends files through the system's own firewalls and queues. It runs alone, because its slow links leave a ping no time
+ * to wait for a busy processor.
+ */
+import { existing, OURS } from "../../lab/binaries.ts";
+import { TransferHosts } from "../../lab/files/transfer_hosts.ts";
+import { CAN_MAKE_NETWORKS } from "../../lab/network/network_lab.ts";
+import { releasedSerf, RELEASES } from "../../../scripts/check/released.ts";
+import { equal, match, ok } from "../../support/assert.ts";
 
 const MB = 1_000_000;
 const SLOW_LINK = "rate 2mbit burst 16kb latency 2s";
