@@ -155,7 +155,7 @@ for (const retain of [["-retain"], []]) {
 }
 
 releaseScenario(
-  "-auto-rollback undoes a retained event whose first files fail",
+  "-auto-rollback restores the earlier version if the first roll-out of a retained payload fails",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await retainWithoutFiles(fleet, "v2");

@@ -134,8 +134,9 @@ export class FileRules {
   }
 
   /**
-   * The earlier runs whose files a build may keep, whatever their result was. A repeated payload keeps its own files, if
-   * they were the last ones to begin, and were sent to this host. A new payload can keep those of the retained version.
+   * Returns the earlier runs that can be the base of `-keep-files` even if they have failed. If the build repeats a
+   * payload, the base is the newest build that has run. That build must have the same payload, and must have been sent
+   * to this host. If the payload is new, the base is the retained version.
    */
   #unprovenBases({ startMs, host }: Run, { number, payload, command }: Build): Run[] {
     const earlier = this.world.runs.filter((run) => run.startMs < startMs && run.files !== undefined);
