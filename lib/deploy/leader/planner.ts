@@ -20,7 +20,7 @@ import {
   type SelectedMembers,
 } from "./member_selection.ts";
 import { skipOf, unguarded } from "./next_step.ts";
-import { bringsFirstFiles, isRelease } from "./release_recorder.ts";
+import { isRelease } from "./release_recorder.ts";
 import { chooseFallback, planWayBack } from "./rollback_plan.ts";
 import type { RollbackRole } from "./target_tracker.ts";
 
@@ -114,8 +114,7 @@ async function planForward(
     current !== settings.version
   );
   const previous = mostCommon(changing.flatMap((facts) => facts.previous ?? []));
-  const isRepair = !await isRelease(leader, fleet, settings, plan.targets) &&
-    !await bringsFirstFiles(leader, fleet, settings, members);
+  const isRepair = !await isRelease(leader, fleet, settings, members);
   const { isRepeat, fallback, warning } = await planFailure(leader, fleet, settings, members, isRepair);
   const good = plan.targets.flatMap((name) => fleet.facts.get(name)!.good ?? []);
   const { label } = labelField(identityOf(settings), good.map(identityOf));

@@ -37,8 +37,19 @@ import type { SelectedMembers } from "./member_selection.ts";
 /** The roll-out waits at most this long for members that only have to record something. */
 const TELL_MS = 1_000;
 
-/** True if the roll-out changes the good version of one of these targets. */
+/** True if the roll-out is a release, and false if it is a repair. */
 export async function isRelease(
+  leader: LeaderContext,
+  fleet: Fleet,
+  settings: Settings,
+  members: SelectedMembers,
+): Promise<boolean> {
+  return await changesTarget(leader, fleet, settings, members.targets) ||
+    await bringsFirstFiles(leader, fleet, settings, members);
+}
+
+/** True if the roll-out changes the good version of one of these targets. */
+async function changesTarget(
   leader: LeaderContext,
   { facts }: Fleet,
   settings: Settings,
@@ -63,7 +74,7 @@ export async function isRelease(
  * True if an event has retained the payload, and no member knows files for it. The roll-out that brings them is a
  * release too, because only a release records the named files, which `-keep-files` needs.
  */
-export async function bringsFirstFiles(
+async function bringsFirstFiles(
   leader: LeaderContext,
   fleet: Fleet,
   settings: Settings,
