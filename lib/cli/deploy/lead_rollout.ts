@@ -3,6 +3,7 @@ import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import { selectionFlags } from "../../deploy/model/advised_command.ts";
 import { capabilityOf } from "../../deploy/model/capability.ts";
+import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { absentTexts, hasNothingToDo, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
@@ -43,10 +44,19 @@ export async function leadRollout(context: CommandContext): Promise<number> {
     const other = values.find(({ name, payload }) =>
       name === request.name && payload !== encodeBase64(request.payload)
     );
-    const { exitCode, isTakenBack } = await run(context, client, request, plan);
-    if (!request.retain && other !== undefined && !isTakenBack) ui.err(`${stillRetainedText(other)}\n`);
+    const { exitCode, back } = await run(context, client, request, plan);
+    if (other !== undefined && (back === undefined ? !request.retain : differsFrom(back, other))) {
+      ui.err(`${stillRetainedText(other)}\n`);
+    }
     return exitCode;
   });
+}
+
+/** True if a rollback has left this value retained, and has gone to other payloads. A plan omits a long payload. */
+function differsFrom({ plan: { wayBack }, end }: Followed, value: RetainedValue): boolean {
+  if (wayBack === undefined || end === undefined || end.isRetained) return false;
+  const destinations = [wayBack.to, ...wayBack.others ?? []];
+  return destinations.every(({ payload }) => payload !== undefined && payload !== value.payload);
 }
 
 export async function leadRollback(context: CommandContext): Promise<number> {
@@ -95,7 +105,7 @@ async function run(
   client: RpcClient,
   request: Request,
   plan: RolloutPlan,
-): Promise<{ exitCode: number; isTakenBack: boolean }> {
+): Promise<{ exitCode: number; back: Followed | undefined }> {
   const { flags, platform: { ui } } = context;
   const follower = new RolloutFollower(context, client);
   try {
@@ -107,7 +117,7 @@ async function run(
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }
-    return { exitCode, isTakenBack: back !== undefined };
+    return { exitCode, back };
   } finally {
     follower.close();
   }

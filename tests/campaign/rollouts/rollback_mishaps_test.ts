@@ -174,3 +174,31 @@ releaseScenario(
     await fleet.endsOn({ w1: "v1", w2: "v1", w3: "v2" });
   },
 );
+
+releaseScenario(
+  "-auto-rollback warns of the retained value if a host has forgotten that version, and follows the others",
+  webHosts(2, { isForgetful: true, handlers: [{ ...DEPLOY, retained: false }] }),
+  async (fleet, _w1, w2) => {
+    await fleet.retain("v1");
+    w2.killAgent();
+    await fleet.start(w2);
+    await fleet.rollOut("v2", "-node=w1");
+    const { sequel } = await fleet.failOn(w2, "v3", "-retain", "-auto-rollback");
+    ok(sequel.output.includes("Warning: 'v1' is still retained"), sequel.output);
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v1");
+  },
+);
+
+releaseScenario(
+  "-auto-rollback warns only of a value that it has not gone to",
+  webHosts(2),
+  async (fleet, w1) => {
+    const warns = async (version) =>
+      (await fleet.failOn(w1, version, "-auto-rollback")).sequel.output.includes("is still retained");
+    await fleet.retain("v1");
+    equal(await warns("v2"), false);
+    await fleet.rollOut("v3");
+    equal(await warns("v4"), true);
+    await fleet.endsOn({ w1: "v3", w2: "v3" }, "v1");
+  },
+);

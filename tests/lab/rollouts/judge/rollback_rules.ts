@@ -17,6 +17,7 @@ import {
   takesPart,
   type Verdicts,
 } from "./facts.ts";
+import { isForgotten } from "./order_rules.ts";
 
 /** The handlers of a plain event have begun this long after its command. */
 const EVENT_MS = 5 * GOSSIP_MS;
@@ -84,7 +85,10 @@ export class RollbackRules {
     }
   }
 
-  /** It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. */
+  /**
+   * It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. A
+   * host that has forgotten that run follows the others, and the command must then warn of the value.
+   */
   #value(command: Command): void {
     const { valueBefore, valueBeforeMs, valueAfter, startMs, endMs } = command;
     const deletes = this.world.commands.some((other) =>
@@ -99,7 +103,11 @@ export class RollbackRules {
     }
     const runs = this.#runsOf(command);
     if (command.exitCode !== 0 || command.hasSelection || valueBefore === "" || runs.length === 0) return;
-    const wasLeft = runs.some(({ host }) => lastRunOf(host, startMs)?.payload === valueAfter);
+    const hasWarned = command.output.includes(`'${valueAfter}' is still retained`);
+    const wasLeft = runs.some(({ host, agent }) => {
+      const left = lastRunOf(host, startMs);
+      return left?.payload === valueAfter && !(hasWarned && isForgotten(left, agent));
+    });
     this.#expect(command, "taken-back", isKept || !wasLeft, `leaves ${valueAfter} retained`);
   }
 

@@ -210,7 +210,8 @@ export class Command {
     if (sequel === undefined) return this.#finish(code);
     this.exitCode = code ?? 1;
     // The exit code is that of the roll-out. A rollback that has succeeded ends with its summary.
-    const isDone = /^Done: /.test(sequel.lines.at(-1)!.text) && !sequel.summary.includes("Not retained");
+    const last = sequel.lines.findLast(({ text }) => !text.includes(" is still retained, "))!;
+    const isDone = /^Done: /.test(last.text) && !sequel.summary.includes("Not retained");
     sequel.#finish(code === undefined ? undefined : isDone ? 0 : 1);
   }
 
