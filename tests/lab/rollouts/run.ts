@@ -209,10 +209,21 @@ export class RandomRun {
     const last = sendersOf(world).sort((a, b) => a.startMs - b.startMs).at(-1);
     const line = last?.isRollback ? last.advice : this.#dice.oneIn(4) ? "rollback deploy" : undefined;
     if (line === undefined) return;
-    const rollback = await world.finish(this.#operator.rollBack(this.#dice.pick(this.#live), line));
-    if (rollback.hasSucceeded) await world.finish(this.#operator.rollBack(this.#dice.pick(this.#live), line));
+    const rollback = await this.#rollBack(line);
+    if (rollback.hasSucceeded) await this.#rollBack(line);
     await this.#endFaults();
     await this.#rest.judge();
+  }
+
+  /** The earlier version can hang on a host that never had it. Its handler has no `timeout`, so the test ends it. */
+  async #rollBack(line: string): Promise<Command> {
+    const { world } = this;
+    const command = this.#operator.rollBack(this.#dice.pick(this.#live), line);
+    await world.reach(() => {
+      for (const host of world.hosts) host.endHangs();
+      return command.isOver;
+    }, `the end of ${command.label}`);
+    return command;
   }
 
   async #deployGoodVersion(): Promise<void> {

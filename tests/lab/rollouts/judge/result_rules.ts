@@ -75,7 +75,7 @@ export class ResultRules {
         ? targetsOf(world, command).filter(isPresent)
         : []
     ) {
-      if (hasSkipped(host, startMs, endMs, payload)) continue;
+      if (hasSkipped(host, startMs, endMs, payload) || isNamedAsLeft(host, command)) continue;
       const installs = host.runs.filter(({ name, outcome, endMs: ms }) =>
         name === "deploy" && outcome === "ok" && ms <= endMs
       );
@@ -212,4 +212,9 @@ export class ResultRules {
       isCalm(this.world, [host], command.startMs, untilMs) &&
       (servesNothing || isUnguarded) && !isLast && !maySkip;
   }
+}
+
+/** True if the host has left the cluster although its agent still runs, and the summary says so. */
+function isNamedAsLeft({ name, leaving }: Host, { startMs, endMs, summary }: Command): boolean {
+  return leaving.ever(startMs, endMs) && new RegExp(`Left the cluster: [^.]*\\b${name}\\b`).test(summary);
 }

@@ -33,6 +33,8 @@ export class Host implements Computer {
   readonly up = new Spans();
   /** When its agent was paused or away, unless a handler had asked for that. */
   readonly troubled = new Spans();
+  /** When its agent was leaving the cluster for a reboot that a handler had asked for. */
+  readonly leaving = new Spans();
   /** When its disk was full, or has lost files. */
   readonly diskFaults = new Spans();
   /** Its configurations, each with the time from which it has applied. */
@@ -276,7 +278,7 @@ export class Host implements Computer {
   async #restart(what: "agent" | "host", agent: Program): Promise<void> {
     const delayMs = this.restartDelaysMs[this.random.below(this.restartDelaysMs.length)]!;
     this.isRestarting = true;
-    this.#stage.after(delayMs, () => agent.signal(what === "host" ? "SIGINT" : "SIGTERM"));
+    this.#stage.after(delayMs, () => what === "host" ? this.#leaveForReboot(agent) : agent.signal("SIGTERM"));
     await agent.ended;
     if (this.agent !== agent) return;
     if (what === "host") this.#powerOff();
@@ -284,6 +286,11 @@ export class Host implements Computer {
       what === "host" ? REBOOT_MS : AGENT_RESTART_MS,
       () => this.agent === agent && this.start(),
     );
+  }
+
+  #leaveForReboot(agent: Program): void {
+    if (agent === this.agent && this.isUp) this.leaving.set(true, this.#stage.nowMs);
+    agent.signal("SIGINT");
   }
 
   #powerOff(): void {
@@ -303,6 +310,7 @@ export class Host implements Computer {
     if (agent !== this.agent || !this.up.set(false, this.#stage.nowMs)) return;
     if (agent.crash !== undefined) this.#stage.crashes.push(`${this.name}: ${Deno.inspect(agent.crash)}`);
     this.#tell("the agent has ended");
+    this.leaving.set(false, this.#stage.nowMs);
     if (!this.isRestarting) this.troubled.set(true, this.#stage.nowMs);
     // Promises of the ended process can still run, but must write nothing.
     for (const disk of this.disks.values()) disk.open();
