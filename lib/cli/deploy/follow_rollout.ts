@@ -1,5 +1,6 @@
 /** Starts a planned roll-out, and follows it to its end, also over a restart of the agent that leads it. */
 import { errorText } from "../../base/error_text.ts";
+import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { DEFAULT_LIMITS } from "../../deploy/model/limits.ts";
 import { flagOf } from "../../deploy/model/options.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, RolloutProgress } from "../../deploy/model/progress.ts";
@@ -64,6 +65,12 @@ export class RolloutFollower {
       (error) => error instanceof RpcError && error.reply !== undefined ? { refusal: error.message } : {},
     );
     return await Promise.race([this.#abandoned.promise, preview]) ?? {};
+  }
+
+  /** The value that is retained now; undefined for none, and without an answer. */
+  async retainedValue(name: string): Promise<RetainedValue | undefined> {
+    const values = await Promise.race([this.#abandoned.promise, this.#client.retained().catch(() => [])]);
+    return values?.find((value) => value.name === name);
   }
 
   close(): void {

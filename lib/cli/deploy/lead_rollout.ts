@@ -3,7 +3,6 @@ import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import { selectionFlags } from "../../deploy/model/advised_command.ts";
 import { capabilityOf } from "../../deploy/model/capability.ts";
-import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { absentTexts, hasNothingToDo, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
@@ -44,19 +43,10 @@ export async function leadRollout(context: CommandContext): Promise<number> {
     const other = values.find(({ name, payload }) =>
       name === request.name && payload !== encodeBase64(request.payload)
     );
-    const { exitCode, back } = await run(context, client, request, plan);
-    if (other !== undefined && (back === undefined ? !request.retain : differsFrom(back, other))) {
-      ui.err(`${stillRetainedText(other)}\n`);
-    }
+    const { exitCode, isTakenBack } = await run(context, client, request, plan);
+    if (!request.retain && other !== undefined && !isTakenBack) ui.err(`${stillRetainedText(other)}\n`);
     return exitCode;
   });
-}
-
-/** True if a rollback has left this value retained, and has gone to other payloads. A plan omits a long payload. */
-function differsFrom({ plan: { wayBack }, end }: Followed, value: RetainedValue): boolean {
-  if (wayBack === undefined || end === undefined || end.isRetained) return false;
-  const destinations = [wayBack.to, ...wayBack.others ?? []];
-  return destinations.every(({ payload }) => payload !== undefined && payload !== value.payload);
 }
 
 export async function leadRollback(context: CommandContext): Promise<number> {
@@ -105,7 +95,7 @@ async function run(
   client: RpcClient,
   request: Request,
   plan: RolloutPlan,
-): Promise<{ exitCode: number; back: Followed | undefined }> {
+): Promise<{ exitCode: number; isTakenBack: boolean }> {
   const { flags, platform: { ui } } = context;
   const follower = new RolloutFollower(context, client);
   try {
@@ -113,14 +103,34 @@ async function run(
     const id = first.end?.rollbackId;
     const exitCode = await report(context, request, first, follower);
     const back = id === undefined ? undefined : await follower.follow({ ...first.plan, id });
-    if (back !== undefined) await report(context, { ...request, retain: false }, back, follower);
+    if (back !== undefined) {
+      const hasFailed = await report(context, { ...request, retain: false }, back, follower) === 1;
+      if (!hasFailed) await warnOfOtherValue(context, request, back.plan, follower);
+    }
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }
-    return { exitCode, back };
+    return { exitCode, isTakenBack: back !== undefined };
   } finally {
     follower.close();
   }
+}
+
+/**
+ * Warns if the value that is retained after a rollback is none of its destinations. A plan omits a long payload, so a
+ * rollback to one gives no warning.
+ */
+async function warnOfOtherValue(
+  { platform: { ui } }: CommandContext,
+  { name }: Request,
+  { wayBack }: RolloutPlan,
+  follower: RolloutFollower,
+): Promise<void> {
+  const value = await follower.retainedValue(name);
+  if (value === undefined || wayBack === undefined) return;
+  const destinations = [wayBack.to, ...wayBack.others ?? []];
+  const isOther = destinations.every(({ payload }) => payload !== undefined && payload !== value.payload);
+  if (isOther) ui.err(`${stillRetainedText(value)}\n`);
 }
 
 /** Prints the summary, and what to do next. @returns the exit code. */

@@ -202,3 +202,27 @@ releaseScenario(
     await fleet.endsOn({ w1: "v3", w2: "v3" }, "v1");
   },
 );
+
+releaseScenario(
+  "-auto-rollback of the retained version warns that it stays retained",
+  webHosts(2),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    await fleet.rollOut("v2", "-node=w1");
+    const { sequel } = await fleet.failOn(w1, "v1", "-node=w1", "-auto-rollback");
+    ok(sequel.output.includes("Warning: 'v1' is still retained"), sequel.output);
+    await fleet.endsOn({ w1: "v2", w2: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "-auto-rollback does not warn of a value that was replaced while it waited",
+  webHosts(2),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    const earlier = await fleet.beginCanary("v2", "-retain", "-observe=5s");
+    const { sequel } = await fleet.failOn(w1, "v3", "-retain", "-auto-rollback");
+    ok(earlier.isRetained && !sequel.output.includes("is still retained"), sequel.output);
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+  },
+);

@@ -215,12 +215,13 @@ export class RandomRun {
     await this.#rest.judge();
   }
 
-  /** The earlier version can hang on a host that never had it. Its handler has no `timeout`, so the test ends it. */
+  /** A version that has worked on some hosts can hang on another. Where no `timeout` would end that, the test does. */
   async #rollBack(line: string): Promise<Command> {
     const { world } = this;
     const command = this.#operator.rollBack(this.#dice.pick(this.#live), line);
+    const unlimited = world.hosts.filter((host) => handlerOf(host, "deploy")?.timeout === undefined);
     await world.reach(() => {
-      for (const host of world.hosts) host.endHangs();
+      for (const host of unlimited) host.endHangs();
       return command.isOver;
     }, `the end of ${command.label}`);
     return command;

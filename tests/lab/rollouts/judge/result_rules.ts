@@ -214,7 +214,7 @@ export class ResultRules {
   }
 }
 
-/** True if the host has left the cluster although its agent still runs, and the summary says so. */
+/** True if the agent of the host was leaving the cluster for a reboot, and the summary names it. */
 function isNamedAsLeft({ name, leaving }: Host, { startMs, endMs, summary }: Command): boolean {
   return leaving.ever(startMs, endMs) && new RegExp(`Left the cluster: [^.]*\\b${name}\\b`).test(summary);
 }

@@ -86,8 +86,8 @@ export class RollbackRules {
   }
 
   /**
-   * It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. A
-   * host that has forgotten that run follows the others, and the command must then warn of the value.
+   * It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. The
+   * exception is a host that has forgotten its run of the retained version, if the command warns of that value.
    */
   #value(command: Command): void {
     const { valueBefore, valueBeforeMs, valueAfter, startMs, endMs } = command;
