@@ -53,6 +53,7 @@ export class RollbackRules {
     const sends = `sends ${host.name} to ${payload}`;
     this.#expect(command, "untouched", selects(command, host) !== NO, `${sends}, but has not selected it`);
     if (command.payload !== "") return this.#expect(command, "named", payload === command.payload, sends);
+    if (command.isOld && this.#continuesNamed(command, payload)) return;
     const hasWorked = this.world.hosts.some(({ runs, skips }) =>
       runs.some((run) => run.payload === payload && run.startMs < startMs && this.#mayHaveWorked(run)) ||
       skips.some((skip) => skip.payload === payload && skip.atMs < startMs)
@@ -61,6 +62,13 @@ export class RollbackRules {
       each.startMs <= startMs && each.payload === payload && each.has("retain") && each.exitCode !== 1
     );
     this.#expect(command, "never-worked", hasWorked || wasRetained, `${sends}, which has never worked`);
+  }
+
+  /** Version 1.5.0 finishes the rollback before it, also if the operator has named a bad version there. */
+  #continuesNamed(command: Command, payload: string): boolean {
+    const named = this.#commands.slice(0, this.#commands.indexOf(command))
+      .findLast((each) => !each.isRefused && (!each.isRollback || each.payload !== ""));
+    return named !== undefined && named.isRollback && named.payload === payload;
   }
 
   /** It stops the open roll-outs with a common target, and no others. */
