@@ -27,7 +27,7 @@ Deno.test("the quick tier has the files that its tests import, and none that onl
   for (const file of ["unit/main_test.ts", "support/running_child.ts", "contract/node_platform_suite.ts"]) {
     ok(SOURCES.has(`tests/${file}`), file);
   }
-  for (const file of ["faults/doctor_test.ts", "interop/rtt_long_test.ts", "support/attempts.ts"]) {
+  for (const file of ["faults/alone/doctor_test.ts", "interop/rtt_long_test.ts", "support/attempts.ts"]) {
     ok(
       Deno.statSync(new URL(`../../${file}`, import.meta.url)).isFile && !SOURCES.has(`tests/${file}`),
       file,

@@ -1,15 +1,16 @@
 /**
  * Injects faults. `serf doctor` must find each fault, on a healthy member and on the faulty member, and nothing else.
+ * It runs alone, because the doctor also finds the pauses that other tests cause in its agents.
  */
-import { deepEqual, match, ok } from "../support/assert.ts";
-import { eventually, runCommand, sleep } from "../lab/agents.ts";
-import { OURS } from "../lab/binaries.ts";
-import { CpuQuota } from "../support/cpu_quota.ts";
-import { CAN_FILTER, Firewall } from "../lab/network/firewall.ts";
-import type { LabAgent } from "../lab/network/lab_agent.ts";
-import { CAN_MOUNT, SmallDisk } from "../support/namespaces.ts";
-import type { Diagnosis, FindingCode } from "../../lib/health/finding.ts";
-import { type FaultCluster, type Step, testFaults } from "../lab/faults/fault_cluster.ts";
+import { deepEqual, match, ok } from "../../support/assert.ts";
+import { eventually, runCommand, sleep } from "../../lab/agents.ts";
+import { OURS } from "../../lab/binaries.ts";
+import { CpuQuota } from "../../support/cpu_quota.ts";
+import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
+import type { LabAgent } from "../../lab/network/lab_agent.ts";
+import { CAN_MOUNT, SmallDisk } from "../../support/namespaces.ts";
+import type { Diagnosis, FindingCode } from "../../../lib/health/finding.ts";
+import { type FaultCluster, type Step, testFaults } from "../../lab/faults/fault_cluster.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "o07", "o08", "o09", "h01"];
 /** This member never has a fault. */
