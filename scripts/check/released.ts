@@ -14,6 +14,7 @@ export const RELEASES = {
   "1.4.0": "68f3c1d9",
   "1.5.0": "0a01fadc",
   "1.6.0": "f3bf69f2",
+  "1.7.0": "01bb437f",
 } as const;
 
 /** The commit of the latest release. */
