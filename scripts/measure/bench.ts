@@ -9,6 +9,7 @@ import { CAN_MAKE_NETWORKS } from "../../tests/lab/network/network_lab.ts";
 import { LARGE_GROUP, pingGroup, REQUEST_GROUP } from "./bench/agent_cases.ts";
 import { BURST_GROUP, WARM_FLOOD_GROUP } from "./bench/burst_cases.ts";
 import { CLUSTER_GROUP } from "./bench/cluster_cases.ts";
+import { CROWD_GROUP } from "./bench/crowd_cases.ts";
 import { ENCRYPTED_GROUP, EVENT_GROUP } from "./bench/event_cases.ts";
 import { MEMBER_GROUP, REST_GROUP, SIZE_GROUP, START_GROUP } from "./bench/footprint_cases.ts";
 import { IN_USE_GROUP } from "./bench/in_use_case.ts";
@@ -39,6 +40,7 @@ const GROUPS: readonly Group[] = [
   BURST_GROUP,
   REPAIR_GROUP,
   TRAFFIC_GROUP,
+  CROWD_GROUP,
 ];
 /** The groups that run only if `--only` has their whole name. Their peer is another version of this program. */
 const VERSION_GROUPS: readonly Group[] = [WARM_FLOOD_GROUP, ROLLOUT_MEMORY_GROUP, IN_USE_GROUP];

@@ -1,4 +1,4 @@
-/** Reads the CPU time and the memory of a process from /proc. */
+/** Reads CPU time, memory and network counters from /proc. */
 import { sleep } from "../../../tests/lab/agents.ts";
 
 /** CPU time of all current threads of a process, in microseconds. */
@@ -16,6 +16,16 @@ export async function memoryKib(pid: number): Promise<{ resident: number; anonym
   const text = await Deno.readTextFile(`/proc/${pid}/status`);
   const field = (name: string) => Number(text.match(new RegExp(`^${name}:\\s+([0-9]+)`, "m"))?.[1] ?? 0);
   return { resident: field("VmRSS"), anonymous: field("RssAnon") };
+}
+
+/** The UDP datagrams sent and the TCP connections opened so far, by all processes in this network namespace. */
+export async function networkCounters(): Promise<{ datagrams: number; connections: number }> {
+  const lines = (await Deno.readTextFile("/proc/net/snmp")).split("\n").map((line) => line.split(" "));
+  const counter = (protocol: string, name: string) => {
+    const [names, values] = lines.filter(([first]) => first === `${protocol}:`);
+    return Number(values![names!.indexOf(name)]);
+  };
+  return { datagrams: counter("Udp", "OutDatagrams"), connections: counter("Tcp", "ActiveOpens") };
 }
 
 /** Measures a process for `ms` milliseconds. @returns its CPU time in microseconds per second. */
