@@ -115,6 +115,8 @@ export class ReleaseLog {
     const groups = Map.groupBy(all, (each) => each.role === "other").values();
     const releases = [...groups].flatMap((group) => group.slice(-RELEASES_MAX)).sort(byRevision);
     this.#set(name, { ...log, releases });
+    // After a power failure, the leader needs this entry to record that the release was cut.
+    void this.#extras.save();
   }
 
   /** Records how a release that this member has led has ended. */
