@@ -56,7 +56,23 @@ const SOCKET_ADDRESS_BYTES = 28;
 /** The descriptor of a new socket is searched below this number. A new descriptor is the lowest one that is free. */
 const DESCRIPTORS_MAX = 1024;
 
+/** See {@linkcode keepLibraryOpen}. */
+let kept: Library | undefined;
+
+/**
+ * Opens the C library once for the whole process, because Deno compiles a wrapper for each function every time, which
+ * takes about 2 ms. A library must not call this: Deno would report a leak in the tests of its users.
+ */
+export function keepLibraryOpen(): void {
+  kept = open();
+}
+
+function close(library: Library | undefined): void {
+  if (library !== kept) library?.close();
+}
+
 function open(): Library | undefined {
+  if (kept !== undefined) return kept;
   if (Deno.build.os !== "linux") return undefined;
   for (const path of C_LIBRARIES) {
     if (!isPermitted({ name: "ffi", path })) continue;
@@ -80,7 +96,7 @@ function withLibrary<T>(use: (functions: Library["symbols"]) => T): T | undefine
   try {
     return library && use(library.symbols);
   } finally {
-    library?.close();
+    close(library);
   }
 }
 
@@ -163,7 +179,7 @@ export class ReceiveBuffer {
     if (library === undefined) return undefined;
     const descriptor = descriptorOf(socket.addr as Deno.NetAddr, library.symbols);
     if (descriptor !== undefined) return new ReceiveBuffer(library, descriptor);
-    library.close();
+    close(library);
     return undefined;
   }
 
@@ -191,7 +207,7 @@ export class ReceiveBuffer {
 
   /** Ends the use of the C library. Call this method before the socket is closed. */
   release(): void {
-    this.#library.close();
+    close(this.#library);
   }
 
   #read(option: number, count: number): Uint32Array<ArrayBuffer> {
