@@ -1,5 +1,6 @@
 /** Receives datagrams from Deno's UDP sockets. */
 import type { FaultHook } from "../faults.ts";
+import { timeoutAlarm } from "../alarms.ts";
 import { pause } from "../waiting.ts";
 import type { LossWatch } from "./loss_watch.ts";
 import type { DatagramSocket } from "./sockets.ts";
@@ -12,6 +13,12 @@ const RECEIVE_BYTES = 64 * 1024;
  */
 const FAILURES_BEFORE_PAUSE = 8;
 const RETRY_PAUSE_MS = 100;
+/**
+ * While packets are waiting, Deno delivers more than a hundred of them before it fires a timer or reads a TCP stream. On
+ * an overloaded host, that takes seconds. So the loop yields once it has handled this many packets and run for this long.
+ */
+const TURN_PACKETS = 8;
+const TURN_MS = 20;
 
 export type DenoDatagrams = Pick<Deno.DatagramConn, "receive" | "send" | "close">;
 
@@ -54,7 +61,12 @@ export async function receivePackets(
   onFailed: () => void = () => {},
 ): Promise<void> {
   const buffer = new Uint8Array(bytesMax);
+  let turn = { packets: 0, startMs: performance.now() };
   for (let failures = 0;;) {
+    if (++turn.packets % TURN_PACKETS === 0 && performance.now() - turn.startMs >= TURN_MS) {
+      await new Promise<void>((resolve) => timeoutAlarm(resolve, 0));
+      turn = { packets: 0, startMs: performance.now() };
+    }
     let bytes: Uint8Array;
     let from: Deno.Addr;
     try {

@@ -206,3 +206,20 @@ Deno.test("UdpSocket reports an error of a packet's handler, and delivers the ne
     await b.close();
   }
 });
+
+Deno.test("UdpSocket lets timers fire while packets never stop arriving", async () => {
+  const fake = new FakeConn();
+  const from = { transport: "udp", hostname: "127.0.10.7", port: 7946 };
+  let hasFired = false;
+  let received = 0;
+  // The limit only ends a receive loop that never yields.
+  fake.receive = () =>
+    hasFired || ++received > 20_000_000
+      ? Promise.reject(new Deno.errors.BadResource())
+      : Promise.resolve([new Uint8Array(1), from]);
+  const fired = nextTurn().then(() => hasFired = true);
+  new UdpSocket(fake.conn, "v4", new TransportCounters()).start({ onPacket() {} });
+  await fired;
+  ok(received <= 20_000_000);
+  await nextTurn();
+});
