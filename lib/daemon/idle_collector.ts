@@ -37,6 +37,7 @@ export interface CollectorPlatform {
  */
 export class IdleCollector {
   readonly #platform: CollectorPlatform;
+  readonly #isBusy: () => boolean;
   readonly #timer: Timer = new Timer(() => this.#onTimer());
   #cpuMs = 0;
   /** The lowest memory of the process since the last requested collection. The first one frees the garbage of the start. */
@@ -44,9 +45,14 @@ export class IdleCollector {
   /** The lowest memory after a collection, since the last thorough one. */
   #compactBytes = Infinity;
 
-  /** Starts the timer. */
-  constructor(platform: CollectorPlatform) {
+  /**
+   * Starts the timer.
+   * @param isBusy CPU time alone does not show that: an agent that is starved of it uses little too, and a collection
+   *   would pause that agent for seconds.
+   */
+  constructor(platform: CollectorPlatform, isBusy: () => boolean) {
     this.#platform = platform;
+    this.#isBusy = isBusy;
     this.#wait();
   }
 
@@ -61,7 +67,8 @@ export class IdleCollector {
   }
 
   #onTimer(): void {
-    if (this.#platform.cpuTimeMs() - this.#cpuMs <= REST_CPU_MS) this.#collectIfGrown();
+    const isIdle = this.#platform.cpuTimeMs() - this.#cpuMs <= REST_CPU_MS && !this.#isBusy();
+    if (isIdle) this.#collectIfGrown();
     this.#wait();
   }
 

@@ -121,7 +121,7 @@ async function failureCode(commandLine: CommandLine, platform: Platform): Promis
 async function serve(process: AgentProcess, signals: SignalWatch): Promise<number> {
   const { agent, config, logger, output, platform, say, service } = process;
   const { files, ui } = platform;
-  const collector = new IdleCollector(process.platform);
+  const collector = new IdleCollector(platform, () => agent.serf.memberlist.isBusy);
   let mdns: Mdns | undefined;
   let rpc: RpcServer | undefined;
   let joins: AgentJoins | undefined;

@@ -4,9 +4,10 @@ import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import type { CorePorts } from "../base/ports.ts";
 import { AckRegistry } from "./state/ack_registry.ts";
 import { Awareness } from "./state/awareness.ts";
-import { BroadcastQueue } from "./state/broadcast_queue.ts";
+import { BroadcastQueue, type Urgency } from "./state/broadcast_queue.ts";
 import { MemberlistCounters } from "./counters.ts";
 import type { MemberlistDelegate } from "./delegate.ts";
+import { Lag } from "./state/lag.ts";
 import type { LocalNode } from "./state/node_state.ts";
 import { NODES_MAX, NodeTable } from "./state/node_table.ts";
 import type { MemberlistOptions } from "./options.ts";
@@ -28,6 +29,7 @@ export interface MemberlistEngine extends CorePorts {
   readonly table: NodeTable;
   readonly queue: BroadcastQueue;
   readonly awareness: Awareness;
+  readonly lag: Lag;
   readonly acks: AckRegistry;
   readonly counters: MemberlistCounters;
   readonly metrics: MetricsSink;
@@ -43,7 +45,7 @@ export function createEngine(
   local: LocalNode,
   bindPort: number,
   ports: CorePorts,
-  onQueued: (startsHere: boolean) => void,
+  onQueued: (urgency: Urgency) => void,
 ): MemberlistEngine {
   const { clock, random, logger, metrics = NO_METRICS } = ports;
   const { retransmitMult } = options;
@@ -67,6 +69,7 @@ export function createEngine(
       options.lifeguard.probe ? options.awarenessMaxMultiplier : 1,
       (score) => metrics.gauge("memberlist.health.score", score),
     ),
+    lag: new Lag(clock, options.lifeguard.probe),
     acks: new AckRegistry(random.below(2 ** 32)),
     counters: new MemberlistCounters(),
     peerLog: new LogLimiter(clock, logger, PEER_LINES_BURST, PEER_LINES_PER_SECOND),

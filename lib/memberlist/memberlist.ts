@@ -32,6 +32,7 @@ import type { Partner } from "./push_pull/partner.ts";
 import type { Keyring } from "./network/keyring.ts";
 import { createLocalNode } from "./membership/local_member.ts";
 import { Membership } from "./membership/membership.ts";
+import type { Urgency } from "./state/broadcast_queue.ts";
 import { isGone, META_BYTES_MAX, type NodeState } from "./state/node_state.ts";
 import { ASK_BYTES_MAX } from "./messages/messages.ts";
 import { LIVE_OPTIONS, type MemberlistOptions, type Timings } from "./options.ts";
@@ -102,7 +103,7 @@ export class Memberlist implements TransportSink {
   ) {
     const { clock, random, observer } = ports;
     const node = createLocalNode(options, local.address, clock.nowMs());
-    const onQueued = (startsHere: boolean) => this.#gossiper.onBroadcastQueued(startsHere);
+    const onQueued = (urgency: Urgency) => this.#gossiper.onBroadcastQueued(urgency);
     const engine = createEngine(options, node, local.bindPort ?? node.port, ports, onQueued);
     this.#engine = engine;
     const label = new Label(options.label);
@@ -114,7 +115,10 @@ export class Memberlist implements TransportSink {
     this.pinger = pinger;
     const parts = { engine, sender, frames, pinger, membership };
     this.#parts = parts;
-    const catchUp = new CatchUp(engine, membership, (asked) => doubts.onBehind("cutOff", asked));
+    const catchUp = new CatchUp(engine, membership, {
+      ask: (asked, persists) => doubts.onBehind("cutOff", asked, persists),
+      isWaiting: () => this.#repairs.isWaiting("cutOff"),
+    });
     engine.queue.isRelaying = () => !catchUp.isResuming;
     this.#pushPull = new PushPull(parts, catchUp);
     this.#repairs = new RepairScheduler(engine, pinger, this.#pushPull);
@@ -277,12 +281,9 @@ export class Memberlist implements TransportSink {
     if (this.#state === "running") this.#longGossiper.send(message, startsHere);
   }
 
-  /**
-   * Arms the gossip timers. Call this method after Serf has queued a broadcast.
-   * @param startsHere true if the local node created the broadcast, and false if it came from another member.
-   */
-  onBroadcastQueued(startsHere: boolean): void {
-    this.#gossiper.onBroadcastQueued(startsHere);
+  /** Arms the gossip timers. Call this method after Serf has queued a broadcast. */
+  onBroadcastQueued(urgency: Urgency): void {
+    this.#gossiper.onBroadcastQueued(urgency);
   }
 
   /**
@@ -391,6 +392,11 @@ export class Memberlist implements TransportSink {
   /** Lifeguard's health score of the local node, from 0 (healthy) to 7. */
   get healthScore(): number {
     return this.#engine.awareness.score;
+  }
+
+  /** True while news is being gossiped, or this process is short of CPU time. */
+  get isBusy(): boolean {
+    return this.#gossiper.isActive || this.#engine.lag.slackMs > 0;
   }
 
   /** The numbers of pending pings and of queued membership broadcasts. */

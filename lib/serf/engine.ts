@@ -130,7 +130,7 @@ export function createEngine(
     broadcasts: new Broadcasts(clock, logger, {
       retransmitMult: options.memberlist.retransmitMult,
       memberCount: () => table.size,
-      onQueued: (startsHere) => memberlist.onBroadcastQueued(startsHere),
+      onQueued: (urgency) => memberlist.onBroadcastQueued(urgency),
       maxQueueDepth: options.maxQueueDepth,
       queueCheckIntervalMs: options.queueCheckIntervalMs,
       messageBytesMax: messageBytesMax(options.memberlist, keyring !== undefined),

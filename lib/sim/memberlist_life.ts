@@ -66,7 +66,7 @@ export class MemberlistLife implements SimLife {
    * @param startsHere false for a message that was received from another node.
    */
   broadcast(message: Uint8Array, startsHere = true): void {
-    this.delegate.queue.queue(message, undefined, undefined, startsHere);
+    this.delegate.queue.queue(message, undefined, undefined, startsHere ? "own" : "relayed");
   }
 }
 
@@ -96,7 +96,7 @@ export class RecordingDelegate implements MemberlistDelegate {
     this.queue = new BroadcastQueue({
       retransmitMult: 4,
       nodeCount: () => node.memberlist.nodeCount,
-      onQueued: (startsHere) => node.memberlist.onBroadcastQueued(startsHere),
+      onQueued: (urgency) => node.memberlist.onBroadcastQueued(urgency),
       first: "oldest",
     });
   }

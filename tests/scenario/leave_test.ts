@@ -26,9 +26,10 @@ Deno.test("cluster: leave: the last node leaves at once", () => {
 });
 
 Deno.test("cluster: leave: a leave that cannot be sent in time reports an error, and is still a leave", () => {
-  const seldom = { gossipIntervalMs: 10_000, probeIntervalMs: 10_000 };
+  const seldom = { gossipIntervalMs: 100_000, probeIntervalMs: 100_000 };
   const cluster = memberlistCluster({ seed: 3, size: 3 }, () => ({ options: seldom }));
-  cluster.form();
+  cluster.formAtOnce();
+  cluster.runFor(100);
   const leaver = cluster.node(0);
   const left = cluster.leave(leaver);
   cluster.runFor(4990);

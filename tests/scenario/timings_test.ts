@@ -4,7 +4,7 @@ import { memberlistCluster } from "../../lib/sim/sim_cluster.ts";
 import { resolveMemberlistOptions, type Timings } from "../../lib/memberlist/options.ts";
 
 const SIZE = 10;
-const CLUSTERS = 20;
+const CLUSTERS = 40;
 
 /**
  * The sums of all clusters: the time in which probes find a crashed member, and the packets that an idle cluster sends in a minute.

@@ -58,6 +58,8 @@ export class IdleStreams {
   #failures = 0;
   /** The time of the latest attempt, in monotonic milliseconds. */
   #triedMs = 0;
+  /** The number of nodes at the previous tick. */
+  #nodeCount = 0;
 
   /**
    * @param onLost called with the name of the other member, when a stream ends without a goodbye.
@@ -78,15 +80,20 @@ export class IdleStreams {
   }
 
   /**
-   * Closes streams that have expired, and opens one stream if `#opened` has fewer than OPENED_MAX entries. Called once
-   * per probe interval.
+   * Closes streams that have expired, and opens one stream if there are too few. Called once per probe interval.
+   *
+   * One stream is enough to notice a crash. So the others wait while this process lags, and while the cluster grows,
+   * which also spreads them over all members instead of the first few.
    */
   onTick(): void {
     const nowMs = this.#engine.clock.nowMs();
     this.#closeExpired(nowMs);
-    if (!this.#isRunning || this.#isOpening || this.#opened.size >= OPENED_MAX) return;
+    const { lag, table } = this.#engine;
+    const wanted = table.size > this.#nodeCount || lag.slackMs > 0 ? 1 : OPENED_MAX;
+    this.#nodeCount = table.size;
+    if (!this.#isRunning || this.#isOpening || this.#opened.size >= wanted) return;
     if (this.#failures >= FAILURES_MAX && nowMs < this.#triedMs + RETRY_MS) return;
-    const [node] = this.#engine.table.sample(1, this.#isCandidate);
+    const [node] = table.sample(1, this.#isCandidate);
     if (node !== undefined) this.#open(node, nowMs);
   }
 

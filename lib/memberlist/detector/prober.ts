@@ -79,6 +79,7 @@ export class Prober {
 
   /** Called once per probe interval. Begins the next probe, or waits for the end of the current probe first. */
   onTimer(): void {
+    this.#engine.lag.onTimer(this.#tickTimer);
     this.#nextTickMs += this.#engine.options.probeIntervalMs;
     this.#armTick();
     if (this.#probe.isResting) this.#probeNext();
@@ -98,10 +99,10 @@ export class Prober {
     this.#isTickPending = false;
     const target = this.#nextTarget();
     if (target === undefined) return;
-    const { awareness, options: { probeIntervalMs, probeTimeoutMs }, metrics } = this.#engine;
-    const deadlineMs = awareness.scaleMs(probeIntervalMs);
+    const { awareness, lag, options: { probeIntervalMs, probeTimeoutMs }, metrics } = this.#engine;
+    const deadlineMs = awareness.scaleMs(probeIntervalMs) + 2 * lag.slackMs;
     if (deadlineMs > probeIntervalMs) metrics.counter("memberlist.degraded.probe", 1);
-    this.#probe.begin(target, { timeoutMs: probeTimeoutMs, deadlineMs });
+    this.#probe.begin(target, { timeoutMs: probeTimeoutMs + lag.slackMs, deadlineMs });
   }
 
   #onOutcome(outcome: ProbeOutcome): void {

@@ -4,6 +4,7 @@ import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { transmitLimit } from "../formulas.ts";
+import type { Urgency } from "../state/broadcast_queue.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 
@@ -36,7 +37,12 @@ const MESSAGES_PER_ROUND = 5;
  * Early rounds change when a message is sent, but not how often. The rate of early rounds is limited. Above the limit,
  * a message waits for the next round, and shares its packets with other messages. Early rounds are useful at a high
  * rate of messages too: without them, at 200 messages per second, 2 % of the messages missed one of ten members.
- * At a few messages per second they need more packets than ticks, because fewer messages share one.
+ * At a few messages per second they need more packets than ticks, because fewer messages share one. So while ticks are
+ * running, news of another member's join waits for the next one. Otherwise, a cluster that is forming would send twice as
+ * many packets, just when its hosts are busy starting.
+ *
+ * While this process lags (lag.ts), ticks are further apart, and only its own messages get an early round. Each message
+ * is still sent equally often, but in fewer and fuller packets.
  *
  * Two ways to send fewer packets are not worth it, measured with 30 members:
  * - To hold messages back until there is more to send. Under packet loss, a single event then reaches 99 % of the
@@ -78,11 +84,16 @@ export class Gossiper {
     this.#roundMs = engine.metrics.named("sample", "memberlist.gossip");
   }
 
+  /** True while there are messages to send, and members to send them to. */
+  get isActive(): boolean {
+    return this.#tick.armed;
+  }
+
   start(): void {
     const { clock, random, options } = this.#engine;
     // The first tick comes after a random time, so that members do not all send at the same time.
     this.#phaseMs = clock.nowMs() + random.uniform() * options.gossipIntervalMs;
-    if (this.#isWaiting()) this.onBroadcastQueued(true);
+    if (this.#isWaiting()) this.onBroadcastQueued("own");
   }
 
   stop(): void {
@@ -91,22 +102,22 @@ export class Gossiper {
     this.#engine.clock.disarm(this.#early);
   }
 
-  /**
-   * Arms the timers for the next rounds. Call this method after a message was queued, in memberlist or in Serf.
-   * @param startsHere true if this member created the message, and false if the message came from another member.
-   */
-  onBroadcastQueued(startsHere: boolean): void {
-    if (this.#phaseMs === undefined) return;
+  /** Arms the timers for the next rounds. Call this method after a message was queued, in memberlist or in Serf. */
+  onBroadcastQueued(urgency: Urgency): void {
+    if (this.#phaseMs === undefined || urgency === "routine" && this.#tick.armed) return;
     this.#armTick(this.#phaseMs);
-    if (this.#engine.options.eagerGossip && !this.#early.armed) this.#armEarly();
-    if (this.#early.armed) this.#isSource ||= startsHere;
+    const { lag, options } = this.#engine;
+    const isEager = options.eagerGossip && (urgency === "own" || lag.slackMs === 0);
+    if (isEager && !this.#early.armed) this.#armEarly();
+    if (this.#early.armed) this.#isSource ||= urgency === "own";
   }
 
   #armTick(phaseMs: number): void {
     if (this.#tick.armed) return;
-    const { clock, options: { gossipIntervalMs } } = this.#engine;
+    const { clock, lag, options: { gossipIntervalMs } } = this.#engine;
     const sinceMs = (clock.nowMs() - phaseMs) % gossipIntervalMs;
-    clock.arm(this.#tick, sinceMs < 0 ? -sinceMs : gossipIntervalMs - sinceMs);
+    const dueMs = sinceMs < 0 ? -sinceMs : gossipIntervalMs - sinceMs;
+    clock.arm(this.#tick, dueMs + lag.slackMs);
   }
 
   #armEarly(): void {
@@ -127,6 +138,7 @@ export class Gossiper {
   }
 
   #onTick(): void {
+    this.#engine.lag.onTimer(this.#tick);
     const messages = this.#sendRound(this.#engine.options.gossipNodes);
     if (messages > 0 && this.#phaseMs !== undefined && this.#isWaiting()) this.#armTick(this.#phaseMs);
   }

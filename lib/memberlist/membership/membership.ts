@@ -163,6 +163,7 @@ export class Membership {
       if (isMissed && node.status === NodeStatus.left && accusation.incarnation === node.incarnation) {
         this.onLeaveMissed?.(node);
       }
+      if (claim === "suspect" && node === this.#local) this.#repeatRefutation(accusation.from);
       return;
     }
     if (node === this.#local) {
@@ -186,6 +187,16 @@ export class Membership {
       default:
         this.#declareDead(node, accusation, reason);
     }
+  }
+
+  /**
+   * The accuser still suspects an earlier incarnation of the local node, so it has missed the refutation. One datagram
+   * saves it a push/pull with a node that is probably overloaded already.
+   */
+  #repeatRefutation(accuser: string): void {
+    const node = this.#engine.table.get(accuser);
+    if (node === undefined || node === this.#local || isGone(node) || isGone(this.#local)) return;
+    this.#sendKnown(node.address, () => this.self.encodeAlive());
   }
 
   /** Asks all members about a live node, with a suspicion. A running node refutes it, and a member that knows more says so. */
@@ -384,7 +395,8 @@ export class Membership {
       address: isSameAddress ? node.address : Address.fromBytes(alive.addr, port)!,
       hasAnswered: node.hasAnswered && sameEndpoint(node, alive.addr, port),
     });
-    this.#broadcasts.alive(changed);
+    if (node.incarnation === 0) this.#broadcasts.joined(changed);
+    else this.#broadcasts.alive(changed);
     metrics.counter("memberlist.msg.alive", 1);
     if (isGone(node)) delegate.nodeEvents.onJoin(changed);
     else if (isNewMeta || changed.versions.pMin !== node.versions.pMin) delegate.nodeEvents.onUpdate(changed);

@@ -1,6 +1,6 @@
 /** Queues broadcasts about nodes. See protocol.md C.12. */
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import type { BroadcastQueue } from "../state/broadcast_queue.ts";
+import type { BroadcastQueue, Urgency } from "../state/broadcast_queue.ts";
 import {
   type Accusation,
   encodeAccusation,
@@ -31,7 +31,13 @@ export class MembershipBroadcasts {
    */
   alive(node: NodeState, onSent?: () => void): void {
     this.#encodeAlive(node);
-    this.#send(node.name, node.name, onSent);
+    this.#send(node.name, this.#urgencyOf(node.name), onSent);
+  }
+
+  /** Queues the alive message of a node that this member has not known before. */
+  joined(node: NodeState): void {
+    this.#encodeAlive(node);
+    this.#send(node.name, "routine");
   }
 
   /**
@@ -56,7 +62,7 @@ export class MembershipBroadcasts {
 
   suspect(accusation: Readonly<Accusation>): void {
     this.#encode(MessageType.suspect, accusation);
-    this.#send(accusation.node, accusation.from);
+    this.#send(accusation.node, this.#urgencyOf(accusation.from));
   }
 
   /**
@@ -65,7 +71,7 @@ export class MembershipBroadcasts {
    */
   dead(accusation: Readonly<Accusation>, onSent?: () => void): void {
     this.#encode(MessageType.dead, accusation);
-    this.#send(accusation.node, accusation.from, onSent);
+    this.#send(accusation.node, this.#urgencyOf(accusation.from), onSent);
   }
 
   #encode(
@@ -80,9 +86,14 @@ export class MembershipBroadcasts {
     encodeAlive(this.#writer.reset(), { incarnation, node, addr, port, meta, vsn: versionBytes(versions) });
   }
 
-  /** Queues the encoded message. @param from the name of the member that created the message. */
-  #send(node: string, from: string, onSent?: () => void): void {
-    this.#queue.queue(this.#writer.view(), node, onSent, from === this.#localName);
+  /** @param from the name of the member that created the message. */
+  #urgencyOf(from: string): Urgency {
+    return from === this.#localName ? "own" : "relayed";
+  }
+
+  /** Queues the encoded message. */
+  #send(node: string, urgency: Urgency, onSent?: () => void): void {
+    this.#queue.queue(this.#writer.view(), node, onSent, urgency);
     this.#queue.prune(NODES_MAX);
   }
 }

@@ -82,8 +82,8 @@ export class Suspicions {
   }
 
   #minTimeoutMs(): number {
-    const { options, table } = this.#engine;
-    return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs);
+    const { lag, options, table } = this.#engine;
+    return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs + lag.slackMs);
   }
 
   /**

@@ -23,6 +23,7 @@ import type { Membership } from "../membership/membership.ts";
 import { decodeErr, MessageType } from "../messages/messages.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import { PushPullMessage } from "../messages/push_pull_messages.ts";
+import { ExchangeSlot } from "./exchange_slot.ts";
 import type { Partner } from "./partner.ts";
 import { encodeState, type StateKind } from "./state_encoder.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
@@ -64,6 +65,7 @@ export class PushPull {
   /** True until the first push/pull, which makes this node a member of a cluster. */
   isNew = true;
   readonly review: TableReview;
+  readonly slot: ExchangeSlot;
   readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
   readonly #membership: Membership;
@@ -89,6 +91,7 @@ export class PushPull {
     this.#membership = membership;
     this.#frames = frames;
     this.review = review;
+    this.slot = new ExchangeSlot(engine);
     this.#merges = new SlicedWork(engine.clock);
     this.#replyTime = new TimeShare(engine.clock, REPLY_TIME_SHARE, REPLY_BURST_MS);
   }
@@ -172,8 +175,10 @@ export class PushPull {
       return;
     }
     const startMs = clock.nowMs();
+    const use = this.slot.occupy();
     const onEnd = (error?: Error) => {
       metrics.sample("memberlist.pushPullNode", clock.nowMs() - startMs);
+      use.onEnd(error === undefined);
       done(error);
     };
     const onError = (error: Error) => {
@@ -183,6 +188,7 @@ export class PushPull {
     metrics.counter("memberlist.tcp.sent", request.length);
     transport.openExchange(address, request, options.tcpTimeoutMs, {
       newFrameReader: () => {
+        use.onConnected();
         metrics.counter("memberlist.tcp.connect", 1);
         logger.log(LogLevel.debug, `memberlist: Initiating push/pull sync with: ${name} ${address}`);
         return this.#frames.newFrameReader("reply");

@@ -5,19 +5,20 @@
  * ```
  *            most probes fail, many dead nodes return, or a pause
  * up to date ---------------------------------------------> outdated
- *      ^                                                       | one push/pull per probe interval
+ *      ^                                                       | at most one push/pull per probe interval
  *      +-------------------------------------------------------+
  *        two replies of members that are up to date, or ten push/pulls
  * ```
  * While the table is outdated, this node sends others only the nodes that it is sure of (state_encoder.ts). Otherwise
  * members that have started since then would list nodes that are gone. A reply can lack nodes of this table:
- * - A live node is merged as if it were listed as dead, because dead nodes leave push/pulls after 30 s.
+ * - A live node is merged as if it were listed as dead, because dead nodes leave push/pulls after 30 s. But if it has
+ *   joined within that time, the other member has probably just not heard of it yet.
  * - A dead node may have left before the other member started. So all ten push/pulls run, each with another member.
  */
 import type { Steps } from "../../base/sliced_work.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { Membership } from "../membership/membership.ts";
-import { isGone, NodeStatus } from "../state/node_state.ts";
+import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
 import type { TableReview } from "../push_pull/push_pull.ts";
 
@@ -37,28 +38,37 @@ const REPLIES = 2;
 /** The maximum number of nodes that this node suspects after one reply. */
 const SUSPECTED_MAX = 128;
 
-/** Reports a doubt about a random live member, if possible one that is not in `asked`. @returns its name. */
-type Ask = (asked: ReadonlySet<string>) => string | undefined;
+/** How a catch-up gets its push/pulls. */
+interface Asker {
+  /** Reports a doubt about a random live member, if possible one that is not in `asked`. @returns its name. */
+  ask(asked: ReadonlySet<string>, persists: () => boolean): string | undefined;
+  /** True if the push/pull for the previous doubt has not started yet. */
+  isWaiting(): boolean;
+}
 
 export class CatchUp implements TableReview {
   readonly #engine: MemberlistEngine;
   readonly #membership: Membership;
-  readonly #ask: Ask;
+  readonly #asker: Asker;
   /** The number of failed probes minus the number of successful ones, from 0 to LEAD_MAX. */
   #lead = 0;
   #exchangesLeft = 0;
   #repliesLeft = 0;
+  /** True if the replies have made further push/pulls unnecessary, even one that is already waiting. */
+  #isFinished = false;
   /** The members that were asked since the table became outdated. At most EXCHANGES. */
   readonly #asked = new Set<string>();
   #tickMs = Infinity;
   #resumedMs = -Infinity;
+  /** The last tick at which the table was up to date, and probes were answered. */
+  #inTouchMs = Infinity;
   /** The counters at the previous tick. */
   #before = { received: 0, probes: 0, probesFailed: 0, returns: 0 };
 
-  constructor(engine: MemberlistEngine, membership: Membership, ask: Ask) {
+  constructor(engine: MemberlistEngine, membership: Membership, asker: Asker) {
     this.#engine = engine;
     this.#membership = membership;
-    this.#ask = ask;
+    this.#asker = asker;
   }
 
   get isOutdated(): boolean {
@@ -94,11 +104,13 @@ export class CatchUp implements TableReview {
     if (wasPaused || isHealed || this.#lead >= LEAD_OUTDATED) {
       this.#exchangesLeft = EXCHANGES;
       this.#repliesLeft = REPLIES;
+      this.#isFinished = false;
       this.#asked.clear();
     }
-    if (this.#exchangesLeft === 0 || received === before.received) return;
+    if (this.#lead === 0 && !this.isOutdated) this.#inTouchMs = this.#tickMs;
+    if (this.#exchangesLeft === 0 || received === before.received || this.#asker.isWaiting()) return;
     this.#exchangesLeft--;
-    const name = this.#ask(this.#asked);
+    const name = this.#asker.ask(this.#asked, () => !this.#isFinished);
     if (name !== undefined) this.#asked.add(name);
   }
 
@@ -114,10 +126,20 @@ export class CatchUp implements TableReview {
     if (alive < 2) return;
     const { table, local } = this.#engine;
     const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);
-    const live = this.isOutdated ? lacking.filter((node) => !isGone(node)) : [];
+    const live = this.isOutdated ? lacking.filter((node) => !isGone(node) && !this.#isNewcomer(node)) : [];
     for (const node of live.slice(0, SUSPECTED_MAX)) this.#membership.doubt(node);
     this.#repliesLeft--;
     const mayHaveLeft = lacking.some(({ status }) => status === NodeStatus.dead);
-    if (!this.isOutdated && !mayHaveLeft) this.#exchangesLeft = 0;
+    this.#isFinished = !this.isOutdated && !mayHaveLeft;
+    if (this.#isFinished) this.#exchangesLeft = 0;
+  }
+
+  /**
+   * True if the node was alive so recently that the others would still list it even if it had died since. News that
+   * arrived while the table was outdated can be as old as the start of the pause or the partition.
+   */
+  #isNewcomer({ statusChangeMs }: NodeState): boolean {
+    const { clock, options } = this.#engine;
+    return clock.nowMs() - Math.min(statusChangeMs, this.#inTouchMs) < options.gossipToTheDeadMs;
   }
 }

@@ -6,6 +6,11 @@ import type { PingTarget } from "../ping/stream_ping.ts";
 export interface Remedy {
   readonly ping?: PingOptions;
   readonly pushPull?: "plain" | "join";
+  /**
+   * True if gossip is likely to settle the doubt soon. The push/pull then waits for a random time that grows with the
+   * cluster, so that a few members do the work, and the others hear the result.
+   */
+  readonly isSpread?: boolean;
 }
 
 /**
@@ -27,13 +32,13 @@ const TABLE = {
   /** A member answers probes only over TCP, so gossip has not brought it the latest incarnation of this member. */
   unannounced: {                               pushPull: "plain" },
   /** A suspect answers pings, but its refutation does not arrive. */
-  unrefuted:   {                               pushPull: "plain" },
+  unrefuted:   {                               pushPull: "plain", isSpread: true },
   /** A suspect has not answered over UDP. If only TCP passes, a push/pull is its only way to learn of the suspicion. */
-  unanswered:  { ping: { effort: "stream" },   pushPull: "plain" },
+  unanswered:  { ping: { effort: "stream" },   pushPull: "plain", isSpread: true },
   /** Another member suspects a node that has left. It has missed the leave, or this member has missed a return. */
   missedLeave: { ping: { effort: "brief" } },
   /** A node lists this member, which has not heard of it. A ping with a name would make this member a stranger there. */
-  stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain" },
+  stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain", isSpread: true },
   /** After a merge, the last events of the other cluster come only as copies in a push/pull. */
   merged:      {                               pushPull: "plain" },
 } as const satisfies Record<string, Remedy>;
@@ -49,6 +54,9 @@ export interface Doubt {
   /** Asked before each step, and before {@linkcode onPinged}. False if the doubt was settled in another way. */
   readonly persists?: () => boolean;
   readonly onPinged?: PingEnd;
-  /** Runs the push/pull in place of the scheduler, and then calls `done` once. */
-  readonly pushPull?: ((done: () => void) => void) | undefined;
+  /**
+   * Can run the push/pull in place of the scheduler, and must then call `done` once.
+   * @returns false to leave it to the scheduler.
+   */
+  readonly pushPull?: (done: () => void) => boolean;
 }

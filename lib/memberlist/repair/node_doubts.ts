@@ -34,16 +34,27 @@ export class NodeDoubts {
     const { engine } = this.#parts;
     const { name, address } = about;
     if (!this.#isStranger(name) || refuseAddress(engine, address.ip, "Packet")) return;
-    const { callers } = engine.delegate;
-    const isJoin = this.#isAlone && callers !== undefined;
-    const pushPull = isJoin ? (done: () => void) => callers.join(address, done) : undefined;
+    const pushPull = (done: () => void) => {
+      const { callers } = engine.delegate;
+      if (!this.#isAlone || callers === undefined) return false;
+      callers.join(address, done);
+      return true;
+    };
     this.#repairs.report({ reason: "stranger", about, persists: () => this.#isStranger(name), pushPull });
   }
 
-  /** This node has missed gossip, which any live member can replace. @returns the name of the chosen one. */
-  onBehind(reason: "cutOff" | "moved", asked?: ReadonlySet<string>): string | undefined {
+  /**
+   * This node has missed gossip, which any live member can replace.
+   * @param persists asked before the push/pull starts.
+   * @returns the name of the chosen member.
+   */
+  onBehind(
+    reason: "cutOff" | "moved",
+    asked?: ReadonlySet<string>,
+    persists = () => true,
+  ): string | undefined {
     const about = this.#pushPull.randomPartner(asked) ?? this.#pushPull.randomPartner();
-    if (about !== undefined) this.#repairs.report({ reason, about });
+    if (about !== undefined) this.#repairs.report({ reason, about, persists });
     return about?.name;
   }
 

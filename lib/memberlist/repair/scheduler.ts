@@ -3,11 +3,12 @@
  * reason:
  *
  * ```
- * reported --budget--> ping by name --ack, budget--> push/pull --> settled
- *                           +--------no ack----------------------> settled
+ * reported --budget--> ping by name --ack, budget, free slot--> push/pull --> settled
+ *                           +--------no ack---------------------------------> settled
  * ```
- * The budget always goes to the most urgent reason that has a step waiting. A repair is never repeated from here: if
- * its cause lasts, the doubt is reported again.
+ * The budget limits what forged messages can cause. The slot (exchange_slot.ts) runs one push/pull at a time, and fewer
+ * the longer they take. Both go to the most urgent reason that has a step waiting, and a step that is no longer needed
+ * is dropped. A repair is never repeated from here: if its cause lasts, the doubt is reported again.
  */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -24,30 +25,40 @@ const TOKENS_PER_SECOND = 40;
 const COST = { datagram: 1, stream: 2, brief: 4, full: 6, pushPull: 10 } as const;
 /** The maximum number of open doubts with one reason. So a flood of one reason leaves room for the others. */
 const DOUBTS_MAX = 32;
+/** If all members have the same doubt about one node, that node gets a push/pull about this often. See `isSpread`. */
+const SPREAD_MS_PER_MEMBER = 40;
+/** A node can serve this many members at once. */
+const UNSPREAD_MEMBERS = 10;
+
+type Exchanges = Pick<PushPull, "exchange" | "slot">;
 
 /** An open doubt. */
 interface Repair {
   readonly key: string;
   readonly doubt: Doubt;
-  /** The step that waits for the budget. Undefined while a step runs. */
+  /** The step that is waiting. Undefined while a step runs. */
   next: PingOptions | "pushPull" | undefined;
+  /** The push/pull does not start before this monotonic time. */
+  spreadUntilMs: number;
 }
 
 export class RepairScheduler {
   readonly #engine: MemberlistEngine;
   readonly #pinger: Pick<Pinger, "ping">;
-  readonly #pushPull: Pick<PushPull, "exchange">;
+  readonly #pushPull: Exchanges;
   /** The open doubts of each reason, by name and address. The oldest comes first. */
   readonly #queue = new Map<Reason, Map<string, Repair>>(REASONS.map((reason) => [reason, new Map()]));
   readonly #budget: TokenBucket;
   readonly #timer = new Timer(() => this.#run());
   #isStopped = false;
 
-  constructor(engine: MemberlistEngine, pinger: Pick<Pinger, "ping">, pushPull: Pick<PushPull, "exchange">) {
+  constructor(engine: MemberlistEngine, pinger: Pick<Pinger, "ping">, pushPull: Exchanges) {
     this.#engine = engine;
     this.#pinger = pinger;
     this.#pushPull = pushPull;
     this.#budget = new TokenBucket(TOKENS_BURST, TOKENS_PER_SECOND, engine.clock.nowMs());
+    // A timer lets the owner of the push/pull handle its end first, which can settle the waiting doubts.
+    pushPull.slot.onRelease = () => this.#timer.armed && engine.clock.arm(this.#timer, 0);
   }
 
   /** Queues a doubt, unless it is open already. Its first step can begin before this method returns. */
@@ -57,8 +68,15 @@ export class RepairScheduler {
     const key = `${address} ${name}`;
     if (this.#isStopped || open.has(key)) return;
     if (open.size === DOUBTS_MAX) return void this.#engine.counters.overLimit++;
-    open.set(key, { key, doubt, next: REMEDIES[reason].ping ?? "pushPull" });
+    const repair = { key, doubt, next: REMEDIES[reason].ping, spreadUntilMs: 0 };
+    if (repair.next === undefined) this.#queuePushPull(repair);
+    open.set(key, repair);
     this.#run();
+  }
+
+  /** True if a doubt with this reason is waiting for its next step. */
+  isWaiting(reason: Reason): boolean {
+    return [...this.#queue.get(reason)!.values()].some(({ next }) => next !== undefined);
   }
 
   /** Begins no further step. */
@@ -67,16 +85,18 @@ export class RepairScheduler {
     this.#engine.clock.disarm(this.#timer);
   }
 
-  /** Begins the steps that wait, as far as the budget allows. */
+  /** Begins the steps that are due, and arms the timer for the next one. */
   #run(): void {
     const { clock } = this.#engine;
+    let wakeMs = Infinity;
     for (const open of this.#queue.values()) {
       for (const repair of open.values()) {
         const { doubt, next } = repair;
         if (next === undefined || this.#isStopped) continue;
-        if (!this.#budget.has(clock.nowMs())) {
-          if (!this.#timer.armed) clock.arm(this.#timer, 1_000 / TOKENS_PER_SECOND);
-          return;
+        const waitMs = this.#waitMs(repair);
+        if (waitMs > 0) {
+          wakeMs = Math.min(wakeMs, waitMs);
+          continue;
         }
         repair.next = undefined;
         if (doubt.persists?.() === false) this.#settle(repair);
@@ -84,6 +104,26 @@ export class RepairScheduler {
         else this.#ping(repair, next);
       }
     }
+    if (wakeMs < Infinity && !this.#isStopped) clock.arm(this.#timer, wakeMs);
+  }
+
+  /** How long the next step must wait at least. 0 or less if it can begin. */
+  #waitMs({ next, spreadUntilMs }: Repair): number {
+    const nowMs = this.#engine.clock.nowMs();
+    const budgetMs = this.#budget.has(nowMs) ? 0 : 1_000 / TOKENS_PER_SECOND;
+    if (next !== "pushPull") return budgetMs;
+    return Math.max(budgetMs, spreadUntilMs - nowMs, this.#pushPull.slot.freeAtMs - nowMs);
+  }
+
+  #queuePushPull(repair: Repair): void {
+    const { clock, random, table } = this.#engine;
+    repair.next = "pushPull";
+    if (REMEDIES[repair.doubt.reason].isSpread !== true) return;
+    const spreadMs = Math.min(
+      Math.max(0, table.aliveCount - UNSPREAD_MEMBERS) * SPREAD_MS_PER_MEMBER,
+      this.#pushPull.slot.occupiedMsMax,
+    );
+    repair.spreadUntilMs = clock.nowMs() + random.uniform() * spreadMs;
   }
 
   #ping(repair: Repair, options: PingOptions): void {
@@ -92,7 +132,7 @@ export class RepairScheduler {
     this.#pinger.ping(doubt.about, options, (error) => {
       if (doubt.persists?.() !== false) doubt.onPinged?.(error);
       if (error !== undefined || REMEDIES[doubt.reason].pushPull === undefined) return this.#settle(repair);
-      repair.next = "pushPull";
+      this.#queuePushPull(repair);
       this.#run();
     });
   }
@@ -100,7 +140,7 @@ export class RepairScheduler {
   #exchange(repair: Repair): void {
     const { reason, about: { name, address }, pushPull } = repair.doubt;
     this.#budget.take(COST.pushPull);
-    if (pushPull !== undefined) return pushPull(() => this.#settle(repair));
+    if (pushPull?.(() => this.#settle(repair))) return;
     this.#pushPull.exchange(address, REMEDIES[reason].pushPull === "join", (error) => {
       this.#settle(repair);
       if (error === undefined) return;

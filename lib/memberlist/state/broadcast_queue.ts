@@ -14,13 +14,19 @@ export interface BroadcastSink {
   add(message: Uint8Array): void;
 }
 
+/**
+ * How soon a message is first gossiped (see gossiper.ts). `own`: this member created it. `relayed`: it came from another
+ * member. `routine`: it came from another member, and only announces a join.
+ */
+export type Urgency = "own" | "relayed" | "routine";
+
 export interface BroadcastQueueOptions {
   /** The factor of the transmit limit, see {@linkcode transmitLimit}. A message is sent at least once. */
   readonly retransmitMult: number;
   /** @returns the current number of nodes, for {@linkcode transmitLimit}. */
   readonly nodeCount: () => number;
-  /** Called after a message was queued. @param startsHere true if this member created the message. */
-  readonly onQueued: (startsHere: boolean) => void;
+  /** Called after a message was queued. */
+  readonly onQueued: (urgency: Urgency) => void;
   /**
    * The order of broadcasts that were sent equally often. With "oldest", the broadcast that was queued or sent longest
    * ago goes first. With "newest", the order is reversed, so that a refutation need not wait for thousands of messages.
@@ -113,23 +119,22 @@ export class BroadcastQueue {
    *   {@linkcode MISSES_MAX} of them would block all others.
    * @param key the subject of the message, for example the name of a node.
    * @param onFinished called once: when the transmit limit is reached, or the message was replaced or pruned.
-   * @param startsHere true if this member created the message, and false if the message came from another member.
    * @param head a byte that is put before the message.
    */
   queue(
     message: Uint8Array,
     key?: string,
     onFinished?: () => void,
-    startsHere = false,
+    urgency: Urgency = "relayed",
     head?: number,
   ): void {
-    if (!startsHere && !this.isRelaying()) return;
+    if (urgency !== "own" && !this.isRelaying()) return;
     const replaced = key === undefined ? undefined : this.#byKey.get(key);
     if (replaced !== undefined) this.#remove(replaced);
     const entry = new Entry(slab.copy(message, head), key, onFinished, this.#nextId++);
     this.#insert(entry);
     replaced?.onFinished?.();
-    this.#options.onQueued(startsHere);
+    this.#options.onQueued(urgency);
   }
 
   /**

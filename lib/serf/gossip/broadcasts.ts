@@ -8,7 +8,7 @@ import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { BroadcastQueue } from "../../memberlist/state/broadcast_queue.ts";
 import { BroadcastWaits } from "../../memberlist/gossip/broadcast_wait.ts";
-import type { BroadcastSink } from "../../memberlist/state/broadcast_queue.ts";
+import type { BroadcastSink, Urgency } from "../../memberlist/state/broadcast_queue.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 
 /** The kinds of messages. Each has its own queue. */
@@ -18,8 +18,8 @@ export interface BroadcastsOptions {
   readonly retransmitMult: number;
   /** Returns the number of members with any status. The transmit limit depends on it. */
   readonly memberCount: () => number;
-  /** Called after a message was queued. @param startsHere true if the local node created the message. */
-  readonly onQueued: (startsHere: boolean) => void;
+  /** Called after a message was queued. */
+  readonly onQueued: (urgency: Urgency) => void;
   /**
    * At regular checks, each queue is shortened to this number of messages. Between two checks, a queue can have up to
    * twice as many.
@@ -115,12 +115,12 @@ export class Broadcasts {
    * @param onFinished called once: when the message has reached its transmit limit, or was dropped.
    */
   queue(kind: BroadcastKind, message: Uint8Array, onFinished?: () => void): void {
-    this.#add(kind, message, true, onFinished);
+    this.#add(kind, message, "own", onFinished);
   }
 
   /** Queues a received message, to pass it on to other members. @param message as for {@linkcode queue}. */
-  passOn(kind: BroadcastKind, message: Uint8Array): void {
-    this.#add(kind, message, false);
+  passOn(kind: BroadcastKind, message: Uint8Array, urgency: Exclude<Urgency, "own"> = "relayed"): void {
+    this.#add(kind, message, urgency);
   }
 
   /**
@@ -153,17 +153,17 @@ export class Broadcasts {
     return messageBytes + 1 > this.#options.messageBytesMax;
   }
 
-  #add(kind: BroadcastKind, message: Uint8Array, startsHere: boolean, onFinished?: () => void): void {
+  #add(kind: BroadcastKind, message: Uint8Array, urgency: Urgency, onFinished?: () => void): void {
     if (this.isLong(message.length)) {
       const text = `serf: An intent of ${message.length} bytes is too long for gossip`;
       if (kind === "intent") this.#limiter.log(LogLevel.debug, text);
-      else this.#options.sendLong(message, startsHere);
+      else this.#options.sendLong(message, urgency === "own");
       onFinished?.();
       return;
     }
     const { queue } = this.#queues[kind];
     this.#mayHaveMessages = true;
-    queue.queue(message, undefined, onFinished, startsHere, MessageType.user);
+    queue.queue(message, undefined, onFinished, urgency, MessageType.user);
     this.#onDepth(queue);
   }
 

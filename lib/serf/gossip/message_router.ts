@@ -142,7 +142,7 @@ export class MessageRouter {
   #onJoin(message: Uint8Array): void {
     const { lTime, node } = decodeJoin(message, 1, message.length);
     this.#debug("messageJoinType", node);
-    if (this.#intents.onJoin(lTime, node)) this.#engine.broadcasts.passOn("intent", message);
+    if (this.#intents.onJoin(lTime, node)) this.#engine.broadcasts.passOn("intent", message, "routine");
   }
 
   #onLeave(message: Uint8Array): void {

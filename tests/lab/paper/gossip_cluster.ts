@@ -10,7 +10,8 @@ import type { Logger } from "../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { AckRegistry } from "../../../lib/memberlist/state/ack_registry.ts";
 import { Awareness } from "../../../lib/memberlist/state/awareness.ts";
-import { BroadcastQueue } from "../../../lib/memberlist/state/broadcast_queue.ts";
+import { Lag } from "../../../lib/memberlist/state/lag.ts";
+import { BroadcastQueue, type Urgency } from "../../../lib/memberlist/state/broadcast_queue.ts";
 import { MemberlistCounters } from "../../../lib/memberlist/counters.ts";
 import type { MemberlistDelegate } from "../../../lib/memberlist/delegate.ts";
 import type { BroadcastSink } from "../../../lib/memberlist/state/broadcast_queue.ts";
@@ -160,7 +161,7 @@ class Gossip implements MemberlistDelegate {
     (local as LocalNode).versions = { ...local.versions, pMax: 5 };
     const nodeCount = () => table.size;
     const { retransmitMult } = options;
-    const onQueued = (startsHere: boolean) => gossiper.onBroadcastQueued(startsHere);
+    const onQueued = (urgency: Urgency) => gossiper.onBroadcastQueued(urgency);
     this.#queue = new BroadcastQueue({ retransmitMult, nodeCount, onQueued, first: "oldest" });
     const clock = transport.process;
     const engine: MemberlistEngine = {
@@ -176,6 +177,7 @@ class Gossip implements MemberlistDelegate {
       queue: new BroadcastQueue({ retransmitMult, nodeCount, onQueued, first: "newest" }),
       metrics: NO_METRICS,
       awareness: new Awareness(options.awarenessMaxMultiplier),
+      lag: new Lag(clock, true),
       acks: new AckRegistry(0),
       counters: new MemberlistCounters(),
       peerLog: new LogLimiter(clock, SILENT, 1, 1),
@@ -201,7 +203,7 @@ class Gossip implements MemberlistDelegate {
     message[0] = MessageType.user;
     new DataView(message.buffer).setUint32(1, id);
     this.#received.add(id);
-    this.#queue.queue(message, undefined, undefined, startsHere);
+    this.#queue.queue(message, undefined, undefined, startsHere ? "own" : "relayed");
   }
 
   forget(): void {

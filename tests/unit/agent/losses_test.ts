@@ -139,7 +139,8 @@ Deno.test("losses: missed events are in metrics, history and findings, until the
   equal(finding.evidence[1], "2 of the events came from a.");
   match(ownStateOf(c.agent.reporter.report()), /^c has lost events/);
   faults.heal();
-  await run(40_000);
+  // For a minute, the doctor can also mention the pings that were lost with the events.
+  await run(70_000);
   deepEqual(await c.raised(), ["serf_user_events_missed_total 2", "serf_user_events_late_total 2"]);
   deepEqual(await a.history(), ["The agent on c missed 2 user events of a. All of them arrived late."]);
   deepEqual(await a.doctor(), {

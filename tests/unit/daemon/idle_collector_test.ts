@@ -36,7 +36,7 @@ class FakeProcess {
 /** Creates a process and its collector, runs the first collection, and resets the count of collections. */
 function create() {
   const process = new FakeProcess();
-  const collector = new IdleCollector(process);
+  const collector = new IdleCollector(process, () => false);
   process.run(8);
   process.collections = 0;
   return { process, collector };
@@ -45,7 +45,7 @@ function create() {
 Deno.test("IdleCollector collects the garbage of the start once", () => {
   const process = new FakeProcess();
   process.residentBytes = 58 * MIB;
-  new IdleCollector(process);
+  new IdleCollector(process, () => false);
   for (let i = 0; i < 100; i++) process.run(8);
   deepEqual(process.collections, 1);
 });
@@ -114,4 +114,15 @@ Deno.test("IdleCollector does not collect after stop()", () => {
   collector.stop();
   process.run(8);
   deepEqual(process.collections, 0);
+});
+
+Deno.test("IdleCollector waits while the agent is busy, even if it gets little CPU time", () => {
+  const process = new FakeProcess();
+  let isBusy = true;
+  new IdleCollector(process, () => isBusy);
+  for (let i = 0; i < 10; i++) process.run(8);
+  deepEqual(process.collections, 0);
+  isBusy = false;
+  process.run(8);
+  deepEqual(process.collections, 1);
 });

@@ -15,6 +15,7 @@ import { RecordingLogger } from "../../support/recording_logger.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { AckRegistry } from "../../../lib/memberlist/state/ack_registry.ts";
 import { Awareness } from "../../../lib/memberlist/state/awareness.ts";
+import { Lag } from "../../../lib/memberlist/state/lag.ts";
 import { BroadcastQueue } from "../../../lib/memberlist/state/broadcast_queue.ts";
 import { MemberlistCounters } from "../../../lib/memberlist/counters.ts";
 import type { MemberlistEngine } from "../../../lib/memberlist/engine.ts";
@@ -54,6 +55,7 @@ import { NodeState, NodeStatus } from "../../../lib/memberlist/state/node_state.
 import type { NodeTable } from "../../../lib/memberlist/state/node_table.ts";
 import { Timer } from "../../../lib/base/timer_heap.ts";
 import { type MemberlistOptions, resolveMemberlistOptions } from "../../../lib/memberlist/options.ts";
+import { SimProcess } from "../../../lib/sim/sim_process.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { decodeCompound, encodeCompound } from "../../../lib/wire/compound.ts";
 import { checkCrcHeader } from "../../../lib/wire/crc32.ts";
@@ -229,6 +231,7 @@ export function createEngine(
       first: "newest",
     }),
     awareness: new Awareness(8),
+    lag: new Lag(clock, true),
     acks: new AckRegistry(0),
     counters: new MemberlistCounters(),
     metrics: NO_METRICS,
@@ -248,11 +251,14 @@ export interface WorldOptions {
   readonly isNew?: boolean;
   /** True if every ping is acknowledged after a millisecond, until {@linkcode World.stopAnswering}. */
   readonly isAnswering?: boolean;
+  /** True if the test calls {@linkcode World.pause}. The world's clock then has one timer for all those of the member. */
+  readonly canPause?: boolean;
 }
 
 /** One memberlist with its ports, and methods that deliver messages to it. */
 export class World {
   readonly clock = new SimClock();
+  readonly #process = new SimProcess(this.clock);
   readonly random: SeededRandom;
   readonly logger = new RecordingLogger();
   readonly transport = new FakeTransport();
@@ -265,7 +271,8 @@ export class World {
   /** Starts a memberlist without compression and held streams. Its default name is "me", its address 127.0.0.1:7946. */
   constructor(chosen: WorldOptions = {}) {
     this.random = new SeededRandom(chosen.seed ?? 1);
-    const { clock, random, logger, transport, delegate, metrics } = this;
+    const { random, logger, transport, delegate, metrics } = this;
+    const clock = chosen.canPause === true ? this.#process : this.clock;
     this.memberlist = new Memberlist(
       resolveMemberlistOptions({
         compression: false,
@@ -320,6 +327,12 @@ export class World {
 
   /** Advances the clock. */
   runFor(ms: number): void {
+    this.clock.runFor(ms);
+  }
+
+  /** Advances the clock while the member's timers wait. They fire at the next {@linkcode runFor}. */
+  pause(ms: number): void {
+    this.#process.blockFor(ms + 1);
     this.clock.runFor(ms);
   }
 

@@ -187,3 +187,15 @@ Deno.test("held streams: leave() and stop() close all held streams, and no more 
     equal(exchanges.length, 2);
   }
 });
+
+Deno.test("idle streams: while the cluster grows, a member opens only one", () => {
+  const world = worldOf(5);
+  const { names } = holdAll(world);
+  for (let host = 6; host < 26; host++) {
+    world.addNode(`n${host}`, host);
+    world.runFor(500);
+  }
+  equal(names.length, 1);
+  world.runFor(3_000);
+  equal(names.length, 3);
+});

@@ -84,7 +84,7 @@ Deno.test("Gossiper: a message that this agent creates is sent to four members a
   const starts: Record<string, (world: World) => void> = {
     "a message of the layer above": ({ delegate, memberlist }) => {
       for (let i = 0; i < 8; i++) delegate.queue.push(new Uint8Array(1300).fill(8));
-      memberlist.onBroadcastQueued(true);
+      memberlist.onBroadcastQueued("own");
     },
     "new metadata": (world) => world.updateMeta(() => {}),
     "a leave": ({ memberlist }) => memberlist.leave(5000, () => {}),
@@ -103,9 +103,9 @@ Deno.test("Gossiper: a message that this agent creates is sent to four members a
   }
 });
 
-Deno.test("MembershipBroadcasts: the messages that the local node creates have startsHere, also those about other nodes", () => {
-  const origins: boolean[] = [];
-  const onQueued = (startsHere: boolean) => origins.push(startsHere);
+Deno.test("MembershipBroadcasts: the messages that the local node creates are its own, even those about other nodes", () => {
+  const origins: string[] = [];
+  const onQueued = (urgency: string) => origins.push(urgency);
   const news = new MembershipBroadcasts(
     new BroadcastQueue({ retransmitMult: 4, nodeCount: () => 9, onQueued, first: "newest" }),
     "me",
@@ -115,7 +115,7 @@ Deno.test("MembershipBroadcasts: the messages that the local node creates have s
     news.dead({ incarnation: 1, node: "n2", from, refused: false });
     news.alive(new NodeState(from, Address.fromHost("127.0.0.1", 7946), NodeStatus.alive, 0));
   }
-  deepEqual(origins, [true, true, true, false, false, false]);
+  deepEqual(origins, ["own", "own", "own", "relayed", "relayed", "relayed"]);
 });
 
 /** Queues `messages` messages every `gapMs` for ten seconds. @returns the times of the packets. */
@@ -123,7 +123,7 @@ function trickle(gapMs: number, messages: number): number[] {
   const { world, sentMs } = rested(1);
   for (let ms = 0; ms < 10_000; ms += gapMs) {
     for (let i = 0; i < messages; i++) world.delegate.queue.push(Uint8Array.of(8, i));
-    world.memberlist.onBroadcastQueued(false);
+    world.memberlist.onBroadcastQueued("relayed");
     world.runFor(gapMs);
   }
   return sentMs;
@@ -149,7 +149,7 @@ Deno.test("Gossiper: messages that are queued together leave in one packet, also
   const { world } = rested(1);
   for (let i = 0; i < 20; i++) {
     world.delegate.queue.push(Uint8Array.of(8, i));
-    world.memberlist.onBroadcastQueued(true);
+    world.memberlist.onBroadcastQueued("own");
   }
   world.runFor(1);
   const packets = world.transport.take();
@@ -209,11 +209,11 @@ Deno.test("Gossiper: Serf's messages are sent after membership messages, and arm
   world.runFor(10_000);
   world.transport.take();
   world.delegate.queue.push(Uint8Array.of(8, 42));
-  world.memberlist.onBroadcastQueued(true);
+  world.memberlist.onBroadcastQueued("own");
   world.runFor(200);
   deepEqual(world.takeMessages().map(({ user }) => user), [Uint8Array.of(42)]);
   world.delegate.queue.push(Uint8Array.of(8, 43));
-  world.memberlist.onBroadcastQueued(true);
+  world.memberlist.onBroadcastQueued("own");
   world.receive(alive({ incarnation: 2 }));
   world.runFor(1);
   deepEqual(world.takeMessages().map(({ type }) => type), [4, 8]);
@@ -245,7 +245,7 @@ Deno.test("Gossiper: a message that is too large for a packet is sent alone, and
   const giant = new Uint8Array(5000).fill(7);
   giant[0] = 8;
   world.delegate.queue.push(giant);
-  world.memberlist.onBroadcastQueued(true);
+  world.memberlist.onBroadcastQueued("own");
   world.runFor(10_000);
   deepEqual(world.transport.take().map(({ bytes }) => bytes.length), [5_005]);
   equal(world.clock.armedCount, 1);
@@ -255,7 +255,21 @@ Deno.test("Gossiper: after stop(), queued messages arm no timer", () => {
   const world = new World(GOSSIP_ONLY);
   world.addNode("other", 2);
   world.memberlist.stop();
-  world.memberlist.onBroadcastQueued(true);
+  world.memberlist.onBroadcastQueued("own");
   world.runFor(10_000);
   deepEqual(world.transport.take(), []);
+});
+
+Deno.test("Gossiper: a single join is passed on at once, but further joins wait for the next tick", () => {
+  const { world, sentMs } = rested(9);
+  world.addNode("first", 101);
+  world.runFor(0);
+  equal(sentMs.length, 3);
+  world.clock.runUntil(() => sentMs.length === 6, 1_000);
+  world.addNode("second", 102);
+  world.runFor(199);
+  equal(sentMs.length, 6);
+  world.receive(suspect("first", 1, "n3"));
+  world.runFor(0);
+  equal(sentMs.length, 9, "other news does not wait");
 });

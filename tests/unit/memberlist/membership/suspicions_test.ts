@@ -129,3 +129,17 @@ Deno.test("1 000 suspects that acknowledge pings and never refute cause few push
   ok(exchanges > 0);
   ok(exchanges < 300, `${exchanges} push/pulls`);
 });
+
+Deno.test("refutation: a member that still suspects an earlier incarnation is sent the current one", () => {
+  const world = new World({ options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0 } });
+  world.addNode("late", 2);
+  world.addNode("gone", 3);
+  world.receive(dead("gone", 1, "gone"));
+  world.receive(suspect("me", 1, "late"));
+  world.runFor(10_000);
+  world.takeMessages();
+  for (const from of ["late", "gone", "unknown", "me"]) world.receive(suspect("me", 1, from));
+  deepEqual(world.takeMessages().map(({ to, alive }) => [to, alive?.incarnation]), [["127.0.0.2:7946", 2]]);
+  for (let i = 0; i < 1_000; i++) world.receive(suspect("me", 1, "late"));
+  ok(world.takeMessages().length <= 32, "forged suspicions cause a bounded number of packets");
+});

@@ -90,7 +90,7 @@ Deno.test("a gossip packet has room for 1400 - 5 - 2 bytes, minus the overhead o
       world.runFor(10_000);
       world.transport.take();
       world.delegate.queue.push(user(10), user(length - 12));
-      world.memberlist.onBroadcastQueued(true);
+      world.memberlist.onBroadcastQueued("own");
       world.runFor(1000);
       equal(world.transport.take().length, fits ? 1 : 2, `${length}`);
     }
@@ -150,7 +150,7 @@ Deno.test("the order of the wrappers is label, encryption, CRC, compression, com
   world.runFor(10_000);
   world.transport.take();
   world.delegate.queue.push(user(300), user(300));
-  world.memberlist.onBroadcastQueued(true);
+  world.memberlist.onBroadcastQueued("own");
   world.runFor(1000);
   const { bytes } = world.transport.take()[0]!;
   deepEqual([...bytes.subarray(0, 6)], [0xf4, 3, 0x6c, 0x61, 0x62, 1]);

@@ -2,6 +2,7 @@
 import { nodesOf } from "../../../support/push_pull_nodes.ts";
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
+import { TransportError } from "../../../../lib/base/errors.ts";
 import { PushPullMessage } from "../../../../lib/memberlist/messages/messages.ts";
 import { alive, pushPull, World } from "../fakes.ts";
 
@@ -24,6 +25,12 @@ function createWorld(): World {
 function refute(world: World, incarnation: number): void {
   world.receive(alive({ node: "n1", addr: Uint8Array.of(127, 0, 0, 11), incarnation }));
   world.runFor(1_000);
+}
+
+function answerLast(world: World, reply: Uint8Array): void {
+  const { sink } = world.transport.exchanges.splice(0).at(-1)!;
+  sink.newFrameReader();
+  sink.onReply(reply);
 }
 
 Deno.test("catch-up: a member that nobody has answered tells others only about itself, except a node that has just started", () => {
@@ -49,7 +56,7 @@ Deno.test("catch-up: after a reply, this member suspects the nodes that the othe
     name,
     addr: Uint8Array.of(127, 0, 0, i === 0 ? 1 : i + 10),
   }));
-  const reply = () => world.transport.exchanges.splice(0).at(-1)!.sink.onReply(pushPull(known));
+  const reply = () => answerLast(world, pushPull(known));
   world.addNode("n5", 15, 2);
   world.runFor(500);
   reply();
@@ -63,4 +70,40 @@ Deno.test("catch-up: after a reply, this member suspects the nodes that the othe
   world.runFor(1_000);
   reply();
   equal(namesIn(world.exchange(FROM, STRANGER)!).includes("n1"), true);
+});
+
+Deno.test("catch-up: after a short pause, a reply that lacks a new member does not make it suspect", () => {
+  // After a long pause, news of the "new" member can be old enough for it to have died and been forgotten.
+  for (const [pauseMs, suspected] of [[5_000, ["old"]], [40_000, ["new", "old"]]] as const) {
+    const world = new World({ options: { pushPullIntervalMs: 0 }, isAnswering: true, canPause: true });
+    world.addNode("n1", 11);
+    world.addNode("old", 12);
+    world.runFor(60_000);
+    world.pause(pauseMs);
+    world.addNode("new", 13);
+    world.runFor(2_000);
+    answerLast(world, pushPull([{ name: "n1", addr: Uint8Array.of(127, 0, 0, 11) }, { name: "n7" }]));
+    const suspects = world.memberlist.nodes.filter(({ suspicion }) => suspicion !== undefined);
+    deepEqual(suspects.map(({ name }) => name).sort(), suspected);
+  }
+});
+
+Deno.test("catch-up: while a push/pull is slow, further ones do not pile up behind it", () => {
+  const world = new World({
+    options: { pushPullIntervalMs: 0, suspicionMult: 40 },
+    isAnswering: true,
+    canPause: true,
+  });
+  for (let host = 1; host <= 5; host++) world.addNode(`n${host}`, host + 10);
+  world.runFor(60_000);
+  world.pause(5_000);
+  world.runFor(2_000);
+  const { exchanges } = world.transport;
+  exchanges.at(-1)!.sink.newFrameReader();
+  const before = exchanges.length;
+  world.runFor(9_000);
+  equal(exchanges.length, before);
+  exchanges.at(-1)!.sink.onError(new TransportError("timeout", "i/o timeout"));
+  world.runFor(500);
+  equal(exchanges.length <= before + 2, true, `${exchanges.length - before} push/pulls`);
 });

@@ -3,23 +3,37 @@ import { Address } from "../../../../lib/base/address.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import type { PingEnd } from "../../../../lib/memberlist/ping/pinger.ts";
 import { addressOf } from "../../../../lib/memberlist/push_pull/partner.ts";
+import { ExchangeSlot } from "../../../../lib/memberlist/push_pull/exchange_slot.ts";
 import type { Doubt, Reason } from "../../../../lib/memberlist/repair/doubt.ts";
 import { RepairScheduler } from "../../../../lib/memberlist/repair/scheduler.ts";
+import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { NodeTable } from "../../../../lib/memberlist/state/node_table.ts";
 import { createEngine } from "../fakes.ts";
 
-/** A scheduler whose push/pulls end at once, and whose pings wait for the test. A port stands for a node. */
-function fixture() {
+/**
+ * A scheduler whose pings wait for the test. A port stands for a node.
+ * @param isManual true if its push/pulls wait for the test too. Otherwise they end at once.
+ */
+function fixture(isManual = false) {
   const engine = createEngine(new NodeTable(new SeededRandom(1)));
+  const slot = new ExchangeSlot(engine);
+  const running: { connect(): void; end(error?: Error): void }[] = [];
   const pings: PingEnd[] = [];
   const exchanged: number[] = [];
   const scheduler = new RepairScheduler(
     engine,
     { ping: (_target, _options, done) => void pings.push(done) },
     {
+      slot,
       exchange(partner, _join, done): void {
         exchanged.push(addressOf(partner).port);
-        done();
+        const use = slot.occupy();
+        const end = (error?: Error) => {
+          use.onEnd(error === undefined);
+          done(error);
+        };
+        if (isManual) running.push({ connect: use.onConnected, end });
+        else end();
       },
     },
   );
@@ -33,7 +47,7 @@ function fixture() {
     for (let i = 0; i < 30; i++) report("unrefuted", 1);
     exchanged.length = 0;
   };
-  return { ...engine, scheduler, pings, exchanged, report, useUpBudget };
+  return { ...engine, scheduler, slot, running, pings, exchanged, report, useUpBudget };
 }
 
 Deno.test("repair: a push/pull follows a ping only after an ack, and only while the doubt holds", () => {
@@ -89,4 +103,87 @@ Deno.test("repair: after the stop, no step begins and no timer is armed", () => 
   f.report("cutOff", 4);
   f.pings[0]!();
   deepEqual(f.exchanged, []);
+});
+
+Deno.test("repair: one push/pull runs at a time, and the next waits for three times its duration", () => {
+  for (const tookMs of [10, 400]) {
+    const f = fixture(true);
+    for (const port of [1, 2]) f.report("cutOff", port);
+    f.running[0]!.connect();
+    f.clock.runFor(tookMs);
+    f.running[0]!.end();
+    f.clock.runFor(3 * tookMs - 1);
+    deepEqual(f.exchanged, [1]);
+    f.clock.runFor(2);
+    deepEqual(f.exchanged, [1, 2]);
+  }
+});
+
+Deno.test("repair: a join occupies the slot, and a doubt that it settles causes no push/pull", () => {
+  const f = fixture();
+  const join = f.slot.occupy();
+  join.onConnected();
+  let isUnknown = true;
+  f.report("cutOff", 1, { persists: () => isUnknown });
+  f.report("cutOff", 2);
+  f.clock.runFor(1_000);
+  deepEqual(f.exchanged, []);
+  join.onEnd(true);
+  isUnknown = false;
+  f.clock.runFor(10_000);
+  deepEqual(f.exchanged, [2]);
+});
+
+Deno.test("repair: a partner that is dead, hangs or refuses does not block the slot until the timeout", () => {
+  const partners = {
+    "a dead host": [250, () => {}],
+    "a stopped process": [2_000, ({ connect }) => connect()],
+    "a closed port": [0, ({ end }) => end(new Error("refused"))],
+  };
+  for (const [what, [blockedMs, behave]] of Object.entries(partners)) {
+    const f = fixture(true);
+    f.report("cutOff", 1);
+    f.report("unrefuted", 2);
+    behave(f.running[0]);
+    ok(f.clock.runUntil(() => f.exchanged.length === 2, 10_000), what);
+    equal(f.clock.nowMs(), blockedMs, what);
+  }
+});
+
+Deno.test("repair: the time that a connection has waited for the end of a partition does not delay the next push/pull", () => {
+  const f = fixture(true);
+  f.report("cutOff", 1);
+  f.clock.runFor(1_000);
+  f.running[0]!.connect();
+  f.report("cutOff", 2);
+  f.clock.runFor(5);
+  f.running[0]!.end();
+  f.clock.runFor(16);
+  deepEqual(f.exchanged, [1, 2]);
+});
+
+Deno.test("repair: pings do not wait for the slot", () => {
+  const f = fixture();
+  f.slot.occupy().onConnected();
+  f.report("unanswered", 1);
+  equal(f.pings.length, 1);
+});
+
+Deno.test("repair: in a large cluster, push/pulls with a suspect are spread over half of a suspicion", () => {
+  const f = fixture();
+  const address = Address.fromHost("127.0.0.2", 1);
+  for (let i = 0; i < 100; i++) f.table.add(new NodeState(`m${i}`, address, NodeStatus.alive, 0));
+  const waitsMs = Array.from({ length: 50 }, (_, i) => {
+    const startMs = f.clock.nowMs();
+    f.report("unrefuted", 1);
+    f.clock.runUntil(() => f.exchanged.length > i, 10_000);
+    return f.clock.nowMs() - startMs;
+  });
+  ok(
+    Math.min(...waitsMs) < 500 && Math.max(...waitsMs) > 3_000 && Math.max(...waitsMs) <= 4_000,
+    `${waitsMs}`,
+  );
+  f.clock.runFor(10_000);
+  f.report("cutOff", 2);
+  equal(f.exchanged.at(-1), 2, "catching up does not wait");
 });

@@ -89,7 +89,7 @@ Deno.test("Trial: on a lossy network, failed joins are retried, and the report h
     seed: 1,
     nodes: 20,
     kill: 0,
-    lossRatio: 0.6,
+    lossRatio: 0.65,
     durationMs: 60_000,
     profile: "local",
   });
