@@ -380,6 +380,11 @@ export class Memberlist implements TransportSink {
     return this.#engine.table.aliveCount;
   }
 
+  /** True if a live node has not answered its latest direct ping. Other members may still reach that node. */
+  get missesLiveNode(): boolean {
+    return this.#prober.missesLiveNode;
+  }
+
   /** True until this node has exchanged its state with a member. */
   get isNew(): boolean {
     return this.#pushPull.isNew;

@@ -34,6 +34,7 @@ export type MemberlistCalls = Pick<
   | "liveNode"
   | "local"
   | "onBroadcastQueued"
+  | "missesLiveNode"
   | "pinger"
   | "repair"
   | "suspect"

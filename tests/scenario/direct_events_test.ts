@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "../support/assert.ts";
 import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
 import type { EventLog } from "../../lib/serf/event_log/event_log.ts";
 import { createLogMessage, encodeLogMessage } from "../../lib/serf/event_log/log_messages.ts";
-import { ANY_HOST } from "../../lib/sim/faults.ts";
+import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 import { seeds } from "../support/size.ts";
@@ -143,5 +143,74 @@ Deno.test("direct events: after a merge, members get the other side's last event
     send(cluster, 600, [0, 7, 2][seed % 3], 20);
     const earlier = heard(cluster).map((names) => names.filter((name) => !name.startsWith("e")).sort());
     deepEqual(earlier, nodes.map(() => [nodes[0]!.name, nodes[5]!.name]), `seed ${seed}`);
+  }
+});
+
+/** The sorted times until the last member has each of 21 sendings. Two sites reach the last member, but not each other. */
+function timesAcrossHub(
+  seed: number,
+  siteSize: number,
+  act: (serf, name: string) => void,
+  kind?: CutKind,
+): number[] {
+  const size = 2 * siteSize + 1;
+  const cluster = new SerfCluster(
+    { seed, size, traced: false },
+    () => ({ memberlist: { profile: "wan" }, options: { userEventBytesMax: 9_000 } }),
+  );
+  const { clock, faults } = cluster.world;
+  cluster.formAtOnce();
+  faults.setEverywhere({ latencyMs: 40 });
+  for (const here of cluster.nodes.slice(0, siteSize)) {
+    for (const there of cluster.nodes.slice(siteSize, -1)) {
+      faults.cut(here.host, there.host, kind);
+      faults.cut(there.host, here.host, kind);
+    }
+  }
+  cluster.runFor(60_000);
+  return Array.from({ length: 21 }, (_, i) => {
+    cluster.runFor(7_300);
+    const startMs = clock.nowMs();
+    act(cluster.node(i % (size - 1)).life.serf, `e${i}`);
+    ok(cluster.runUntil(() => heard(cluster).every((names) => names.includes(`e${i}`)), 120_000));
+    return clock.nowMs() - startMs;
+  }).sort((a, b) => a - b);
+}
+
+const SENDINGS = {
+  "an event": (serf, name) => serf.userEvent(name, null, false),
+  "a long event": (serf, name) => serf.userEvent(name, new Uint8Array(5_000), false),
+  "the last event of a burst": (serf, name) => {
+    for (let i = 0; i < 100; i++) serf.userEvent(i < 99 ? "burst" : name, new Uint8Array(100), false);
+  },
+};
+
+for (const [what, act] of Object.entries(SENDINGS)) {
+  Deno.test(`direct events: ${what} crosses a hub between two sites within 1.5 s`, () => {
+    for (const seed of seeds(1, 5)) {
+      for (const [siteSize, kind] of [[1, undefined], [1, CutKind.datagrams], [2, undefined]] as const) {
+        // A burst is announced to random members, so with larger sites, it can take a few rounds to pass the hub.
+        if (siteSize > 1 && what.includes("burst")) continue;
+        const times = timesAcrossHub(seed, siteSize, act, kind);
+        ok(times[10]! < 1_500, `seed ${seed}, sites of ${siteSize}, cut ${kind}: ${times.map(Math.round)}`);
+      }
+    }
+  });
+}
+
+Deno.test("direct events: gossip ends when the member answers again, or has failed", () => {
+  const ends = {
+    heal: (cluster) => cluster.world.faults.heal(),
+    crash: (cluster) => cluster.node(1).crash(),
+  };
+  for (const [what, end] of Object.entries(ends)) {
+    const cluster = create();
+    const { memberlist, life } = cluster.node(0);
+    cluster.world.faults.cut(cluster.node(0).host, cluster.node(1).host);
+    ok(cluster.runUntil(() => memberlist.missesLiveNode, 30_000));
+    end(cluster);
+    cluster.runFor(30_000);
+    life.serf.userEvent("deploy", null, false);
+    equal(life.serf.sizes.eventQueue, 0, what);
   }
 });

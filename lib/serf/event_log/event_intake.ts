@@ -57,6 +57,7 @@ export class EventIntake {
     const logged = log.find(event.id.number);
     if (logged === undefined || logged.isGossiped) return undefined;
     logged.isGossiped = true;
+    this.#parts.spreader.onGossiped(log);
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
     if (hasRoom || !table.isAllModern) broadcasts.passOn("event", message);
     else this.#parts.spreader.announce(log, "other");

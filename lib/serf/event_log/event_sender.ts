@@ -125,7 +125,10 @@ export class EventSender {
     encodeUserEvent(this.#writer.reset(), event);
     const { log, logged } = this.#intake.onOwn(event, this.#writer.view());
     fetcher.ownLog = log;
-    if (spreader.isDirect) return courier.add(log, logged, false, done);
+    if (spreader.isDirect) {
+      this.#gossipIfCutOff(logged.message);
+      return courier.add(log, logged, false, done);
+    }
     const nowMs = clock.nowMs();
     const isBurst = nowMs < this.#burstEndMs || broadcasts.depth("event") >= QUEUE_DEPTH_MAX;
     const isGossiped = !isBurst || !table.isAllModern;
@@ -134,6 +137,15 @@ export class EventSender {
     if (isGossiped) this.#gossip(logged.message);
     if (isBurst) spreader.announce(log, "own");
     courier.add(log, logged, isGossiped, done);
+  }
+
+  /**
+   * Gossip finds a way to a member that datagrams of this node do not reach, such as one behind a hub. Of a burst, only
+   * the first events are gossiped. Their receivers then announce the others (spreader.ts).
+   */
+  #gossipIfCutOff(message: Uint8Array): void {
+    const { broadcasts, memberlist } = this.#engine;
+    if (memberlist.missesLiveNode && broadcasts.depth("event") < QUEUE_DEPTH_MAX) this.#gossip(message);
   }
 
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {

@@ -7,7 +7,8 @@
  * large, all modern     gossip                                    in a burst
  * with older members    gossip                                    in a burst, beside the gossip
  * ```
- * A member that has fetched events announces them too.
+ * A member that has fetched events announces them too. In a small cluster, a sender also gossips its events while a live
+ * member does not answer its direct pings.
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { transmitLimit } from "../../memberlist/formulas.ts";
@@ -46,6 +47,8 @@ export class Spreader {
   #recent: (SenderLog | undefined)[] = [];
   /** True if the next notice has events that this node has sent, or has fetched from their sender. */
   #isFirstHand = false;
+  /** Until when this node announces the events that it gets from the sender of a log. See {@linkcode onGossiped}. */
+  readonly #relayUntilMs = new WeakMap<SenderLog, number>();
   #lastMs = -Infinity;
   #comparedMs = -Infinity;
 
@@ -68,10 +71,15 @@ export class Spreader {
 
   /** Call this method when a log has grown by a message of its sender. */
   onReceived(log: SenderLog): void {
-    if (!this.isDirect) this.announce(log, "other");
-    else if (this.#recent[0] !== log) {
-      this.#recent = [log, this.#recent[0]];
-    }
+    const mayMissMembers = !this.isDirect || this.#engine.clock.nowMs() < (this.#relayUntilMs.get(log) ?? 0);
+    if (mayMissMembers) this.announce(log, "other");
+    if (this.isDirect && this.#recent[0] !== log) this.#recent = [log, this.#recent[0]];
+  }
+
+  /** Call this method when an event has arrived by gossip. In a small cluster, its sender does not reach all members. */
+  onGossiped(log: SenderLog): void {
+    const { clock, options } = this.#engine;
+    if (this.isDirect) this.#relayUntilMs.set(log, clock.nowMs() + options.memberlist.probeIntervalMs);
   }
 
   /** Tells others that a log has events which they may not have been sent. @param source where this node has them from. */
