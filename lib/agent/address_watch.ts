@@ -7,10 +7,16 @@ import { Timer } from "../base/timer_heap.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
 import type { InterfaceAddress, Platform } from "../platform/platform.ts";
 
-/** The time between two looks at the interfaces. A look takes milliseconds on a host with hundreds of containers. */
+/** The shortest time between two regular looks at the interfaces. */
 const CHECK_MS = 5_000;
 /** A suspicion causes a further look, at most this often, because other hosts can send any number of them. */
 const LOOK_GAP_MS = 1_000;
+/**
+ * With thousands of addresses, as on a Kubernetes node, a look takes 100 ms. So each of the two times above is at least
+ * a multiple of that cost: regular looks take at most 0.25 % of the time, and looks after suspicions 5 %.
+ */
+const CHECK_PER_COST = 400;
+const LOOK_GAP_PER_COST = 20;
 /**
  * Unless its interface has a new address, the old one must be missing at this number of looks in a row, which is 10 s. A
  * new lease can bring it back.
@@ -32,7 +38,8 @@ type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platf
 
 /**
  * The new address has the family of the old one, and is on the same interface, or on that of the default route. Otherwise a
- * host without its cable would move to the bridge of its containers, and stay there for ever.
+ * host without its cable would move to the bridge of its containers, and stay there for ever. It is never a floating
+ * address, which another host can take over at any time.
  */
 export class AddressWatch {
   readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
@@ -40,11 +47,13 @@ export class AddressWatch {
   readonly #platform: WatchPlatform;
   readonly #logger: Logger;
   readonly #timer = new Timer(() => void this.#check());
-  /** Where the address was last seen. */
-  #interfaceName: string | undefined = undefined;
-  /** The addresses that the host had then. */
-  #knownHosts: readonly string[] = [];
+  /** The advertised address, as it was last seen. */
+  #own: InterfaceAddress | undefined = undefined;
+  /** The addresses that its interface had then. */
+  #knownHosts: ReadonlySet<string> = new Set();
   #lookedMs = -Infinity;
+  /** The durations of the last two looks. The shorter one counts, because the process may have been paused in one. */
+  #costsMs: readonly number[] = [];
   #isLost = false;
   #misses = 0;
   #isStopped = false;
@@ -64,7 +73,7 @@ export class AddressWatch {
   /** Does nothing if no interface lists the address. A socket can have such an address, for example 127.0.0.2. */
   start(): void {
     this.#look();
-    if (this.#interfaceName === undefined) return;
+    if (this.#own === undefined) return;
     this.#memberlist.watchAddress(() => this.#hasAddress());
     this.#platform.clock.arm(this.#timer, CHECK_MS);
   }
@@ -77,7 +86,9 @@ export class AddressWatch {
   #hasAddress(): boolean {
     const { clock } = this.#platform;
     if (this.#isStopped) return true;
-    if (clock.nowMs() - this.#lookedMs >= LOOK_GAP_MS) this.#look();
+    if (clock.nowMs() - this.#lookedMs >= Math.max(LOOK_GAP_MS, LOOK_GAP_PER_COST * this.#costMs)) {
+      this.#look();
+    }
     if (this.#isLost && this.#misses === 0) clock.arm(this.#timer, 0);
     return !this.#isLost;
   }
@@ -86,23 +97,32 @@ export class AddressWatch {
     const interfaces = this.#look();
     this.#misses = this.#isLost ? this.#misses + 1 : 0;
     const fresh = interfaces.filter(({ host, interfaceName }) =>
-      interfaceName === this.#interfaceName && !this.#knownHosts.includes(host)
+      interfaceName === this.#own!.interfaceName && !this.#knownHosts.has(host)
     );
     if (this.#misses >= MISSES || this.#isLost && fresh.length > 0) {
       await this.#move(this.#misses >= MISSES ? interfaces : fresh).catch((error) => this.#onStuck(error));
     }
-    if (!this.#isStopped) this.#platform.clock.arm(this.#timer, CHECK_MS);
+    const isUrgent = this.#isLost && this.#misses < MISSES;
+    const pauseMs = Math.max(CHECK_MS, isUrgent ? 0 : CHECK_PER_COST * this.#costMs);
+    if (!this.#isStopped) this.#platform.clock.arm(this.#timer, pauseMs);
+  }
+
+  get #costMs(): number {
+    return Math.min(...this.#costsMs);
   }
 
   #look(): readonly InterfaceAddress[] {
+    const startMs = this.#platform.clock.nowMs();
     const interfaces = attempt(() => this.#platform.interfaces());
     const own = interfaces?.find(({ host }) => isAt(host, this.#memberlist.local.ip));
     this.#lookedMs = this.#platform.clock.nowMs();
+    this.#costsMs = [...this.#costsMs.slice(-1), this.#lookedMs - startMs];
     // If the interfaces cannot be read, nothing is known about the address.
     this.#isLost = interfaces !== undefined && own === undefined;
     if (own !== undefined) {
-      this.#interfaceName = own.interfaceName;
-      this.#knownHosts = interfaces!.map(({ host }) => host);
+      this.#own = own;
+      const neighbours = interfaces!.filter(({ interfaceName }) => interfaceName === own.interfaceName);
+      this.#knownHosts = new Set(neighbours.map(({ host }) => host));
     }
     return interfaces ?? [];
   }
@@ -112,14 +132,16 @@ export class AddressWatch {
     const old = this.#memberlist.local.address;
     const route = await this.#platform.defaultRoute?.();
     const defaultInterface = route?.fault === undefined ? route?.interfaceName : undefined;
-    const candidates = interfaces.filter(({ host, interfaceName }) =>
-      host.includes(":") === old.isIpv6 && [this.#interfaceName, defaultInterface].includes(interfaceName)
+    const own = this.#own!;
+    const candidates = interfaces.filter((entry) =>
+      entry.host.includes(":") === old.isIpv6 && !mayFloat(entry, own) &&
+      [own.interfaceName, defaultInterface].includes(entry.interfaceName)
     );
     const host = await this.#moves.choose(candidates, defaultInterface);
     const ip = parseIp(host ?? "");
     if (this.#isStopped) return;
     if (ip === undefined || !candidates.some((entry) => isAt(entry.host, ip))) {
-      throw new Error(`${this.#interfaceName} has no other address that the configuration allows`);
+      throw new Error(`${own.label ?? own.interfaceName} has no other address that the configuration allows`);
     }
     this.#moves.listenAt?.(host!);
     // HashiCorp's agents compare addresses byte by byte, so the form is the one of the next start.
@@ -140,6 +162,15 @@ export class AddressWatch {
       `reach it: ${errorText(error)}. Check the network, and the option 'bind'`;
     this.#logger.log(LogLevel.error, `agent: ${text}`);
   }
+}
+
+/** Tools such as keepalived give a floating address a label, or a network of its own. The lost address sets the norm. */
+function mayFloat(
+  { interfaceName, label, host, prefixLength }: InterfaceAddress,
+  own: InterfaceAddress,
+): boolean {
+  const isSingle = interfaceName === own.interfaceName && !host.includes(":") && prefixLength === 32;
+  return label !== undefined && label !== own.label || isSingle && own.prefixLength < 32;
 }
 
 function isAt(host: string, ip: Uint8Array): boolean {

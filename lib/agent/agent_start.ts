@@ -9,13 +9,13 @@ import { resolveSerfOptions, type SerfOptions } from "../serf/options.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { setVerification } from "./agent_keys.ts";
 import { AgentTags, readChecks } from "./agent_tags.ts";
-import { bridgeFault, chooseAdvertised } from "./config/address_choice.ts";
+import { bridgeFault, chooseAdvertised, keepEarlierAddress } from "./config/address_choice.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import type { AgentOption } from "./config/agent_option.ts";
 import { AGENT_OPTIONS } from "./config/agent_options.ts";
 import { orExplain, orExplainAsync, toConfigError } from "../support/config_error.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
-import { type DeployFiles, withMemberFiles } from "./member_files.ts";
+import { type DeployFiles, type MemberFiles, withMemberFiles } from "./member_files.ts";
 import { HostIdentity } from "./host_identity.ts";
 import { readKeyringFile, writeKeyringFile } from "./keyring_file.ts";
 import { createKeyring } from "./gossip_keys.ts";
@@ -78,7 +78,7 @@ export async function startSerf(
         if (keyring !== undefined) setVerification(keyring, config, logger);
         const port = new SharedPort();
         const launch: SerfLaunch = {
-          ...launchSteps(config, platform, logger),
+          ...launchSteps(config, files, platform, logger),
           options: { ...options, tags: tags.all, copies: tags.services.copies },
           keyring,
           ports: {
@@ -229,6 +229,7 @@ function keySaver(
 /** The log lines and errors are those of HashiCorp's agent. */
 function launchSteps(
   config: AgentConfig,
+  files: MemberFiles,
   platform: Platform,
   logger: Logger,
 ): Pick<SerfLaunch, "bind" | "identify" | "explainBind" | "explainSnapshot"> {
@@ -239,10 +240,13 @@ function launchSteps(
       if (config.bind.port === 0) {
         logger.log(LogLevel.debug, `memberlist: Using dynamic bind port ${bound.port}`);
       }
-      const address = await orExplainAsync(
+      const chosen = await orExplainAsync(
         "Failed to create memberlist",
         () => chooseAdvertised(config, bound, platform, warn),
       );
+      const earlier = () => files.earlierAddress(config.nodeName);
+      const notice = (text: string) => logger.log(LogLevel.info, `agent: ${text}`);
+      const address = keepEarlierAddress(config, chosen, earlier, platform, notice);
       const fault = await bridgeFault(config, address, platform);
       if (fault !== undefined) warn(`The advertised address ${fault}`);
       const { allowedNetworks } = config.live;

@@ -1,9 +1,11 @@
 /** Opens the files beside the snapshot with the positions of user events, the retained values and the deployments. */
+import type { Address } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
+import { replaySnapshot } from "../serf/snapshot/snapshot_lines.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
 
@@ -17,6 +19,8 @@ export interface MemberFiles {
   readonly forDeploy: DeployFiles;
   /** False if there is no snapshot, or if its path names another kind of file. */
   readonly isUsable: boolean;
+  /** The address that the snapshot has for a member, even after a leave. Call this before Serf reads the snapshot. */
+  earlierAddress(name: string): Address | undefined;
   /** Only an agent has handlers, and so a record of their runs. */
   openRecords(isFromImage: boolean): Promise<RecordStorage | undefined>;
   /** For an `ExtraFile`. */
@@ -54,12 +58,20 @@ export async function withMemberFiles<T>(
     return storage && { storage, isNewHost: snapshot!.size === 0, isFromImage };
   };
   const openExtras = () => openLater(".extra", "The details of deployments and of this host");
+  const earlierAddress = (name: string) => isUsable ? addressIn(unread[0]!, name) : undefined;
   try {
-    return await start({ forSerf, forDeploy, isUsable, openRecords, openExtras });
+    return await start({ forSerf, forDeploy, isUsable, earlierAddress, openRecords, openExtras });
   } catch (error) {
     for (const file of opened) file?.close();
     throw error;
   }
+}
+
+function addressIn(snapshot: Uint8Array, name: string): Address | undefined {
+  const ignore = () => {};
+  return replaySnapshot(snapshot, { rejoinAfterLeave: true, warn: ignore, onLeave: ignore }).state.alive.get(
+    name,
+  );
 }
 
 /** A failure does not prevent the start, because earlier versions need only the snapshot itself. */

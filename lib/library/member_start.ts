@@ -4,6 +4,7 @@ import {
   bridgeFault,
   chooseAdvertised,
   DEFAULT_PORT,
+  keepEarlierAddress,
   resolveAdvertised,
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
@@ -62,10 +63,12 @@ export async function openMember(
       bind,
       keyring,
       ports: { ...files.forSerf, onSelfShutdown: () => listener.onSelfShutdown() },
-      identify: async (bound) => ({
-        name: options.name === undefined ? withPort(name, bound.port) : name,
-        address: await explained("advertise", () => advertised(options, bind, bound, platform, logger)),
-      }),
+      async identify(bound) {
+        const ownName = options.name === undefined ? withPort(name, bound.port) : name;
+        const earlier = () => files.earlierAddress(ownName);
+        const choose = () => advertised(options, { bind, bound, earlier }, platform, logger);
+        return { name: ownName, address: await explained("advertise", choose) };
+      },
       explainBind: (error) => startError("bind", error),
       onEvent: (event) => listener.onEvent(event),
       onRejoined,
@@ -80,10 +83,17 @@ function withPort(name: string, port: number): string {
   return port === DEFAULT_PORT ? name : `${name}-${port}`;
 }
 
+/** What the choice of the address to advertise depends on, besides the options. */
+interface Addresses {
+  readonly bind: SerfLaunch["bind"];
+  readonly bound: GossipTransport["bound"];
+  /** Returns the address in the snapshot. */
+  readonly earlier: () => Address | undefined;
+}
+
 async function advertised(
   options: MemberOptions,
-  bind: { readonly host: string; readonly port: number },
-  bound: GossipTransport["bound"],
+  { bind, bound, earlier }: Addresses,
   platform: LibraryPlatform,
   logger: Logger,
 ): Promise<Address> {
@@ -96,7 +106,7 @@ async function advertised(
     Promise.resolve({ interfaceName: firstPrivate(interfaces()), fault: "not read" });
   const optionFor = (host: string) => `advertise: "${host}"`;
   let isGuess = false;
-  const address = await chooseAdvertised(
+  const chosen = await chooseAdvertised(
     { bind, advertise },
     bound,
     { interfaces, defaultRoute },
@@ -105,6 +115,8 @@ async function advertised(
     },
     optionFor,
   );
+  const notice = (text: string) => logger.log(LogLevel.info, `library: ${text}`);
+  const address = keepEarlierAddress({ bind, advertise }, chosen, earlier, platform, notice);
   const fault = await bridgeFault({ bind, advertise }, address, { interfaces, defaultRoute }, optionFor);
   if (fault !== undefined) {
     logger.log(LogLevel.warn, `library: The advertised address ${fault}`);

@@ -10,6 +10,7 @@ import type {
 } from "./platform.ts";
 import { errorText } from "../base/error_text.ts";
 import { attempt } from "../base/attempt.ts";
+import { splitLabel } from "./address_labels.ts";
 import { lookUpHost, serviceTargets } from "./name_lookup.ts";
 import { closeDebugger } from "./process/debugger.ts";
 import { childDirectory } from "./files/working_directory.ts";
@@ -47,7 +48,7 @@ export function collectGarbage(isThorough: boolean): void {
 
 export function interfaceAddresses(): InterfaceAddress[] {
   return Deno.networkInterfaces().map(({ name, address, cidr }) => ({
-    interfaceName: name,
+    ...splitLabel(name, Deno.build.os),
     host: address.split("%", 1)[0]!,
     prefixLength: Number(cidr.slice(cidr.lastIndexOf("/") + 1)),
   }));
@@ -58,7 +59,9 @@ export function interfaceAddresses(): InterfaceAddress[] {
  * function also searches the directory `/sys/class/net`, which has an entry for each interface.
  */
 export function hasInterface(name: string): boolean {
-  if (interfaceAddresses().some(({ interfaceName }) => interfaceName === name)) return true;
+  if (interfaceAddresses().some(({ interfaceName, label }) => interfaceName === name || label === name)) {
+    return true;
+  }
   // Only Linux has /sys/class/net. If it cannot be read, an interface without addresses counts as missing.
   const entries = attempt(() => [...Deno.readDirSync("/sys/class/net")]) ?? [];
   return entries.some((entry) => entry.name === name);

@@ -19,7 +19,10 @@ export type { ClientStream } from "./net/client_stream.ts";
 export type { TerminalSize, Ui } from "./terminal/ui.ts";
 
 export interface InterfaceAddress {
+  /** The device, such as `eth0`. */
   readonly interfaceName: string;
+  /** On Linux, an IPv4 address can have a label such as `eth0:1`. Floating addresses often have one. */
+  readonly label?: string;
   /** An IP literal without a zone such as `%eth0`. */
   readonly host: string;
   /** Length of the network prefix in bits: 0..32 for IPv4, 0..128 for IPv6. */

@@ -83,7 +83,10 @@ export async function chooseBind(
   const name = settings.interfaceName;
   if (name === "") return bind;
   const interfaces = orExplain("Failed to get interface addresses", () => platform.interfaces());
-  const hosts = interfaces.filter((entry) => entry.interfaceName === name).map(({ host }) => normal(host));
+  const own = interfaces.filter(({ interfaceName, label }) => interfaceName === name || label === name);
+  // An address with a label may be a floating one, so it is the last choice.
+  const hosts = [...own.filter(({ label }) => !label), ...own.filter(({ label }) => label)]
+    .map(({ host }) => normal(host));
   if (hosts.length === 0) throw new ConfigError(`Interface '${name}' has no addresses`);
   if (bind.host !== WILDCARD && bind.host !== "") {
     if (!hosts.includes(bind.host)) {
@@ -102,7 +105,7 @@ export async function chooseBind(
  *
  * - the configured address, if there is one;
  * - else the bound address, if the agent is bound to one interface;
- * - else a private address of this host. An IPv4 address then has 16 bytes (v4-mapped), as in HashiCorp's agents.
+ * - else a private address of this host (see also {@linkcode keepEarlierAddress}). An IPv4 address then has 16 bytes (v4-mapped), as in HashiCorp's agents.
  *
  * @param bound the address of the gossip sockets. Its port is never 0.
  * @param warn receives a warning if the chosen address can be wrong.
@@ -138,6 +141,41 @@ export async function chooseAdvertised(
     );
   }
   return Address.fromBytes(toV4Mapped(parseIp(host)!), bound.port)!;
+}
+
+/**
+ * Prevents a move to an address with a label, such as `eth0:1`. That address may be a floating one, and versions before
+ * 1.8.0 preferred other addresses to it, so an upgrade would move the member.
+ *
+ * @param chosen the result of {@linkcode chooseAdvertised}.
+ * @param earlier returns the address that the snapshot has for this member.
+ * @param notice receives a line if the member does not get `chosen`, or has no earlier address that prevents a move.
+ * @returns the earlier address if the host still has it, and otherwise `chosen`.
+ */
+export function keepEarlierAddress(
+  { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
+  chosen: Address,
+  earlier: () => Address | undefined,
+  platform: Pick<Platform, "interfaces">,
+  notice: (text: string) => void,
+): Address {
+  if (advertise !== undefined || !isWildcard(bind.host)) return chosen;
+  const interfaces = platform.interfaces();
+  const label = interfaces.find(({ host }) => host === chosen.host)?.label;
+  if (label === undefined) return chosen;
+  const earlierHost = earlier()?.host;
+  if (earlierHost === chosen.host) return chosen;
+  const kept = choosePrivate(interfaces.filter(({ host }) => normal(host) === earlierHost), undefined);
+  if (kept === undefined) {
+    notice(
+      `Advertising ${chosen.host} (${label}). If that is a floating address, set 'advertise' to a permanent one`,
+    );
+    return chosen;
+  }
+  notice(
+    `Advertising ${kept}, as in the snapshot, instead of ${chosen.host} (${label}). To move this member, set 'advertise'`,
+  );
+  return Address.fromBytes(toV4Mapped(parseIp(kept)!), chosen.port)!;
 }
 
 /**

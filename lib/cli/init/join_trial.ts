@@ -13,6 +13,8 @@ import { FAULTS, tryAddresses } from "./try_addresses.ts";
 export interface JoinTrial {
   /** The address of a member that has the key. */
   readonly accepting: string | undefined;
+  /** This host's addresses in the connections to all such members. */
+  readonly sources: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -29,7 +31,8 @@ export async function tryJoin(
   const trials = await tryAddresses(invitation, platform, config.bind.port);
   const warnings = trials.flatMap(({ address, fault }) => fault === undefined ? [] : `${address} ${fault}`);
   const accepting = trials.find(({ fault }) => fault === undefined)?.address;
-  if (accepting !== undefined) return { accepting, warnings };
+  const sources = trials.flatMap(({ fault, source }) => fault === undefined ? source ?? [] : []);
+  if (accepting !== undefined) return { accepting, sources, warnings };
   if (wouldJoinItself(config, places, platform)) {
     throw new CommandFailure(
       `The secret has only addresses of this host (${
@@ -48,6 +51,7 @@ export async function tryJoin(
   }
   return {
     accepting,
+    sources,
     warnings: [...warnings, "No member has accepted the key. The agent will keep trying to join"],
   };
 }

@@ -1,6 +1,12 @@
 /** Tells which address the agent will advertise, because the choice can be wrong on a host with several. */
-import { bridgeFault, chooseAdvertised, isWildcard } from "../../agent/config/address_choice.ts";
+import {
+  bridgeFault,
+  chooseAdvertised,
+  choosePrivate,
+  isWildcard,
+} from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
+import { isContainerBridge } from "../../agent/config/container_bridges.ts";
 import { Address, parseIp } from "../../base/address.ts";
 import { isLinkLocal, isLoopback } from "../../base/special_addresses.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -30,11 +36,31 @@ export async function findOwnAddress(
   if (advertise !== undefined || !isWildcard(bind.host)) return { address, others: "" };
   const others = platform.interfaces()
     .filter(({ host }) => host !== address.host && isReachable(parseIp(host)))
-    .map(({ host, interfaceName }) => `${host} (${interfaceName})`);
+    .map(({ host, interfaceName, label }) => `${host} (${label ?? interfaceName})`);
   return {
     address,
     others: others.slice(0, NAMED_MAX).join(", ") + (others.length > NAMED_MAX ? " and more" : ""),
   };
+}
+
+/**
+ * Finds a better address than the one that the agent would choose by itself. Cloud hosts often have a private address
+ * that other hosts cannot reach, besides the one in the cluster's network.
+ * @param sources this host's addresses in the connections that have reached a member.
+ * @returns undefined if the agent's choice is as good, or if the configuration names the address.
+ */
+export function findProvenHost(
+  { bind, advertise }: AgentConfig,
+  { address }: OwnAddress,
+  sources: readonly string[],
+  platform: Pick<Platform, "interfaces">,
+): string | undefined {
+  if (advertise !== undefined || !isWildcard(bind.host) || sources.includes(address.host)) return undefined;
+  // A connection over a bridge has only reached a container on this host.
+  const used = platform.interfaces().filter((entry) =>
+    sources.includes(entry.host) && !isContainerBridge(entry)
+  );
+  return choosePrivate(used, undefined);
 }
 
 /** @throws {CommandFailure} if the agent would choose the address of a bridge for containers by itself. */

@@ -75,6 +75,13 @@ export class Report {
     this.say(`Commands need: ${this.#isWindows ? "set" : "export"} ${assignments}`);
   }
 
+  provenAddress({ address }: OwnAddress, instead: OwnAddress): void {
+    this.say(
+      `This host reached the cluster from ${address.host}, so 'advertise' is set to that address instead of ` +
+        `${instead.address.host}.`,
+    );
+  }
+
   files({ address, others }: OwnAddress, boundPort: number, isFirstHost: boolean): void {
     const { cluster, config, keyring, printCommand, startCommand, user } = this.#places;
     this.say(`Wrote ${config} and ${keyring}. This host is ${address.host}.`);

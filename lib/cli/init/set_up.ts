@@ -25,7 +25,7 @@ import { newKey } from "../commands/keygen.ts";
 import { firstDifference, firstDifferingFlag } from "./differences.ts";
 import { tryJoin } from "./join_trial.ts";
 import { accessFile, NewFiles } from "./new_files.ts";
-import { findOwnAddress, requireNoBridge } from "./own_address.ts";
+import { findOwnAddress, findProvenHost, type OwnAddress, requireNoBridge } from "./own_address.ts";
 import { choosePlaces, type Places } from "./places.ts";
 import { checkPorts, choosePorts, gossipPortOfAgent, portOf, withAdvertisedPort } from "./ports.ts";
 import {
@@ -75,6 +75,18 @@ function clusterToSetUp(context: CommandContext<Platform>, invitation: Invitatio
     (takesVariable && context.platform.env("SERF_CLUSTER") || DEFAULT_CLUSTER);
   if (!isClusterName(cluster)) throw new CommandFailure(NAME_RULE);
   return cluster;
+}
+
+/** Files that are checked, but not yet written. */
+interface Prepared {
+  readonly files: NewFiles;
+  readonly config: AgentConfig;
+  readonly warnings: readonly string[];
+  readonly own: OwnAddress;
+}
+
+function advertising(host: string, { bind }: AgentConfig): ConfigLayer {
+  return withAdvertisedPort({ advertise: host.includes(":") ? `[${host}]` : host }, bind.port);
 }
 
 class SetUp {
@@ -235,13 +247,26 @@ class SetUp {
     const added = this.#accessFiles(present);
     const isRestricted = added.length > 0 || present.tokenDir !== "";
     const retryJoin = this.#addressesToJoin(portOf(chosen.bind ?? present.bind));
-    const files = new NewFiles(key, { ...chosen, retryJoin }, present, places, platform);
-    const { config, warnings } = await files.check();
-    const own = await findOwnAddress(config, platform);
+    const prepare = (more: ConfigLayer) => this.#prepare(key, { ...chosen, retryJoin, ...more }, present);
+    const first = await prepare({});
+    const portFaults = await checkPorts(
+      first.config,
+      places,
+      gossipPortOfAgent(agent?.port, present),
+      platform,
+    );
+    const trial = invitation &&
+      await tryJoin({ ...invitation, addresses: retryJoin }, first.config, places, platform);
+    const proven = findProvenHost(first.config, first.own, trial?.sources ?? [], platform);
+    const { files, config, warnings, own } = proven
+      ? await prepare(advertising(proven, first.config))
+      : first;
     await requireNoBridge(config, own, platform);
+    if (trial?.accepting !== undefined) this.#report.say(`The member at ${trial.accepting} accepts the key.`);
+    if (proven !== undefined) this.#report.provenAddress(own, first.own);
     const faults = [
-      ...await checkPorts(config, places, gossipPortOfAgent(agent?.port, present), platform),
-      ...invitation ? await this.#tryKey({ ...invitation, addresses: retryJoin }, config) : [],
+      ...portFaults,
+      ...trial?.warnings ?? [],
       ...await this.#otherClusters(present),
       ...isRestricted ? [] : this.#openAccess(config),
     ];
@@ -254,6 +279,14 @@ class SetUp {
     if (invitation !== undefined) return;
     const made = { ...invitationTo(decodeGoBase64(key), [own.address], config), isRestricted };
     this.#report.secret(withAddresses(made, retryJoin));
+  }
+
+  /** Checks the files with these options, and finds the address that the agent would then advertise. */
+  async #prepare(key: string, chosen: ConfigLayer, present: ConfigValues): Promise<Prepared> {
+    const { platform } = this.#context;
+    const files = new NewFiles(key, chosen, present, this.#places, platform);
+    const { config, warnings } = await files.check();
+    return { files, config, warnings, own: await findOwnAddress(config, platform) };
   }
 
   /** The options that follow from the flags and the secret. */
@@ -306,13 +339,6 @@ class SetUp {
     throw new CommandFailure(
       `A file in ${this.#places.directory} has another value for '${key}'. Remove it there, and repeat this command`,
     );
-  }
-
-  /** @returns the warnings. @throws {CommandFailure} */
-  async #tryKey(invitation: Invitation, config: AgentConfig): Promise<readonly string[]> {
-    const { accepting, warnings } = await tryJoin(invitation, config, this.#places, this.#context.platform);
-    if (accepting !== undefined) this.#report.say(`The member at ${accepting} accepts the key.`);
-    return warnings;
   }
 
   #openAccess({ access, rpcAddr }: AgentConfig): string[] {

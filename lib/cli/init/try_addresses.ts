@@ -33,6 +33,8 @@ export interface Trial {
   readonly address: string;
   /** One of {@linkcode FAULTS}, or a fault of this host. Undefined if an agent has accepted the key. */
   readonly fault: string | undefined;
+  /** The IP address from which this host has connected. */
+  readonly source?: string | undefined;
 }
 
 /** @param invitation its key and its label must be valid. */
@@ -45,7 +47,7 @@ export async function tryAddresses(
   const { random } = platform;
   const frames = new StreamFrames({ label: new Label(label), compression: false, keyring, random });
   return await Promise.all(addresses.map(async (address) => {
-    return { address, fault: await ping(address, defaultPort, frames, platform) };
+    return { address, ...await ping(address, defaultPort, frames, platform) };
   }));
 }
 
@@ -54,15 +56,15 @@ async function ping(
   defaultPort: number,
   frames: StreamFrames,
   platform: Platform,
-): Promise<string | undefined> {
+): Promise<Omit<Trial, "address">> {
   let connection: StreamConnection;
   try {
     const [first] = await resolveJoinAddress(address, { defaultPort, family: undefined }, platform);
     connection = await platform.dialStream(first!.host, first!.port, TIMEOUT_MS);
   } catch (error) {
     const kind = error instanceof TransportError ? error.kind : "local";
-    if (kind === "local") return `cannot be contacted: ${errorText(error)}`;
-    return kind === "refused" ? FAULTS.refused : FAULTS.silent;
+    if (kind === "local") return { fault: `cannot be contacted: ${errorText(error)}` };
+    return { fault: kind === "refused" ? FAULTS.refused : FAULTS.silent };
   }
   const writer = new MsgpackWriter();
   // Every agent answers a ping without a name.
@@ -74,7 +76,7 @@ async function ping(
   });
   await waitAtMost(platform.clock, judged, TIMEOUT_MS);
   connection.close();
-  return fault;
+  return { fault, source: connection.localHost };
 }
 
 async function readReply(connection: StreamConnection, frames: StreamFrames): Promise<Uint8Array> {

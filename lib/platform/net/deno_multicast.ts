@@ -3,6 +3,7 @@
  * and replies to their senders.
  */
 import { attempt } from "../../base/attempt.ts";
+import { splitLabel } from "../address_labels.ts";
 import type { FaultHook } from "../faults.ts";
 import type { MulticastLink, MulticastOptions } from "../platform.ts";
 import { receivePackets } from "./deno_datagrams.ts";
@@ -116,11 +117,11 @@ function listen(hostname: string, port: number): Deno.DatagramConn {
  * @param interfaceName the only interface to return; "" for all interfaces.
  */
 function interfacesOf(interfaceName: string, family: "IPv4" | "IPv6"): LocalInterface[] {
+  const deviceOf = ({ name }: Deno.NetworkInterfaceInfo) => splitLabel(name, Deno.build.os).interfaceName;
   const all = Deno.networkInterfaces().filter((entry) =>
-    entry.family === family && (interfaceName === "" || entry.name === interfaceName)
+    entry.family === family && ["", entry.name, deviceOf(entry)].includes(interfaceName)
   );
-  return [...new Set(all.map((entry) => entry.name))].map((name) => {
-    const own = all.filter((entry) => entry.name === name);
+  return [...Map.groupBy(all, deviceOf)].map(([name, own]) => {
     const addresses = own.map((entry) => entry.address.split("%", 1)[0]!);
     return { name, addresses, index: own.map((entry) => entry.scopeid ?? 0).find((id) => id > 0) ?? 0 };
   });

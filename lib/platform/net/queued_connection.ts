@@ -15,6 +15,7 @@ const READ_BYTES_MAX = 64 * 1024;
 /** A connection over TCP or a Unix socket, with a send queue. */
 export class QueuedConnection implements StreamConnection {
   readonly remote: string;
+  readonly localHost: string | undefined;
   readonly #conn: Connection;
   readonly #queue: SendQueue;
   #readBuffer = new Uint8Array(READ_BYTES_FIRST);
@@ -32,7 +33,8 @@ export class QueuedConnection implements StreamConnection {
   });
 
   /** @param pool provides the memory blocks of the send queue. */
-  constructor(conn: Connection, remote: string, pool: BlockPool) {
+  constructor(conn: Connection, remote: string, pool: BlockPool, localHost?: string) {
+    this.localHost = localHost;
     this.#conn = conn;
     this.#queue = new SendQueue(pool);
     this.remote = remote;
@@ -45,7 +47,12 @@ export class QueuedConnection implements StreamConnection {
       conn.setNoDelay(true);
       conn.setKeepAlive(true);
     });
-    return new QueuedConnection(conn, addressOf(conn.remoteAddr).toString(), pool);
+    return new QueuedConnection(
+      conn,
+      addressOf(conn.remoteAddr).toString(),
+      pool,
+      conn.localAddr.hostname,
+    );
   }
 
   get queuedBytes(): number {

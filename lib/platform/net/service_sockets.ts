@@ -6,6 +6,8 @@ import type { TransportSink } from "../../base/ports.ts";
 export interface StreamConnection {
   /** The address of the peer, such as `10.0.0.5:40000` or `[::1]:40000`. For a Unix socket: `unix:PATH`. */
   readonly remote: string;
+  /** The IP address of this end. Undefined for a Unix socket. */
+  readonly localHost?: string | undefined;
   /** Returns the next bytes, which are valid until the next read; null at the end or after any error. */
   read(): Promise<Uint8Array | null>;
   /**

@@ -1,13 +1,14 @@
 /** Information from the operating system, with the functions of Node.js. */
 import { lookup, promises as dns } from "node:dns";
-import { networkInterfaces } from "node:os";
+import { networkInterfaces, platform } from "node:os";
+import { splitLabel } from "../address_labels.ts";
 import { lookUpHost, type ServiceRecord, serviceTargets } from "../name_lookup.ts";
 import type { InterfaceAddress, ServiceTarget } from "../platform.ts";
 
 export function interfaceAddresses(): InterfaceAddress[] {
-  return Object.entries(networkInterfaces()).flatMap(([interfaceName, addresses = []]) =>
+  return Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
     addresses.map(({ address, cidr }) => ({
-      interfaceName,
+      ...splitLabel(name, platform()),
       host: address.split("%", 1)[0]!,
       prefixLength: Number(cidr?.split("/")[1] ?? 0),
     }))

@@ -143,7 +143,7 @@ export class FakePlatform implements Platform {
 
   hasInterface = (name: string): boolean =>
     this.#world.bareInterfaces?.includes(name) === true ||
-    this.interfaces().some((entry) => entry.interfaceName === name);
+    this.interfaces().some((entry) => entry.interfaceName === name || entry.label === name);
 
   defaultRoute(): Promise<DefaultRoute> {
     const { defaultInterface, routeFault } = this.#world;

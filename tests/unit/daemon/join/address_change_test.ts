@@ -109,3 +109,23 @@ Deno.test("an agent refutes its failure only when its host has the address again
   await site.run(20);
   deepEqual(views(), [`${OLD} true`, `${OLD} true`]);
 });
+
+const FLOATING = {
+  "with a label": { interfaceName: "eth0", label: "eth0:1", host: "10.1.0.200", prefixLength: 8 },
+  "with a network of its own": { interfaceName: "eth0", host: "10.1.0.200", prefixLength: 32 },
+};
+
+for (const [what, floating] of Object.entries(FLOATING)) {
+  for (const flags of [{}, { interfaceName: "eth0" }]) {
+    Deno.test(`an agent with ${JSON.stringify(flags)} does not move to a floating address ${what}`, async () => {
+      const { site, c, advertised } = await threeAgents(flags);
+      c.host.addresses = [floating];
+      await site.run(60);
+      equal(advertised(), OLD);
+      c.host.renumber("10.1.0.77", PEERS);
+      c.host.addresses = [floating, { interfaceName: "eth0", host: "10.1.0.77", prefixLength: 24 }];
+      await site.run(10);
+      equal(advertised(), "10.1.0.77");
+    });
+  }
+}
