@@ -13,6 +13,7 @@ import { attempt } from "../base/attempt.ts";
 import { splitLabel } from "./address_labels.ts";
 import { lookUpHost, serviceTargets } from "./name_lookup.ts";
 import { closeDebugger } from "./process/debugger.ts";
+import { addSignalListener, removeSignalListener } from "./process/ignored_signals.ts";
 import { childDirectory } from "./files/working_directory.ts";
 
 const GO_ARCH: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
@@ -159,6 +160,6 @@ export function onSignal(name: SignalName, listener: () => void): () => void {
     if (name === "SIGUSR1") closeDebugger();
     listener();
   };
-  for (const signal of signals) Deno.addSignalListener(signal, onEach);
-  return () => signals.forEach((signal) => Deno.removeSignalListener(signal, onEach));
+  for (const signal of signals) addSignalListener(signal, onEach);
+  return () => signals.forEach((signal) => removeSignalListener(signal, onEach));
 }

@@ -386,6 +386,7 @@ export interface Platform {
   ): Promise<MulticastLink>;
   /**
    * Calls `listener` each time the process receives the signal `name`. Does nothing if the system has no such signal.
+   * A signal that was ignored at startup is delivered too, until its last listener is removed.
    * @returns a function that removes the listener.
    */
   onSignal(name: SignalName, listener: () => void): () => void;

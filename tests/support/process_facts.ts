@@ -1,4 +1,4 @@
-/** Reads from /proc how much memory a process uses, and how many files it has open. */
+/** Reads from /proc how much memory a process uses, how many files it has open, and how it treats signals. */
 
 /** The current anonymous memory in KiB. */
 export async function anonymousKib(pid: number): Promise<number> {
@@ -30,4 +30,13 @@ export async function allowOpenFiles(pid: number, count: number): Promise<void> 
   const { success, stderr } = await new Deno.Command("prlimit", { args, stdout: "null", stderr: "piped" })
     .output();
   if (!success) throw new Error(new TextDecoder().decode(stderr));
+}
+
+const SIGNAL_NUMBERS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGUSR1: 10, SIGTERM: 15 } as const;
+
+/** Which of the common signals are ignored (`SigIgn`) or caught (`SigCgt`), given the text of /proc/PID/status. */
+export function signalsIn(status: string, field: "SigIgn" | "SigCgt"): string[] {
+  const mask = BigInt(`0x${status.match(new RegExp(`^${field}:\\s+(\\w+)`, "m"))![1]}`);
+  return Object.entries(SIGNAL_NUMBERS).filter(([, number]) => mask & 1n << BigInt(number - 1))
+    .map(([name]) => name);
 }

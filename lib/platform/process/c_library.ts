@@ -1,6 +1,6 @@
 /**
  * Calls the C library of Linux, where Deno has no function: for the process's limit of open files, the
- * receive buffer of a UDP socket, the system's monotonic clock, free memory, the lock of a file, and a thread that waits. No other file calls it.
+ * receive buffer of a UDP socket, the system's monotonic clock, free memory, the lock of a file, and a thread that waits. Only ignored_signals.ts also calls it.
  *
  * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
  * then runs with the values that the system gave it.
@@ -9,16 +9,7 @@ import { parseIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { isPermitted } from "../permitted.ts";
 import type { OpenFiles } from "../platform.ts";
-
-/**
- * Where distributions keep the C library. They are full paths, because Deno would search for a bare file name in the
- * working directory, where another user can put a file.
- */
-const C_LIBRARIES: readonly string[] = [
-  "/lib/x86_64-linux-gnu/libc.so.6",
-  "/lib/aarch64-linux-gnu/libc.so.6",
-  "/lib64/libc.so.6",
-];
+import { C_LIBRARIES } from "./c_library_paths.ts";
 
 const FUNCTIONS = {
   prlimit: { parameters: ["i32", "i32", "buffer", "buffer"], result: "i32" },

@@ -3,6 +3,7 @@ import { faultText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
 import { signalAlarm } from "../alarms.ts";
 import type { Ui } from "../platform.ts";
+import { keepIgnoredSignals } from "./ignored_signals.ts";
 
 /** Short commands end before this time. The threads that have written the first output still exist then. */
 const LONG_RUN_MS = 2_000;
@@ -13,6 +14,10 @@ const LONG_RUN_MS = 2_000;
  * operating system refused something that every command needs.
  */
 export function runProgram(ui: Ui, command: (args: readonly string[]) => Promise<number>): void {
+  // After half a second, `deno run` adds a listener of its own, for SIGUSR1. The executable does not, so it can leave
+  // this check to its first listener, which most commands never add. If Deno needs more than that half second to
+  // load the source files, as it can on the first run, the check comes too late.
+  if (!Deno.build.standalone) keepIgnoredSignals();
   let isDying = false;
   const die = async (error: unknown) => {
     if (isDying) return;

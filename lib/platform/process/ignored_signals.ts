@@ -1,0 +1,99 @@
+/**
+ * Keeps a signal ignored if the process inherited it that way, as under `nohup`, except while it has a listener.
+ *
+ * With the first listener for any signal, Deno 2.9 also installs its handler for SIGHUP, SIGINT and SIGTERM, and that
+ * handler kills the process if the signal has no listener. A listener that does nothing would not be enough, because
+ * child processes only inherit a signal that is really ignored. So this module undoes the change with `sigaction`.
+ *
+ * It does not use c_library.ts, which is for Linux only, and takes longer to open.
+ */
+import { attempt } from "../../base/attempt.ts";
+import { C_LIBRARIES, MACOS_C_LIBRARY } from "./c_library_paths.ts";
+
+/** The signals that Deno takes over. Their numbers are the same on Linux and macOS. */
+const SIGNALS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
+
+const FUNCTIONS = { sigaction: { parameters: ["i32", "buffer", "buffer"], result: "i32" } } as const;
+type Sigaction = Deno.DynamicLibrary<typeof FUNCTIONS>["symbols"]["sigaction"];
+
+/** A `struct sigaction`. On Linux and macOS, it begins with the handler. */
+type Action = BigUint64Array<ArrayBuffer>;
+/** The struct has 152 bytes on Linux, and 16 on macOS. */
+const ACTION_WORDS = 19;
+const SIG_IGN = 1n;
+
+interface IgnoredSignal {
+  readonly number: number;
+  /** Deno's handler, which must be installed while the signal has listeners. */
+  readonly denoAction: Action;
+  readonly listeners: Set<() => void>;
+}
+
+/** Those of {@linkcode SIGNALS} that were ignored at startup. */
+const ignored = new Map<Deno.Signal, IgnoredSignal>();
+let isChecked = false;
+
+/** Must run before the process has a signal listener. Only the first call has an effect. */
+export function keepIgnoredSignals(): void {
+  if (isChecked) return;
+  isChecked = true;
+  if (!mayIgnoreAny()) return;
+  withSigaction((sigaction) => {
+    const found = SIGNALS.filter(([, number]) => {
+      const current = newAction();
+      sigaction(number, null, current);
+      return current[0] === SIG_IGN;
+    });
+    // Deno installs each handler only once. These listeners make it do that now, and absorb a signal in the meantime.
+    const absorb = () => {};
+    for (const [signal] of found) Deno.addSignalListener(signal, absorb);
+    for (const [signal, number] of found) {
+      const denoAction = newAction();
+      sigaction(number, newAction(SIG_IGN), denoAction);
+      ignored.set(signal, { number, denoAction, listeners: new Set() });
+    }
+    for (const [signal] of found) Deno.removeSignalListener(signal, absorb);
+  });
+}
+
+/** Use this instead of `Deno.addSignalListener`. The listener also receives a signal that was ignored at startup. */
+export function addSignalListener(signal: Deno.Signal, listener: () => void): void {
+  keepIgnoredSignals();
+  Deno.addSignalListener(signal, listener);
+  const entry = ignored.get(signal);
+  if (entry === undefined) return;
+  entry.listeners.add(listener);
+  withSigaction((sigaction) => sigaction(entry.number, entry.denoAction, null));
+}
+
+/** Without listeners, a signal that was ignored at startup is ignored again. */
+export function removeSignalListener(signal: Deno.Signal, listener: () => void): void {
+  const entry = ignored.get(signal);
+  entry?.listeners.delete(listener);
+  if (entry?.listeners.size === 0) {
+    withSigaction((sigaction) => sigaction(entry.number, newAction(SIG_IGN), null));
+  }
+  Deno.removeSignalListener(signal, listener);
+}
+
+/** Opening the C library takes about 1 ms. On Linux, /proc shows much faster that this is usually not needed. */
+function mayIgnoreAny(): boolean {
+  if (Deno.build.os !== "linux") return Deno.build.os === "darwin";
+  const mask = attempt(() => /^SigIgn:\s*(\w+)$/m.exec(Deno.readTextFileSync("/proc/self/status"))?.[1]);
+  return mask === undefined || SIGNALS.some(([, number]) => BigInt(`0x${mask}`) & 1n << BigInt(number - 1));
+}
+
+function newAction(handler = 0n): Action {
+  return new BigUint64Array(ACTION_WORDS).fill(handler, 0, 1);
+}
+
+/** Does nothing if the C library cannot be opened. */
+function withSigaction(use: (sigaction: Sigaction) => void): void {
+  for (const path of Deno.build.os === "darwin" ? [MACOS_C_LIBRARY] : C_LIBRARIES) {
+    const library = attempt(() => Deno.dlopen(path, FUNCTIONS));
+    if (library === undefined) continue;
+    use(library.symbols.sigaction);
+    library.close();
+    return;
+  }
+}
