@@ -140,7 +140,8 @@ const POWER_FAILURE_SIGNAL = "SIGPWR";
 
 /**
  * Windows has console events instead of signals. As in Go, Ctrl+C and Ctrl+Break mean SIGINT. Closing the console means
- * SIGTERM, but Deno reports it as SIGHUP.
+ * SIGTERM, which Deno reports as SIGHUP. But don't rely on that listener: Windows kills the process as soon as Deno's
+ * console handler returns, and the handler does not wait for listeners. They may not run at all.
  */
 const WINDOWS_SIGNALS: Readonly<Partial<Record<SignalName, readonly Deno.Signal[]>>> = {
   SIGINT: ["SIGINT", "SIGBREAK"],
