@@ -74,6 +74,7 @@ Deno.test("serf.service starts, reloads and stops the agent with the right signa
   deepEqual(setting("RestartKillSignal"), ["SIGTERM"]);
   deepEqual(setting("Restart"), ["on-failure"]);
   deepEqual(setting("RestartPreventExitStatus"), ["78"]);
+  deepEqual(setting("SystemCallErrorNumber"), ["EPERM"]);
   // systemd creates /etc/serf if it does not exist, so that an agent without a configuration can start.
   deepEqual(setting("ConfigurationDirectory"), ["serf"]);
   await verifyUnit();
