@@ -72,12 +72,78 @@ after_handler() {
   fi
 }
 
-# After a failure, it prints the agent's own errors, each once: systemd may have started it several times.
-start_agent() {
-  if "$invoke" start serf.service >/dev/null 2>&1; then return; fi
+# UNIT PROPERTY ITEM: succeeds if a list such as SystemCallFilter forbids the item. A deny list begins with ~.
+forbids() {
+  list=$(property_of "$1" "$2")
+  case $list in
+  '' | '[unprintable]') return 1 ;;
+  '~'*) echo "${list#?}" | tr ' ' '\n' | grep -qx "$3" ;;
+  *) ! echo "$list" | tr ' ' '\n' | grep -qx "$3" ;;
+  esac
+}
+
+# UNIT. Prints the settings that HashiCorp's agent can run with, but this one cannot. `serf validate` runs outside the
+# unit, so it does not notice them.
+harmful_settings() {
+  if [ "$(property_of "$1" MemoryDenyWriteExecute)" = yes ]; then
+    echo "  MemoryDenyWriteExecute: The agent compiles JavaScript to machine code. Set MemoryDenyWriteExecute=no."
+  fi
+  # Depending on the version of systemd, one of these two numbers stands for "kill the process".
+  case $(property_of "$1" SystemCallErrorNumber) in 0 | 2147483646)
+    if forbids "$1" SystemCallFilter pkey_alloc || forbids "$1" SystemCallFilter setgroups; then
+      echo "  SystemCallFilter: It would kill the agent or its handlers. Add SystemCallErrorNumber=EPERM."
+    fi
+    ;;
+  esac
+  if property_of "$1" Type | grep -q ^notify && forbids "$1" RestrictAddressFamilies AF_UNIX; then
+    echo "  RestrictAddressFamilies: The agent could not tell systemd that it has started. Allow AF_UNIX."
+  fi
+  # The comparison fails for "infinity".
+  if [ "$(property_of "$1" LimitASSoft)" -lt $((96 << 30)) ] 2>/dev/null; then
+    echo "  LimitAS: The agent reserves up to 96 GiB of address space. Use MemoryMax instead."
+  fi
+}
+
+# VERB UNIT. Fails, and says why, if the unit has such settings.
+check_unit() {
+  settings=$(harmful_settings "$2")
+  [ -n "$settings" ] || return 0
+  cat >&2 <<END
+${2%.service}: The agent was not $1ed, because this version cannot run with these settings of its unit:
+$settings
+Correct them before the next reboot ('systemctl cat $2' shows the files), and run: systemctl daemon-reload && systemctl $1 $2
+END
+  return 1
+}
+
+# VERB UNIT. Starts or restarts the agent. Fails, and prints the errors from the journal, if the agent does not stay up.
+launch() {
+  since=$(date +%s)
+  previous=$(property_of "$2" InvocationID)
+  if output=$("$invoke" "$1" "$2" 2>&1); then
+    [ -z "$output" ] || echo "$output" >&2
+    invocation=$(property_of "$2" InvocationID)
+    # deb-systemd-invoke does nothing if the unit is disabled, or if policy-rc.d forbids it.
+    [ "$invocation" != "$previous" ] || return 0
+    # Without Type=notify, systemd reports success before the agent has done anything. With it, the agent can still exit
+    # when it meets its cluster, but a first installation does not wait for that.
+    [ "$1 $(property_of "$2" Type)" = "start notify" ] || sleep 3
+    if [ "$(property_of "$2" InvocationID)" = "$invocation" ] && systemctl --quiet is-active "$2"; then return; fi
+  fi
   journalctl --sync 2>/dev/null || true
-  echo "serf: The agent is installed, but could not start:" >&2
-  journalctl --unit=serf --identifier=serf --boot --priority=err --output=cat 2>/dev/null | awk '!seen[$0]++' >&2
+  {
+    echo "${2%.service}: The agent is installed, but could not $1:"
+    echo "$output" | grep -v -e '^$' -e '^Could not execute systemctl' || true
+    # systemd may have started it several times. An agent that a signal has killed logs nothing.
+    journalctl --unit="$2" --since="@$since" --priority=err --output=cat | awk '!seen[$0]++'
+    journalctl --unit="$2" --since="@$since" --output=cat | grep 'process exited' | tail -n 1
+    echo "For details, run: journalctl --unit=$2"
+  } >&2 2>/dev/null
+  return 1
+}
+
+start_agent() {
+  if check_unit start serf.service; then launch start serf.service || true; fi
 }
 
 # UNIT. Prints the start of a command line that runs with the unit's user and groups. Root can read files that they cannot.
@@ -94,8 +160,10 @@ as_user_of() {
 
 # UNIT. The agent does not leave the cluster at a restart (RestartKillSignal).
 restart_agent() {
+  check_unit restart "$1" || return 0
   validate="$(as_user_of "$1") $serf validate -config-dir=/etc/${1%.service}/"
-  if ! faults=$(cd / && $validate); then
+  # 159 is SIGSYS: a handler passes the old agent's system call filter on. The delayed restart validates without it.
+  if ! { faults=$(cd / && $validate) || { [ $? = 159 ] && find_handler; }; }; then
     user=$(property_of "$1" User)
     echo "${1%.service}: The agent was not restarted, because it could not start as ${user:-root} with its configuration:" >&2
     echo "$faults" >&2
@@ -103,7 +171,7 @@ restart_agent() {
     # The handler can still change the configuration.
     after_handler restart "$1" "$validate && $invoke restart $1"
   else
-    "$invoke" restart "$1" >/dev/null || true
+    launch restart "$1" || true
   fi
 }
 

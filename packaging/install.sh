@@ -301,8 +301,9 @@ set_up() {
   [ -n "$unit" ] || return 0
   systemctl cat "$unit" | grep -q /etc/serf ||
     fail "Your unit $unit.service would run without the key. Give its agent -config-dir=/etc/$unit, and restart it"
-  if [ "$(result_field restart)" = true ]; then systemctl restart "$unit"; else systemctl start "$unit"; fi
-  # If an agent that is started in another way has the ports, the start has failed, and the unit must stay disabled.
+  if [ "$(result_field restart)" = true ]; then verb=restart; else verb=start; fi
+  # If an agent that is started in another way has the ports, the start fails, and the unit must stay disabled.
+  { check_unit "$verb" "$unit.service" && launch "$verb" "$unit.service"; } || fail_set_up
   systemctl --quiet enable "$unit"
   echo "serf: The service $unit runs."
 }

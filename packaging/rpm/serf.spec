@@ -41,8 +41,9 @@ if [ "$1" = 1 ]; then systemctl --quiet enable serf.service 2>/dev/null || true;
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || true
 # At the first installation, a unit of the administrator can run HashiCorp's agent.
-for unit in $(running_units serf.service 'serf@*.service'); do restart_agent "$unit"; done
-if [ "$1" = 1 ]; then start_agent; fi
+was_running=$(running_units serf.service)
+for unit in $was_running $(running_units 'serf@*.service'); do restart_agent "$unit"; done
+if [ "$1" = 1 ] && [ -z "$was_running" ]; then start_agent; fi
 
 %preun
 #AGENTS#
