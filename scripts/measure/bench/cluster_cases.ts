@@ -3,7 +3,7 @@ import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
 import { BenchCluster, CLUSTER_SIZE } from "./cluster.ts";
 import { eventually, sleep } from "../../../tests/lab/agents.ts";
-import { type Effort, figure, type Group, type Meter } from "./meter.ts";
+import { type Effort, figure, type Group } from "./meter.ts";
 
 /** Waiting time after the start of a cluster. After this time, the agents' CPU use is steady. */
 const WARM_MS = 60_000;
@@ -35,6 +35,7 @@ export const CLUSTER_GROUP: Group = {
       ratioMax: 5 / 7.2,
       enough: 5_000,
     }, [7, 1]),
+    figure("silent agent until the other 9 agents report it", "ms", { of: "peer", ratioMax: 1 }, [7, 1]),
   ],
   open: async (side, effort) => {
     const cluster = await BenchCluster.start(side);
@@ -43,7 +44,8 @@ export const CLUSTER_GROUP: Group = {
       meters: [
         { sample: () => idlePercent(cluster, effort) },
         { sample: () => queryMs(cluster) },
-        failures,
+        { sample: () => failures.sample("SIGKILL") },
+        { sample: () => failures.sample("SIGSTOP") },
       ],
       close: async () => {
         await failures.close();
@@ -77,14 +79,15 @@ async function queryMs({ agents }: BenchCluster): Promise<number> {
   return performance.now() - startMs;
 }
 
-/** Measures the milliseconds from `kill -9` of one agent until all others have logged its failure. */
-class FailureMeter implements Meter {
+/** Measures the milliseconds from a signal to one agent until all others have logged its failure. */
+class FailureMeter {
   #restarted: Promise<void> = Promise.resolve();
   #recoveredMs = 0;
 
   constructor(readonly cluster: BenchCluster) {}
 
-  async sample(): Promise<number> {
+  /** @param signal a stopped process answers nothing and closes no connection, like a host that has lost power. */
+  async sample(signal: "SIGKILL" | "SIGSTOP"): Promise<number> {
     await this.#restarted;
     await sleep(Math.max(0, this.#recoveredMs - performance.now()));
     const { agents } = this.cluster;
@@ -93,10 +96,11 @@ class FailureMeter implements Meter {
     const marks = others.map((agent) => agent.output.length);
     const report = `EventMemberFailed: ${victim.name}`;
     const startMs = performance.now();
-    await victim.kill();
+    Deno.kill(victim.pid, signal);
     const isReported = () => others.every((agent, i) => agent.output.indexOf(report, marks[i]) >= 0);
     await eventually(`all agents print ${report}`, GIVEN_UP_MS, isReported, LOOK_MS);
     const tookMs = performance.now() - startMs;
+    await victim.kill();
     // Do not wait until the agent has restarted. Another cluster is measured in the meantime.
     this.#restarted = this.cluster.startAgent(CLUSTER_SIZE - 1);
     this.#restarted.catch(() => {});
