@@ -3,7 +3,7 @@ import { joinHostPort, parseIp } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import { attempt } from "../../base/attempt.ts";
 import { listenError } from "../go_errors.ts";
-import { type AddressFamilies, PORT_TRIES, WILDCARD_V4, WILDCARD_V6 } from "./sockets.ts";
+import { type AddressFamilies, PORT_TRIES, WILDCARD_MAPPED, WILDCARD_V4, WILDCARD_V6 } from "./sockets.ts";
 import { closeQuietly } from "./stream_io.ts";
 
 export interface BoundSockets {
@@ -69,10 +69,24 @@ function tryBindDual(port: number): Deno.TcpListener | undefined {
   // This fails for example if the system has no IPv6. The caller then tries the address that the user gave.
   const dual = attempt(() => Deno.listen({ hostname: WILDCARD_V6, port }));
   if (dual === undefined) return undefined;
-  // If this call can bind the IPv4 port, `dual` accepts only IPv6, as on Windows.
+  // `dual` accepts IPv4 only if it blocks the IPv4 port. But another process can be what blocks that port.
   const v4 = attempt(() => Deno.listen({ hostname: WILDCARD_V4, port: dual.addr.port }));
-  if (v4 === undefined) return dual;
-  closeQuietly(v4);
+  if (v4 === undefined && !separatesFamilies(dual.addr.port)) return dual;
+  if (v4 !== undefined) closeQuietly(v4);
   closeQuietly(dual);
   return undefined;
+}
+
+/**
+ * True if a socket at `::` gets no IPv4: on Windows, and on Linux with `net.ipv6.bindv6only`.
+ * @param port a TCP port that this process has bound at `::`, so that the test opens no other port.
+ */
+export function separatesFamilies(port: number): boolean {
+  if (Deno.build.os === "windows") return true;
+  try {
+    closeQuietly(Deno.listen({ hostname: WILDCARD_MAPPED, port }));
+    return false;
+  } catch (error) {
+    return (error as { code?: unknown }).code === "EINVAL";
+  }
 }

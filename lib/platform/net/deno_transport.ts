@@ -1,16 +1,16 @@
 /** The gossip transport on Deno's sockets. */
 import { Address } from "../../base/address.ts";
-import { attempt } from "../../base/attempt.ts";
+import { ListenError } from "../../base/errors.ts";
 import type { Clock, FrameReader } from "../../base/ports.ts";
 import type { Channel } from "./channel.ts";
 import { connect, tcpListener } from "./deno_tcp.ts";
-import { bindSockets } from "./bind_sockets.ts";
+import { bindSockets, separatesFamilies } from "./bind_sockets.ts";
 import { datagramSocket } from "./deno_datagrams.ts";
 import type { FaultHook } from "../faults.ts";
 import type { GossipOptions } from "../platform.ts";
 import { LossWatch } from "./loss_watch.ts";
 import { pairDatagrams, pairListeners } from "./socket_pairs.ts";
-import { WILDCARD_V4, WILDCARD_V6 } from "./sockets.ts";
+import { PORT_TRIES, WILDCARD_V4, WILDCARD_V6 } from "./sockets.ts";
 import { type GossipSockets, SocketTransport } from "./socket_transport.ts";
 import { TcpChannel } from "./tcp_channel.ts";
 
@@ -56,13 +56,24 @@ interface BoundSockets {
 
 /** A wildcard means both families. If the system has no socket for both, each family that it has gets its own. */
 function openSockets(host: string, port: number, options: GossipOptions, faults: FaultHook): BoundSockets {
-  const first = openFamily(host, port, options, faults);
-  const { bound, sockets } = first;
-  if (sockets.reach === "dual" || bound.host !== WILDCARD_V4 && bound.host !== WILDCARD_V6) return first;
-  const other = attempt(() =>
-    openFamily(bound.isIpv6 ? WILDCARD_V4 : WILDCARD_V6, bound.port, options, faults)
-  );
-  if (other === undefined) return first;
+  for (let tries = 1;; tries++) {
+    const first = openFamily(host, port, options, faults);
+    const { bound, sockets } = first;
+    if (sockets.reach === "dual" || bound.host !== WILDCARD_V4 && bound.host !== WILDCARD_V6) return first;
+    try {
+      return pair(first, openFamily(bound.isIpv6 ? WILDCARD_V4 : WILDCARD_V6, bound.port, options, faults));
+    } catch (error) {
+      // As on a system with one socket for both families, a wildcard can do without IPv6, but needs the IPv4 port.
+      const isTaken = error instanceof ListenError && error.isInUse;
+      if (!(isTaken && bound.isIpv6 && separatesFamilies(bound.port))) return first;
+      sockets.listener.close();
+      sockets.datagrams.close();
+      if (port !== 0 || tries === PORT_TRIES) throw error;
+    }
+  }
+}
+
+function pair({ bound, sockets }: BoundSockets, other: BoundSockets): BoundSockets {
   const [v6, v4] = bound.isIpv6 ? [sockets, other.sockets] : [other.sockets, sockets];
   const listener = pairListeners(v6.listener, v4.listener);
   const datagrams = pairDatagrams(v6.datagrams, v4.datagrams);

@@ -59,5 +59,7 @@ export type Connect = (to: { host: string; port: number }, signal: AbortSignal) 
 /** As in Go, each of these two addresses means all IPv4 and all IPv6 addresses of this host. */
 export const WILDCARD_V4 = "0.0.0.0";
 export const WILDCARD_V6 = "::";
+/** `0.0.0.0` as an IPv6 address. Binding it fails with EINVAL where a socket at `::` gets no IPv4. */
+export const WILDCARD_MAPPED = "::ffff:0.0.0.0";
 /** Maximum number of attempts to find a port that is free for both TCP and UDP, when the system chooses the port. */
 export const PORT_TRIES = 16;

@@ -1,11 +1,20 @@
 /** Binds the gossip transport with `node:dgram`: on Node.js, and on Deno without `--unstable-net`. */
 import { Address } from "../../base/address.ts";
+import { ListenError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { FaultHook } from "../faults.ts";
 import { listenError } from "../go_errors.ts";
 import { pairDatagrams, pairListeners } from "../net/socket_pairs.ts";
 import { type GossipSockets, SocketTransport } from "../net/socket_transport.ts";
-import { type Connect, PORT_TRIES, type TcpListener, WILDCARD_V4, WILDCARD_V6 } from "../net/sockets.ts";
+import {
+  type Connect,
+  type DatagramSocket,
+  PORT_TRIES,
+  type TcpListener,
+  WILDCARD_MAPPED,
+  WILDCARD_V4,
+  WILDCARD_V6,
+} from "../net/sockets.ts";
 import type { GossipOptions } from "../platform.ts";
 import { connectTcp } from "./node_connection.ts";
 import { bindDatagrams, datagramSocket } from "./node_datagrams.ts";
@@ -39,36 +48,63 @@ export async function bindGossip(
 ): Promise<SocketTransport> {
   const wanted = Address.fromHost(host, port);
   for (let tries = 1;; tries++) {
-    const { listener, boundHost, reach } = await bindListener(wanted, tcp);
-    const bound = wanted.withPort(listener.port);
+    const bound = await bindListener(wanted, tcp);
+    const address = wanted.withPort(bound.listener.port);
     try {
-      const datagrams = datagramSocket(await bindDatagrams(boundHost, bound.port), faults);
-      const first = { listener, datagrams, reach, connect: tcp.connect };
-      const sockets = reach === "dual" ? await withIpv4(first, bound.port, tcp, faults) : first;
-      return new SocketTransport(bound, sockets, options, clock, faults, STREAMS_MAX);
+      const sockets = await completeSockets(bound, address, tcp, faults);
+      return new SocketTransport(address, sockets, options, clock, faults, STREAMS_MAX);
     } catch (error) {
-      listener.close();
-      const isTaken = (error as { code?: unknown }).code === "EADDRINUSE";
-      if (port === 0 && tries < PORT_TRIES && isTaken) continue;
-      throw listenError("udp", host, `${bound}`, error);
+      if (port === 0 && tries < PORT_TRIES && error instanceof ListenError && error.isInUse) continue;
+      throw error;
     }
   }
 }
 
-/** Adds the sockets for IPv4 that can still be bound. Usually those at `::` have taken the port for both families. */
-async function withIpv4(
-  v6: GossipSockets,
-  port: number,
+/**
+ * Binds the UDP socket for a listener, and the IPv4 sockets if those at `::` get no IPv4.
+ * @throws {ListenError} after it has closed all sockets, including the listener.
+ */
+async function completeSockets(
+  bound: BoundListener,
+  address: Address,
   tcp: Tcp,
   faults: FaultHook,
 ): Promise<GossipSockets> {
-  const listener = await tcp.listen(WILDCARD_V4, port).catch(() => undefined);
-  const udp = await bindDatagrams(WILDCARD_V4, port).catch(() => undefined);
-  return {
-    ...v6,
-    listener: listener ? pairListeners(v6.listener, listener) : v6.listener,
-    datagrams: udp ? pairDatagrams(v6.datagrams, datagramSocket(udp, faults)) : v6.datagrams,
-  };
+  const { boundHost, reach } = bound;
+  const bindUdp = async (host: string) => datagramSocket(await bindDatagrams(host, address.port), faults);
+  let listener: TcpListener = bound.listener;
+  let datagrams: DatagramSocket | undefined;
+  let network: "tcp" | "udp" = "tcp";
+  try {
+    const tcp4 = reach === "dual" && await bindIpv4((host) => tcp.listen(host, address.port));
+    if (tcp4) listener = pairListeners(listener, tcp4);
+    network = "udp";
+    datagrams = await bindUdp(boundHost);
+    const udp4 = reach === "dual" && await bindIpv4(bindUdp);
+    if (udp4) datagrams = pairDatagrams(datagrams, udp4);
+    return { listener, datagrams, reach, connect: tcp.connect };
+  } catch (error) {
+    listener.close();
+    datagrams?.close();
+    throw listenError(network, address.host, `${address}`, error);
+  }
+}
+
+/**
+ * Binds the IPv4 side of a port that is already bound at `::`. Rejects if another process has that side.
+ * @returns undefined if it cannot be bound for another reason. Usually, the socket at `::` has both families.
+ */
+async function bindIpv4<T extends { close(): void }>(
+  bind: (host: string) => Promise<T>,
+): Promise<T | undefined> {
+  try {
+    return await bind(WILDCARD_V4);
+  } catch (error) {
+    if ((error as { code?: unknown }).code !== "EADDRINUSE") return undefined;
+    const code = await bind(WILDCARD_MAPPED).then((socket) => socket.close(), (failure) => failure.code);
+    if (code === "EINVAL") throw error;
+    return undefined;
+  }
 }
 
 /** A TCP listener, the host that it is actually bound to, and the address families that it accepts. */
