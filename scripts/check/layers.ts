@@ -85,6 +85,10 @@ const BANNED_IN_CORE: readonly (readonly [RegExp, string])[] = [
 
 const BANNED_EVERYWHERE: readonly (readonly [RegExp, string])[] = [
   [/\blocaleCompare\b|\bIntl\b|\btoLocale/, "costs 10 ms at start-up: compare with < and >"],
+  [
+    /\.(?:[gs]et(?:FullYear|Month|Date|Day|Hours|Minutes)|to(?:Date|Time)String)\(/,
+    "Date can have the wrong time zone: use lib/support/local_time.ts",
+  ],
   [/\bas any\b/, "use the real type"],
 ];
 

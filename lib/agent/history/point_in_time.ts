@@ -1,5 +1,6 @@
 /** Reads points in time and periods, as people write them. */
 import { parseGoDuration } from "../../base/go_duration.ts";
+import { localDate, wallMsOf } from "../../support/local_time.ts";
 
 /** A day, a time of the day, or both. The date can have slashes, as in the agent's log. */
 const LOCAL =
@@ -37,8 +38,7 @@ export function periodOf(
     Number.isNaN(ageOf(until!.trim()));
   const beginMs = pointInTime(since, isBeginOpen ? endMs : nowMs);
   if (isEndOpen && !Number.isNaN(beginMs) && Number.isNaN(ageOf(since.trim()))) {
-    const nextDay = new Date(beginMs);
-    endMs = pointInTime(until!, nextDay.setDate(nextDay.getDate() + 1));
+    endMs = pointInTime(until!, wallMsOf(localDate(beginMs).getTime() + DAY_MS));
   }
   return { beginMs, endMs: Math.min(endMs, nowMs) };
 }
@@ -63,15 +63,13 @@ function localTime(text: string, nowMs: number): number | undefined {
   const [hour, minute, second] = match.slice(5).map((part) => Number(part ?? 0)) as [number, number, number];
   if (hour > 23 || minute > 59 || second > 59) return NaN;
   if (!Number.isNaN(year)) {
-    // The date is checked at noon, because a change of the clocks can move another time to the next day.
-    const noon = new Date(year, month - 1, day, 12);
-    const isReal = noon.getMonth() === month - 1 && noon.getDate() === day;
-    return isReal ? new Date(year, month - 1, day, hour, minute, second).getTime() : NaN;
+    const date = new Date(Date.UTC(year, month - 1, day, hour, minute, second));
+    const isReal = date.getUTCMonth() === month - 1 && date.getUTCDate() === day;
+    return isReal ? wallMsOf(date.getTime()) : NaN;
   }
-  const now = new Date(nowMs);
+  const todayMs = localDate(nowMs).setUTCHours(hour, minute, second, 0);
   const word = match[4]?.toLowerCase();
-  const daysAgo = (days: number) =>
-    new Date(now.getFullYear(), now.getMonth(), now.getDate() - days, hour, minute, second).getTime();
+  const daysAgo = (days: number) => wallMsOf(todayMs - days * DAY_MS);
   return daysAgo(word === "yesterday" || word === undefined && daysAgo(0) > nowMs ? 1 : 0);
 }
 

@@ -1,5 +1,6 @@
 /** The format of log lines, and the names of the levels. See interfaces.md 2.6 and 2.7. */
 import { LogLevel } from "../../base/ports.ts";
+import { localTimeText } from "../../support/local_time.ts";
 
 /** The names of the log levels. The index is the level. */
 export const LOG_LEVEL_NAMES = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"] as const;
@@ -44,10 +45,4 @@ function formatStamp(wallMs: number): string {
     stamp = localTimeText(second * 1_000).slice(0, 19).replaceAll("-", "/").replace("T", " ");
   }
   return stamp;
-}
-
-/** Returns the local time as in ISO 8601: `2026-11-23T03:44:02.120`. */
-export function localTimeText(wallMs: number): string {
-  const offsetMs = new Date(wallMs).getTimezoneOffset() * 60_000;
-  return new Date(wallMs - offsetMs).toISOString().slice(0, -1);
 }

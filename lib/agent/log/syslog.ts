@@ -3,6 +3,7 @@ import { type Clock, LogLevel } from "../../base/ports.ts";
 import type { DatagramSender, Platform } from "../../platform/platform.ts";
 import { encodeText } from "../../wire/text.ts";
 import { ConfigError } from "../../support/config_error.ts";
+import { localDate } from "../../support/local_time.ts";
 import { waitAtMost } from "../../support/timing.ts";
 
 /** The possible paths of the syslog daemon's socket. */
@@ -97,6 +98,7 @@ export function facilityNumber(facility: string): number {
 
 /** Returns a local time such as `Nov  3 04:04:17`. */
 function stampText(wallMs: number): string {
-  const date = new Date(wallMs);
-  return `${date.toDateString().slice(4, 10).replace(" 0", "  ")} ${date.toTimeString().slice(0, 8)}`;
+  // The text has the form `Tue, 03 Nov 2026 04:04:17 GMT`.
+  const [, day, month, , time] = localDate(wallMs).toUTCString().split(" ");
+  return `${month} ${day!.replace(/^0/, " ")} ${time}`;
 }

@@ -2,7 +2,7 @@
 import type { CollectedKind, Metric } from "../../base/metrics.ts";
 import type { Clock } from "../../base/ports.ts";
 import { printableLine } from "../../base/printable.ts";
-import { localTimeText } from "../log/log_format.ts";
+import { localTimeText, utcOffsetMs } from "../../support/local_time.ts";
 
 /** The length of the intervals in which metrics are collected. */
 const INTERVAL_MS = 10_000;
@@ -231,6 +231,8 @@ function withoutSpaces(name: string): string {
  */
 function goTime(wallMs: number): string {
   const time = localTimeText(wallMs).replace("T", " ").replace(/\.?0+$/, "");
-  const zone = new Date(wallMs).toTimeString().slice(12, 17);
+  const offsetMs = utcOffsetMs(wallMs);
+  const digits = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16).replace(":", "");
+  const zone = `${offsetMs < 0 ? "-" : "+"}${digits}`;
   return `${time} ${zone} ${zone === "+0000" ? "UTC" : zone}`;
 }

@@ -1,8 +1,8 @@
 /** Formats the output of `serf history`. */
 import type { ClusterHistory } from "../../health/history/schema.ts";
-import { localTimeText } from "../../agent/log/log_format.ts";
 import { tellHistory } from "../../health/history/story.ts";
 import { listNames } from "../../health/text.ts";
+import { localTimeText } from "../../support/local_time.ts";
 import { type Paint, wrapText } from "../paint.ts";
 
 /** A witness is not named if its history begins less than this time too late. */

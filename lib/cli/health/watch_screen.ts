@@ -5,6 +5,7 @@ import { filterMembers } from "../../health/member_filter.ts";
 import type { AgentReport } from "../../health/report.ts";
 import { listNames } from "../../health/text.ts";
 import type { TerminalSize } from "../../platform/platform.ts";
+import { localTimeText } from "../../support/local_time.ts";
 import { fit, type Paint, wrapText } from "../paint.ts";
 import { statusTable, summaryLines, worstServiceLines } from "./status_text.ts";
 
@@ -169,7 +170,5 @@ function findingLines(
 
 /** A time of the day, such as `01:42:10`. */
 function clockText(ms: number): string {
-  const date = new Date(ms);
-  return [date.getHours(), date.getMinutes(), date.getSeconds()].map((part) => String(part).padStart(2, "0"))
-    .join(":");
+  return localTimeText(ms).slice(11, 19);
 }

@@ -1,6 +1,7 @@
 /**
  * Calls the C library of Linux, where Deno has no function: for the process's limit of open files, the
- * receive buffer of a UDP socket, the system's monotonic clock, free memory, the lock of a file, and a thread that waits. Only ignored_signals.ts also calls it.
+ * receive buffer of a UDP socket, the system's monotonic clock and time zone, free memory, the lock of a file, and a
+ * thread that waits. Only ignored_signals.ts also calls it.
  *
  * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
  * then runs with the values that the system gave it.
@@ -17,6 +18,7 @@ const FUNCTIONS = {
   getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
   clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },
+  localtime_r: { parameters: ["buffer", "buffer"], result: "pointer" },
   open: { parameters: ["buffer", "i32"], result: "i32" },
   flock: { parameters: ["i32", "i32"], result: "i32" },
   close: { parameters: ["i32"], result: "i32" },
@@ -41,6 +43,9 @@ const SOCK_DGRAM = 2;
 /** The index of the number of lost packets in the values of SO_MEMINFO, and the number of these values. */
 const MEMINFO_DROPS = 8;
 const MEMINFO_VALUES = 9;
+/** The size of `struct tm`, and the position of `tm_gmtoff` in it, in words of 8 bytes. */
+const TM_WORDS = 7;
+const TM_GMTOFF = 5;
 
 /** The size of the longest socket address: a port and an IPv6 address, with the fields around them. */
 const SOCKET_ADDRESS_BYTES = 28;
@@ -53,9 +58,11 @@ let kept: Library | undefined;
 /**
  * Opens the C library once for the whole process, because Deno compiles a wrapper for each function every time, which
  * takes about 2 ms. A library must not call this: Deno would report a leak in the tests of its users.
+ * @returns false if the C library cannot be opened.
  */
-export function keepLibraryOpen(): void {
+export function keepLibraryOpen(): boolean {
   kept = open();
+  return kept !== undefined;
 }
 
 function close(library: Library | undefined): void {
@@ -125,6 +132,15 @@ export function systemMonotonicUs(): number | undefined {
     const time = new BigInt64Array(2);
     if (getTime(CLOCK_MONOTONIC, time) !== 0) return undefined;
     return Number(time[0]! * 1_000_000n + time[1]! / 1_000n);
+  });
+}
+
+/** How far local time is ahead of UTC at a Unix time. The C library reads the time zone only once. */
+export function utcOffsetSeconds(unixSeconds: number): number | undefined {
+  return withLibrary(({ localtime_r: localTime }) => {
+    const fields = new BigInt64Array(TM_WORDS);
+    if (localTime(BigInt64Array.of(BigInt(unixSeconds)), fields) === null) return undefined;
+    return Number(fields[TM_GMTOFF]);
   });
 }
 

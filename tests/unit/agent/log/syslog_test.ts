@@ -4,6 +4,7 @@ import { AgentLogger } from "../../../../lib/agent/log/agent_logger.ts";
 import { Syslog } from "../../../../lib/agent/log/syslog.ts";
 import { LogLevel } from "../../../../lib/base/ports.ts";
 import { createPlatform } from "../../../../lib/platform/deno_platform.ts";
+import { useTimeZone } from "../../../../lib/support/local_time.ts";
 import { FakePlatform, inTime } from "../fake_platform.ts";
 
 function create() {
@@ -37,6 +38,19 @@ Deno.test("Syslog.log() writes facility, severity, tag and process ID", async ()
   await syslog.close();
   syslog.log(LogLevel.info, "after the end");
   equal(received.length, 5);
+});
+
+Deno.test("Syslog.log() writes the local time, and pads the day with a space", async () => {
+  const { platform, received } = create();
+  const syslog = await Syslog.open("local3", platform);
+  platform.clock.wallMs = () => Date.parse("2026-11-02T22:34:17Z");
+  useTimeZone(() => 5.5 * 3_600_000);
+  try {
+    syslog.log(LogLevel.info, "a");
+  } finally {
+    useTimeZone(undefined);
+  }
+  deepEqual(received, ["<157>Nov  3 04:04:17 serf[77]: a\n"]);
 });
 
 Deno.test("Syslog.open() accepts the standard facilities, and rejects others with the cause", async () => {

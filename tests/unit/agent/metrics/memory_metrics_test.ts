@@ -1,6 +1,7 @@
 /** The expected lines are those of HashiCorp's agent 0.9.4. */
 import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { MemoryMetrics } from "../../../../lib/agent/metrics/memory_metrics.ts";
+import { useTimeZone } from "../../../../lib/support/local_time.ts";
 
 /** A clock that only the test advances. It starts at the start of an interval. */
 class StillClock {
@@ -130,4 +131,18 @@ Deno.test("MemoryMetrics.named(): values of a frequent name are added to the rig
   const counts = [...metrics.dump().matchAll(/Count: (\d+) /g)].map((found) => Number(found[1]));
   equal(counts.length, 5);
   for (const count of counts) ok(count >= 85 && count <= 115, `${count} of about 100`);
+});
+
+Deno.test("MemoryMetrics.dump() prints the offset of the time zone", () => {
+  const { clock, metrics } = create();
+  metrics.gauge("a", 1);
+  clock.ms = 10_000;
+  try {
+    for (const [hours, text] of [[-3.5, "-0330 -0330"], [0, "+0000 UTC"], [13, "+1300 +1300"]] as const) {
+      useTimeZone(() => hours * 3_600_000);
+      equal(/^\[\S+ \S+ (.*?)\]/.exec(metrics.dump())![1], text);
+    }
+  } finally {
+    useTimeZone(undefined);
+  }
 });

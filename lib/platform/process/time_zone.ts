@@ -1,0 +1,30 @@
+/**
+ * The host's time zone, as `date` sees it.
+ *
+ * The runtime does not read time zone files. It guesses a zone's name from `TZ` or from the link `/etc/localtime`, and
+ * looks it up in its own tables. That goes wrong for a mounted or copied file, and for most rules in `TZ`. The C library
+ * reads both, but it knows no names without tzdata. So the runtime decides only if there is neither a file nor a rule.
+ */
+import { attempt } from "../../base/attempt.ts";
+import { keepLibraryOpen, utcOffsetSeconds } from "./c_library.ts";
+
+/** The start of a POSIX rule, such as `CET-1CEST,M3.5.0,M10.5.0/3` or `<+0545>-5:45`. */
+const POSIX_RULE = /^(?:[A-Za-z]{3,}|<[^>]+>)[+-]?\d/;
+
+/** Decided at the first use, because most commands print no local time. */
+let usesLibrary: boolean | undefined;
+
+/** A `TimeZone` (lib/support/local_time.ts). It keeps the C library open, so a library must not call it. */
+export function hostTimeZone(wallMs: number): number | undefined {
+  usesLibrary ??= hasFileOrRule() && keepLibraryOpen();
+  if (!usesLibrary || !Number.isFinite(wallMs)) return undefined;
+  const seconds = utcOffsetSeconds(Math.floor(wallMs / 1_000));
+  return seconds === undefined ? undefined : seconds * 1_000;
+}
+
+/** Looks for the zone where tzset(3) does. */
+function hasFileOrRule(): boolean {
+  const zone = Deno.env.get("TZ")?.replace(/^:/, "") ?? "/etc/localtime";
+  const path = zone.startsWith("/") ? zone : `${Deno.env.get("TZDIR") || "/usr/share/zoneinfo"}/${zone}`;
+  return POSIX_RULE.test(zone) || attempt(() => Deno.statSync(path).isFile) === true;
+}
