@@ -1,11 +1,12 @@
 /** The program `serf`, with all commands. The executable has entries of its own: scripts/build/executable/entries. */
 import { runCli } from "./lib/cli/all_commands.ts";
 import { createPlatform } from "./lib/platform/deno_platform.ts";
-import { shareOneArena } from "./lib/platform/process/c_library.ts";
+import { keepLibraryOpen, shareOneArena } from "./lib/platform/process/c_library.ts";
 import { runProgram } from "./lib/platform/process/run_program.ts";
 import { hostTimeZone } from "./lib/platform/process/time_zone.ts";
 import { useTimeZone } from "./lib/support/local_time.ts";
 
+keepLibraryOpen();
 shareOneArena();
 useTimeZone(hostTimeZone);
 const platform = createPlatform();

@@ -43,7 +43,8 @@ export function createPlatform(): Platform {
     listenUnix: async (path, mode) => (await import("./net/unix_stream.ts")).listenUnix(path, mode),
     runScript: async (script, options) =>
       (await import("./process/deno_process.ts")).runScript(script, options),
-    openDatagrams: async (host, port) => (await import("./net/datagram_sender.ts")).openDatagrams(host, port),
+    openDatagrams: async (hosts, port) =>
+      (await import("./net/datagram_sender.ts")).openDatagrams(hosts, port),
     openUnixDatagrams: async (path) => (await import("./net/datagram_sender.ts")).openUnixDatagrams(path),
     readDashboard: async () => (await import("./files/dashboard_file.ts")).readDashboard(),
     filePorts: async () => (await import("./files/deno_file_ports.ts")).FILE_PORTS,

@@ -182,7 +182,7 @@ export interface ScriptResult {
   readonly cutOff?: string | undefined;
 }
 
-/** Sends datagrams to one address. */
+/** Sends datagrams to one server. */
 export interface DatagramSender {
   /** Queues a datagram. Losses and errors are not reported. `bytes` must not change until the datagram is sent. */
   send(bytes: Uint8Array): void;
@@ -349,10 +349,11 @@ export interface Platform {
   runScript(script: string, options: ScriptOptions): Promise<ScriptResult>;
   /**
    * Opens a socket that sends to a UDP port.
-   * @param host an IP literal.
+   * @param hosts IP literals, at least one. Each datagram reaches at most one of them: the first, or on Linux the next one
+   *   after a refusal.
    * @throws {TransportError} when no socket can be opened.
    */
-  openDatagrams(host: string, port: number): Promise<DatagramSender>;
+  openDatagrams(hosts: readonly string[], port: number): Promise<DatagramSender>;
   /** Connects to a Unix socket, to send datagrams. @throws {TransportError} when nothing listens at `path`. */
   openUnixDatagrams(path: string): Promise<DatagramSender>;
   /**

@@ -47,7 +47,8 @@ class DatagramTarget implements MetricTarget {
   readonly #host: string;
   readonly #port: number;
   readonly #platform: Platform;
-  #ip = "";
+  /** The addresses of the current socket, the preferred one first. */
+  #ips: readonly string[] = [];
   #socket: DatagramSender | undefined;
   #resolvedMs = 0;
   #isClosed = false;
@@ -59,15 +60,20 @@ class DatagramTarget implements MetricTarget {
     this.#platform = platform;
   }
 
-  /** Resolves the host name, and opens a socket if the address has changed. */
+  /**
+   * Resolves the host name, and opens a socket unless the only address is unchanged. With several addresses, the new
+   * socket returns to the preferred one: the old socket may have failed over to an address that silently drops datagrams.
+   */
   async connect(): Promise<void> {
     this.#resolvedMs = this.#platform.clock.nowMs();
-    const ips = await this.#platform.resolveHost(this.#host);
-    if (ips.includes(this.#ip)) return;
-    const socket = await this.#platform.openDatagrams(ips[0]!, this.#port);
+    const found = await this.#platform.resolveHost(this.#host);
+    // The order can differ at each resolution, but the metrics should stay with one server.
+    const ips = [...new Set([...this.#ips.filter((ip) => found.includes(ip)), ...found])];
+    if (ips.length === 1 && this.#ips.length === 1 && ips[0] === this.#ips[0]) return;
+    const socket = await this.#platform.openDatagrams(ips, this.#port);
     if (this.#isClosed) return socket.close();
     this.#release();
-    this.#ip = ips[0]!;
+    this.#ips = ips;
     this.#socket = socket;
   }
 

@@ -1,9 +1,11 @@
-/** Sends datagrams to one address, for metrics and system logs. Lost datagrams are not reported. */
+/** Sends datagrams to one server, for metrics and system logs. Lost datagrams are not reported. */
 import { joinHostPort } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { systemErrorText } from "../go_errors.ts";
 import { TransportError } from "../../base/errors.ts";
 import type { DatagramSender } from "../platform.ts";
+import { hasLibrary } from "../process/c_library.ts";
+import { FailoverSocket } from "./failover_socket.ts";
 import { closeQuietly, writeAll } from "./stream_io.ts";
 
 /** Maximum number of queued datagrams; more are dropped. */
@@ -91,8 +93,14 @@ class StreamSocket implements MessageSocket {
   }
 }
 
-/** Opens a socket that sends to a UDP port. @param host an IP literal. @throws {TransportError} if this fails. */
-export function openDatagrams(host: string, port: number): DatagramSender {
+/**
+ * Opens a socket that sends to a UDP port.
+ * @param hosts IP literals, at least one. Without the C library, only the first is used.
+ * @throws {TransportError} if this fails.
+ */
+export function openDatagrams(hosts: readonly string[], port: number): DatagramSender {
+  if (hosts.length > 1 && hasLibrary()) return new QueuedSender(new FailoverSocket(hosts, port));
+  const host = hosts[0]!;
   const hostname = host.includes(":") ? "::" : "0.0.0.0";
   try {
     const socket = Deno.listenDatagram({ transport: "udp", hostname, port: 0 });

@@ -1,7 +1,7 @@
 /**
  * Calls the C library of Linux, where Deno has no function: for the process's limit of open files, the
- * receive buffer of a UDP socket, the system's monotonic clock and time zone, free memory, the lock of a file, and a
- * thread that waits. Only ignored_signals.ts also calls it.
+ * receive buffer of a UDP socket, connected UDP sockets, the system's monotonic clock and time zone, free memory, the
+ * lock of a file, and a thread that waits. Only ignored_signals.ts also calls it.
  *
  * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
  * then runs with the values that the system gave it.
@@ -14,6 +14,9 @@ import { C_LIBRARIES } from "./c_library_paths.ts";
 
 const FUNCTIONS = {
   prlimit: { parameters: ["i32", "i32", "buffer", "buffer"], result: "i32" },
+  socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
+  connect: { parameters: ["i32", "buffer", "u32"], result: "i32" },
+  send: { parameters: ["i32", "buffer", "usize", "i32"], result: "isize" },
   getsockname: { parameters: ["i32", "buffer", "buffer"], result: "i32" },
   getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
@@ -29,6 +32,8 @@ const FUNCTIONS = {
 type Library = Deno.DynamicLibrary<typeof FUNCTIONS>;
 
 // Constants of Linux on x86-64 and ARM64.
+const AF_INET = 2;
+const AF_INET6 = 10;
 const CLOCK_MONOTONIC = 1;
 const LOCK_EX = 2;
 const LOCK_NB = 4;
@@ -37,9 +42,12 @@ const O_RDONLY = 0;
 const RLIMIT_NOFILE = 7;
 const SOL_SOCKET = 1;
 const SO_TYPE = 3;
+const SO_ERROR = 4;
 const SO_RCVBUF = 8;
 const SO_MEMINFO = 55;
 const SOCK_DGRAM = 2;
+const SOCK_NONBLOCK = 0x800;
+const SOCK_CLOEXEC = 0x80000;
 /** The index of the number of lost packets in the values of SO_MEMINFO, and the number of these values. */
 const MEMINFO_DROPS = 8;
 const MEMINFO_VALUES = 9;
@@ -173,6 +181,45 @@ export async function occupyThread(): Promise<void> {
   const library = open();
   // `pause` returns when its thread receives a signal.
   while (library !== undefined) await library.symbols.pause();
+}
+
+/** True if this process can call the C library. */
+export function hasLibrary(): boolean {
+  return withLibrary(() => true) ?? false;
+}
+
+/** A UDP socket with one peer. Unlike Deno's sockets, it learns when the peer's host refuses a datagram. */
+export interface ConnectedUdp {
+  /** @returns false if `bytes` was not sent, for example because an earlier datagram was refused. */
+  send(bytes: Uint8Array): boolean;
+  /** True if a datagram was refused since the last call of either method. */
+  wasRefused(): boolean;
+  /** Call it once, and no other method afterwards. */
+  close(): void;
+}
+
+/** @param host an IP literal. @returns undefined if there is no socket, or no route to `host`. */
+export function connectUdp(host: string, port: number): ConnectedUdp | undefined {
+  const library = open();
+  if (library === undefined) return undefined;
+  const { symbols } = library;
+  const ip = parseIp(host)!;
+  const family = ip.length === 4 ? AF_INET : AF_INET6;
+  const name = new Uint8Array(SOCKET_ADDRESS_BYTES);
+  name.set([family, 0, port >> 8, port & 0xff]);
+  name.set(ip, ip.length === 4 ? 4 : 8);
+  const descriptor = symbols.socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const socket: ConnectedUdp = {
+    send: (bytes) => symbols.send(descriptor, bytes as Uint8Array<ArrayBuffer>, BigInt(bytes.length), 0) >= 0,
+    wasRefused: () => readOption(symbols, descriptor, SO_ERROR, 1)[0] !== 0,
+    close() {
+      symbols.close(descriptor);
+      close(library);
+    },
+  };
+  if (symbols.connect(descriptor, name, name.length) === 0) return socket;
+  socket.close();
+  return undefined;
 }
 
 /** The memory in which the system keeps the packets that a UDP socket has not read yet. */

@@ -307,8 +307,9 @@ export class FakePlatform implements Platform {
   /** The datagrams that were sent to each `host:port` or path. A destination exists if the test adds it here. */
   readonly datagrams = new Map<string, string[]>();
 
-  openDatagrams(host: string, port: number): Promise<DatagramSender> {
-    return this.openUnixDatagrams(joinHostPort(host, port));
+  openDatagrams(hosts: readonly string[], port: number): Promise<DatagramSender> {
+    const addresses = hosts.map((host) => joinHostPort(host, port));
+    return this.openUnixDatagrams(addresses.find((address) => this.datagrams.has(address)) ?? addresses[0]!);
   }
 
   openUnixDatagrams(path: string): Promise<DatagramSender> {

@@ -27,3 +27,17 @@ Deno.test("statsd: the host name is resolved again every minute, because the ser
   target.close();
   deepEqual(received, [["a", "b", "c"], [], ["d", "e"]]);
 });
+
+Deno.test("statsd: metrics return to the first address within a minute after its server is back", async () => {
+  const platform = new FakePlatform({ hosts: { stats: ["fd00::1", "10.0.0.1"] } });
+  const [v6, v4]: string[][] = [[], []];
+  platform.datagrams.set("10.0.0.1:8125", v4);
+  const target = await statsd("stats:8125", platform).open();
+  platform.datagrams.set("[fd00::1]:8125", v6);
+  for (const text of ["a", "b", "c"]) {
+    target.send(new TextEncoder().encode(text));
+    await pass(platform, 61_000);
+  }
+  target.close();
+  deepEqual([v4, v6], [["a", "b"], ["c"]]);
+});

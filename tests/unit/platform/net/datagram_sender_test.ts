@@ -1,4 +1,5 @@
 import { equal, rejects } from "../../../support/assert.ts";
+import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 import { openDatagrams, openUnixDatagrams } from "../../../../lib/platform/net/datagram_sender.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
@@ -6,7 +7,7 @@ const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
 Deno.test("openDatagrams() sends to a UDP port, and ignores a missing receiver", async () => {
   const receiver = Deno.listenDatagram({ transport: "udp", hostname: "127.0.105.1", port: 0 });
-  const sender = openDatagrams("127.0.105.1", (receiver.addr as Deno.NetAddr).port);
+  const sender = openDatagrams(["127.0.105.1"], (receiver.addr as Deno.NetAddr).port);
   sender.send(encode("a:1.000000|c\n"));
   equal(decode((await receiver.receive())[0]), "a:1.000000|c\n");
   receiver.close();
@@ -14,6 +15,36 @@ Deno.test("openDatagrams() sends to a UDP port, and ignores a missing receiver",
   sender.close();
   sender.close();
   sender.send(encode("after the end"));
+});
+
+Deno.test({
+  name: "openDatagrams() moves on from an address that refuses datagrams, and repeats none that arrived",
+  ignore: Deno.build.os !== "linux",
+  fn: async () => {
+    const [first, second] = ["127.0.105.2", "127.0.105.3"];
+    const listen = (hostname: string) => Deno.listenDatagram({ transport: "udp", hostname, port: 18125 });
+    const next = async (receiver: Deno.DatagramConn) => decode((await receiver.receive())[0]);
+    const sender = openDatagrams([first, second], 18125);
+    const send = (...texts: string[]) => {
+      for (const text of texts) sender.send(encode(text));
+      return sender.drained();
+    };
+    await send("nobody listens yet");
+    const late = listen(second);
+    await send("a", "b");
+    const other = listen(first);
+    await send("c");
+    for (const text of ["a", "b", "c"]) equal(await next(late), text);
+    late.close();
+    let received: string | undefined;
+    void next(other).then((text) => received = text);
+    // The refusal of one datagram shows only when the next one is sent.
+    await eventually("the sender moves on", PATIENCE_MS, () => send("d").then(() => received !== undefined));
+    equal(received, "d");
+    other.close();
+    sender.close();
+    sender.close();
+  },
 });
 
 Deno.test("openUnixDatagrams() sends to a Unix socket, and does not leave a file", async () => {
