@@ -1,5 +1,5 @@
 /** Sends datagrams to a server that has several addresses, such as `localhost`, but may listen on only one of them. */
-import { type ConnectedUdp, connectUdp } from "../process/c_library.ts";
+import { type ConnectedUdp, connectUdp } from "../process/c_sockets.ts";
 import { pause } from "../waiting.ts";
 
 /** The maximum number of addresses. It bounds the work for each datagram while the server is down. */

@@ -2,7 +2,7 @@
  * Enlarges the receive buffer of the gossip socket. If the system's setting does not allow the wanted size, also detects
  * that the system dropped packets because the buffer was full.
  */
-import { ReceiveBuffer } from "../process/c_library.ts";
+import { ReceiveBuffer } from "../process/c_sockets.ts";
 import type { GossipOptions } from "../platform.ts";
 
 /**

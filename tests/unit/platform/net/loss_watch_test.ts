@@ -1,5 +1,5 @@
 import { equal, ok } from "../../../support/assert.ts";
-import { ReceiveBuffer } from "../../../../lib/platform/process/c_library.ts";
+import { ReceiveBuffer } from "../../../../lib/platform/process/c_sockets.ts";
 import { SystemClock } from "../../../../lib/platform/system_clock.ts";
 import { DenoTransport } from "../../../../lib/platform/net/deno_transport.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
