@@ -42,6 +42,7 @@ async function readBytes(conn: StreamConnection, count: number): Promise<Uint8Ar
 class FakeConn {
   readonly writes: number[][] = [];
   readonly remoteAddr = { transport: "tcp", hostname: "::ffff:10.0.0.1", port: 77 };
+  readonly localAddr = { transport: "tcp", hostname: "::ffff:10.0.0.2", port: 7373 };
   failing = false;
   closed = false;
   constructor(readonly bytesPerWrite = Infinity) {}
