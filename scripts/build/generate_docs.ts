@@ -1,5 +1,5 @@
 /**
- * Generates the manual page, the shell completions and docs/configuration.md from the tables of commands and
+ * Generates the manual page, the shell completions, docs/commands.md and docs/configuration.md from the tables of commands and
  * options.
  *
  * ```

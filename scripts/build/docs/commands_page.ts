@@ -1,0 +1,90 @@
+/** Generates docs/commands.md from the help of the commands. */
+import { COMMAND_GROUPS } from "../../../lib/cli/command_table.ts";
+import type { FlagSpec } from "../../../lib/cli/flags.ts";
+import { type CommandDoc, GENERATED } from "./command_docs.ts";
+
+/** A flag that at least this many commands have, with the same help, is described only once. */
+const SHARED_BY_MIN = 4;
+
+const INTRODUCTION = `# Commands
+
+This page lists every command and its flags. \`serf help\` and \`serf COMMAND -h\` print the same text.
+
+Flags start with one or two dashes. A value follows an equals sign, or is the next argument. Durations are written as
+\`500ms\`, \`10s\` or \`1h30m\`. The [interface reference](reference/interfaces.md) has the exit codes and output formats.`;
+
+const AGENT_FLAGS =
+  "[Configuration](configuration.md) describes all flags of `serf agent`, together with the " +
+  "options in config files.";
+
+/** @returns the text of docs/commands.md. */
+export function commandsPage(commands: readonly CommandDoc[]): string {
+  const shared = sharedFlags(commands);
+  const groups = Object.entries(COMMAND_GROUPS).map(([title, names]) => ({
+    title,
+    docs: names.map((name) => commands.find(({ spec }) => spec.name === name)!),
+  }));
+  const overview = groups.flatMap(({ docs }) => docs).map(({ spec: { name }, synopsis }) =>
+    [`[\`serf ${name}\`](#serf-${name})`, markdown(synopsis)] as const
+  );
+  return [
+    `<!-- ${GENERATED} -->`,
+    INTRODUCTION,
+    table(["Command", "What it does"], overview),
+    "## Shared flags",
+    "Many commands accept these flags. Each command's section says which of them it takes.",
+    flagTable(shared),
+    ...groups.flatMap(({ title, docs }) => [`## ${title}`, ...docs.flatMap((doc) => section(doc, shared))]),
+  ].join("\n\n") + "\n";
+}
+
+function isSame(a: FlagSpec, b: FlagSpec): boolean {
+  return a.name === b.name && a.hint === b.hint && a.about === b.about;
+}
+
+function sharedFlags(commands: readonly CommandDoc[]): FlagSpec[] {
+  const all = commands.flatMap(({ spec }) => spec.flags);
+  return all.filter((flag, index) =>
+    all.findIndex((other) => isSame(flag, other)) === index &&
+    all.filter((other) => isSame(flag, other)).length >= SHARED_BY_MIN
+  );
+}
+
+/** @returns the paragraphs about one command. */
+function section({ synopsis, spec }: CommandDoc, shared: readonly FlagSpec[]): string[] {
+  const head = [
+    `### serf ${spec.name}`,
+    `Usage: \`${`serf ${spec.name} ${spec.args}`.trimEnd()}\``,
+    ...(spec.about.length > 0 ? spec.about : [`${synopsis}.`]).map(markdown),
+  ];
+  if (spec.name === "agent") return [...head, AGENT_FLAGS];
+  const common = spec.flags.filter((flag) => shared.some((other) => isSame(flag, other)));
+  const own = spec.flags.filter((flag) => !common.includes(flag));
+  const names = common.map(({ name }) => `\`-${name}\``).join(", ");
+  return [
+    ...head,
+    ...own.length > 0 ? [flagTable(own)] : [],
+    ...common.length > 0 ? [`[Shared flags](#shared-flags): ${names}.`] : [],
+  ];
+}
+
+function flagTable(flags: readonly FlagSpec[]): string {
+  return table(
+    ["Flag", "Description"],
+    flags.map(({ name, hint, about }) => [`\`-${name}${hint}\``, markdown(about)]),
+  );
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]) =>
+    `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+  return [head, head.map(() => "---"), ...rows].map(line).join("\n");
+}
+
+/** Help texts put code in single quotes. Those parts and the names of flags become code, and the rest stays plain text. */
+function markdown(text: string): string {
+  return text.replace(
+    /(?<!\w)'([^']+)'(?!\w)|(?<![\w/=-])(--?[a-z][\w-]*(?:=[\w/-]+)?)|([<*[\\`])/g,
+    (_, quoted, flag, special) => special === undefined ? `\`${quoted ?? flag}\`` : `\\${special}`,
+  );
+}
