@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs or upgrades Serf @VERSION@. See docs/service.md.
+# Installs or upgrades Serf @VERSION@. See docs/install.md.
 #
 #     install.sh [--replace] [FLAGS OF serf init]
 #

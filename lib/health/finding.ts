@@ -15,7 +15,7 @@ import type { SurveyedDeployment } from "./causes/surveyed.ts";
 import { type AgentReport, LINK_TEST, TIME } from "./report.ts";
 
 /**
- * The codes of all findings. docs/troubleshooting.md describes them. Do not change a code, because monitoring systems can
+ * The codes of all findings. docs/reference/findings.md describes them. Do not change a code, because monitoring systems can
  * depend on it.
  */
 export const FINDING_CODES = [

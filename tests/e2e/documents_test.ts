@@ -14,9 +14,9 @@ import { ok } from "../support/assert.ts";
 /** The number of chapters that run at the same time. */
 const PARALLEL = 4;
 const LIMIT_MS = 120_000;
-/** Commands that run until the end of the chapter, and what they print when they are ready. */
+/** Commands that run in the foreground until the end of the chapter, and what they print when they are ready. */
 const RUNNING: readonly (readonly [command: RegExp, ready: string])[] = [
-  [/^serf agent /m, "Log data will now stream in"],
+  [/^serf agent (?!.*&$)/m, "Log data will now stream in"],
   [/^serf ui/m, "Dashboard: "],
 ];
 

@@ -1,4 +1,4 @@
-/** Tests the promise of docs/event-rules.md with seven agents: through cuts, bursts, partitions and restarts. */
+/** Tests the promise of docs/reference/event-rules.md with seven agents: through cuts, bursts, partitions and restarts. */
 import { deepEqual, equal } from "../support/assert.ts";
 import { EventTap } from "../support/event_tap.ts";
 import { eventually, sleep } from "../lab/agents.ts";

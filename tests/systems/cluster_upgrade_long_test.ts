@@ -1,4 +1,4 @@
-/** A cluster of 1.6.0 with an application replaces its own agents with the recipe of docs/deploy.md, and goes back. */
+/** A cluster of 1.6.0 with an application replaces its own agents with the recipe of docs/maintenance.md, and goes back. */
 import { RELEASE } from "../../lib/version.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";

@@ -56,7 +56,7 @@ Deno.test({
         match(await container.run("serf members"), /role=web/);
       });
       await test.step("the manual's `serf init` writes all that the next container needs into the volume", async () => {
-        const [, init] = /^docker run --rm .* (serf init .*)$/m.exec(await readDocument("docs/service.md"))!;
+        const [, init] = /^docker run --rm .* (serf init .*)$/m.exec(await readDocument("docs/install.md"))!;
         await Deno.writeTextFile(`${configuration}/serf.json`, "{}");
         {
           await using first = await Container.start(image, configuration);

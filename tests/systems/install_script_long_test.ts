@@ -20,7 +20,7 @@ const SCRIPT = "/shared/release/install.sh";
 const PIPED = `cat ${SCRIPT} | setsid --wait sh -s --`;
 const AGENT = "systemctl show -P InvocationID serf";
 const KEY = btoa("sixteen bytes ok");
-const BLOCKS = codeBlocks(await readDocument("docs/service.md"));
+const BLOCKS = codeBlocks(await readDocument("docs/install.md"));
 const [FIRST, FURTHER] = BLOCKS[0]!.text.split("\n");
 
 testServices(
@@ -286,7 +286,8 @@ async function withoutDocs(host: BootedDebian): Promise<void> {
   await installsRpm(host, `echo '%_excludedocs 1' >/etc/rpm/macros.test; ${PIPED}`);
   await host.run("test ! -e /usr/share/doc/serf/README.md");
   await host.run("cd /usr/share/licenses/serf && test -s LICENSE && test -s THIRD_PARTY_LICENSES");
-  await host.run(`set -e\n${BLOCKS.find(({ text }) => text.includes("serf.service.d/*.conf"))!.text}`);
+  const service = codeBlocks(await readDocument("docs/service.md"));
+  await host.run(`set -e\n${service.find(({ text }) => text.includes("serf.service.d/*.conf"))!.text}`);
 }
 
 async function replacesFedoras(host: BootedDebian): Promise<void> {

@@ -1,4 +1,4 @@
-/** The recipe of docs/compatibility.md. Debian's musl and BusyBox take the place of Alpine's image. */
+/** The recipe of docs/install.md. Debian's musl and BusyBox take the place of Alpine's image. */
 import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 import { equal, match } from "../support/assert.ts";
@@ -26,7 +26,7 @@ Deno.test({
       await shell(folder, MAKE_ROOT);
       await addBase(folder, "alpine", `${folder}/root`);
       await buildOurs(folder, "serf-files", "--target=files");
-      const recipe = codeBlocks(await readDocument("docs/compatibility.md")).find(({ language }) =>
+      const recipe = codeBlocks(await readDocument("docs/install.md")).find(({ language }) =>
         language === "dockerfile"
       )!;
       await Deno.writeTextFile(`${folder}/context/Dockerfile`, recipe.text);

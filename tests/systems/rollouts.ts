@@ -1,4 +1,4 @@
-/** Roll-outs on the hosts of the tutorial, with the recipes of docs/deploy.md. No request to HAProxy may fail. */
+/** Roll-outs on the hosts of the tutorial, with the recipes of docs/maintenance.md. No request to HAProxy may fail. */
 import { RELEASE } from "../../lib/version.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
@@ -7,7 +7,7 @@ import { packOurs } from "./service.ts";
 import { build, copy, Reader, underLoad } from "./tutorial_hosts.ts";
 
 export const [REBOOT_HANDLER, REBOOT, SIGN, UPGRADE_HANDLER, UPGRADE, ...OTHERS] = codeBlocks(
-  await readDocument("docs/deploy.md"),
+  await readDocument("docs/maintenance.md"),
 )
   .filter(({ text }) => text.startsWith("# on "));
 const ROLLOUT = "serf rollout -observe=0";

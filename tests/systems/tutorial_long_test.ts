@@ -1,4 +1,4 @@
-/** Runs docs/tutorial.md, and then the recipes of deploy.md and access.md, in three booted Debians. */
+/** Runs docs/tutorial.md, and then the recipes of maintenance.md and access.md, in three booted Debians. */
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { example } from "../support/discovery_examples.ts";

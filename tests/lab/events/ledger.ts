@@ -1,4 +1,4 @@
-/** Checks each delivery and report of a user event against what was sent, and against docs/event-rules.md. */
+/** Checks each delivery and report of a user event against what was sent, and against docs/reference/event-rules.md. */
 import type { EventGap } from "../../../lib/serf/event_log/gap_reports.ts";
 import { type Life, type Membership, type Sent, TWIN_NAME } from "./membership.ts";
 

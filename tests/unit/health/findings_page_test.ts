@@ -1,9 +1,9 @@
 import { deepEqual } from "../../support/assert.ts";
 import { FINDING_CODES, REMARK_CODES } from "../../../lib/health/finding.ts";
 
-Deno.test("docs/troubleshooting.md has one entry for each code", async () => {
-  const page = await Deno.readTextFile(new URL("../../../docs/troubleshooting.md", import.meta.url));
-  const codes = [...page.split("\n## Findings\n")[1]!.matchAll(/^\| `([a-z-]+)`/gm)].map(([, code]) => code);
+Deno.test("docs/reference/findings.md has one entry for each code", async () => {
+  const page = await Deno.readTextFile(new URL("../../../docs/reference/findings.md", import.meta.url));
+  const codes = [...page.matchAll(/^\| `([a-z-]+)`/gm)].map(([, code]) => code);
   deepEqual(codes.sort(), [...FINDING_CODES]);
 });
 
