@@ -70,7 +70,7 @@ const DEFAULTS: CheckSpec = {
 export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   tags: {
     type: "object of strings",
-    about: "The tags that exist only while the check passes. Required.",
+    about: "The tags to publish while the check passes. Required.",
     read(value) {
       const tags = isObject(value) ? Object.entries(value) : [];
       const isValid = tags.length > 0 && tags.every(([key, tag]) => key !== "" && typeof tag === "string");
@@ -81,7 +81,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   http: {
     type: "string",
     about:
-      "A URL that begins with 'http://' or 'https://'. The check passes if a GET has a status from 200 to 299.",
+      "An 'http://' or 'https://' URL. The check passes if a GET request returns a status from 200 to 299.",
     read(value) {
       const url = typeof value === "string" && /^https?:\/\//i.test(value) ? URL.parse(value) : null;
       check(url !== null && url.port !== "0", 'a URL such as "http://127.0.0.1:8080/health"');
@@ -90,7 +90,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   tcp: {
     type: "string",
-    about: "An address 'host:port'. The check passes if it accepts a connection.",
+    about: "An address in the form 'host:port'. The check passes if the address accepts a TCP connection.",
     read(value) {
       const target = typeof value === "string" && !/[\s/]/.test(value) ? withLoopback(value) : "";
       const port = attempt(() => parsePort(splitHostPort(target).port)) ?? 0;
@@ -100,7 +100,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   command: {
     type: "string",
-    about: "A shell command. The check passes if its exit code is 0.",
+    about: "A shell command. The check passes if the command exits with code 0.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", 'a string such as "pg_isready -q"');
       return { kind: "command", target: value };
@@ -109,7 +109,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   explain: {
     type: "string",
     about:
-      "A shell command that shows why the service fails, such as 'journalctl -u web -n 20'. It runs while the check fails.",
+      "A shell command that shows why the service is failing, such as 'journalctl -u web -n 20'. The agent " +
+      "runs it periodically while the check is failing.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", 'a string such as "journalctl -u web -n 20"');
       return { explain: value };
@@ -117,7 +118,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   name: {
     type: "string",
-    about: "The name of the check in messages and metrics. The default is made of the names of its tags.",
+    about: "The check's name in messages and metrics. By default, it is built from the check's tag names.",
     read(value) {
       const isValid = typeof value === "string" && value.length <= NAME_LENGTH_MAX;
       check(isValid, `a string of at most ${NAME_LENGTH_MAX} characters`);
@@ -127,35 +128,40 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   interval: {
     type: "duration",
     about:
-      "The time from the start of one run to the start of the next, from 100ms to 24h. The default is 5s.",
+      "How often the check runs, from 100ms to 24h. The interval is measured from the start of each run. " +
+      "The default is 5s.",
     read: (value) => ({ intervalMs: durationOf(value, "100ms", "24h") }),
   },
   timeout: {
     type: "duration",
-    about: "A run fails if it has no result after this time, from 10ms to 5m. The default is 2s.",
+    about: "How long a run may take before it counts as failed, from 10ms to 5m. The default is 2s.",
     read: (value) => ({ timeoutMs: durationOf(value, "10ms", "5m") }),
   },
   threshold: {
     type: "integer",
-    about:
-      `How many results in a row change the state of the check, from 1 to ${THRESHOLD_MAX}. The default is 2.`,
+    about: "How many consecutive passes or failures it takes to change the check's state, from 1 to " +
+      `${THRESHOLD_MAX}. The default is 2.`,
     read: (value) => ({ threshold: countOf(value, THRESHOLD_MAX) }),
   },
   weight: {
     type: "integer",
     about:
-      `The share of the requests for this copy in SRV records, from 1 to ${WEIGHT_MAX}. The default is 100.`,
+      `The weight in DNS SRV records, from 1 to ${WEIGHT_MAX}. It determines the share of requests that ` +
+      "this copy (instance) of the service receives. The default is 100.",
     read: (value) => ({ weight: countOf(value, WEIGHT_MAX) }),
   },
   may_fail: {
     type: "boolean",
-    about: "If true, it is normal that the check fails, as for 'is the primary'. Nobody is warned of that.",
+    about:
+      'If true, a failure is considered normal and causes no warning. Use this for a check such as "is this ' +
+      'host the primary?", which only some hosts should pass.',
     read: (value) => ({ mayFail: booleanOf(value) }),
   },
   headers: {
     type: "object of strings",
     about:
-      "Headers of the HTTP request, such as 'Host' or 'Authorization'. Their values are secrets, except for 'Host' and 'X-Forwarded-Proto'.",
+      "Headers to send with the HTTP request, such as 'Host' or 'Authorization'. Their values are treated " +
+      "as secrets, except for 'Host' and 'X-Forwarded-Proto'.",
     read(value) {
       check(isObject(value), 'an object of strings, such as {"Host": "shop.example.com"}');
       for (const [name, text] of Object.entries(value)) {
@@ -173,13 +179,14 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   tls_skip_verify: {
     type: "boolean",
-    about: "If true, an 'https://' check does not verify the name and the authority of the certificate.",
+    about: "If true, an HTTPS check doesn't verify the certificate's hostname or issuer.",
     read: (value) => ({ skipsVerify: booleanOf(value) }),
   },
   tls_server_name: {
     type: "string",
     about:
-      "The name that the check asks the server for, and that its certificate must have. The default is the URL's.",
+      "The server name that the check requests (SNI), which the certificate must match. The default is the " +
+      "hostname in the URL.",
     read(value) {
       check(typeof value === "string" && /^[\w.-]{1,253}$/.test(value), 'a name such as "shop.example.com"');
       return { serverName: value };
@@ -188,7 +195,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   tls_ca_file: {
     type: "string",
     about:
-      "A PEM file with the authorities that the check trusts, in place of the usual ones. A reload reads it again.",
+      "A PEM file with the certificate authorities to trust instead of the default ones. The agent rereads " +
+      "it on reload.",
     read(value) {
       check(typeof value === "string" && value !== "", "the path of a file");
       return { caFile: value };

@@ -17,24 +17,26 @@ export const ACCESS = {
   ),
   rpcAuthFile: option(
     { key: "rpc_auth_file", type: "text", reload: true, since: false },
-    "A file with the token of 'rpc_auth'. The default is the systemd credential 'rpc_auth', if the service has it.",
+    "A file that contains the value for 'rpc_auth'. By default, the agent uses the systemd credential " +
+      "named 'rpc_auth', if the service has one.",
   ),
   readTokens: option(
     { key: "read_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens for clients that only read, such as monitoring.",
+    "Tokens for read-only clients, such as a monitoring system.",
   ),
   writeTokens: option(
     { key: "write_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens for clients that also send events and queries, such as a deployment.",
+    "Tokens for clients that can also send events and queries, such as a deployment job.",
   ),
   adminTokens: option(
     { key: "admin_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens that allow all commands, as 'rpc_auth' does. With one token for each " +
-      "administrator, the audit log shows the name.",
+    "Tokens that allow every command, like 'rpc_auth'. Give each administrator a separate token, so that " +
+      "the audit log shows who did what.",
   ),
   rpcSocketMode: option(
     { key: "rpc_socket_mode", type: "text", default: "0660", since: false },
-    "The permissions of the Unix socket in -rpc-addr. A user needs the right to write to it. Its group is that of " +
-      "the agent's process, or of the directory if that has the setgid bit.",
+    "The file permissions of the socket, if 'rpc_addr' is a Unix socket. Users need write permission to " +
+      "connect. The socket belongs to the agent's group, or to the directory's group if the directory has " +
+      "the setgid bit.",
   ),
 };

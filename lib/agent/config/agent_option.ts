@@ -44,7 +44,10 @@ export interface AgentOption {
    * versions since 0.9.4 accept it.
    */
   readonly since?: string | false;
-  /** The description for users. It mentions other options by their flag, or by their key if there is no flag. */
+  /**
+   * The description for users. If the option has a flag, `serf agent -h` prints this text, so it refers to other options
+   * by their flags where possible.
+   */
   readonly about: string;
 }
 

@@ -34,7 +34,8 @@ const NODE = {
   ),
   checks: option(
     { key: "checks", type: "checks", reload: true, since: false },
-    "Checks of the services on this host, by HTTP, TCP or a command. The tags of a check exist only while it passes.",
+    "Health checks for the services on this host. Each check sends an HTTP request, opens a TCP " +
+      "connection or runs a command. The agent publishes a check's tags only while the check passes.",
   ),
   role: option(
     { key: "role", flag: "role", hint: "=foo", type: "text", reload: true },
@@ -68,22 +69,24 @@ const NETWORK = {
   ),
   rpcAuth: option(
     { key: "rpc_auth", type: "text", reload: true, secret: true },
-    "The token that commands must send. It allows all commands. Without a token or -token-dir, every client that reaches -rpc-addr " +
-      "can use all commands. Over TCP, the token is sent unencrypted. So leave -rpc-addr at a loopback address or a " +
-      "Unix socket, and connect from other hosts through SSH.",
+    "The token that clients must send. It allows every command. If you set neither a token nor " +
+      "'token_dir', any client that can reach 'rpc_addr' can run every command. The token is sent " +
+      "unencrypted over TCP, so keep 'rpc_addr' on a loopback address or a Unix socket, and use SSH to " +
+      "connect from other hosts.",
   ),
   allowedNetworks: option(
     { key: "allowed_networks", type: "list", reload: true, since: false },
-    "The networks of the cluster, such as '10.0.0.0/8'. Packets, connections and members from other networks are " +
-      "refused, counted and logged. By default all networks are allowed. The option protects the ports of -bind and " +
-      "-dns-addr, not those of -rpc-addr and -http-addr. List every network from which members send. If a reload removes the " +
-      "network of running members, they are reported as failed, and return after a reload with the correct list.",
+    "The networks that belong to the cluster, such as '10.0.0.0/8'. The agent rejects packets, " +
+      "connections and members from any other network, and counts and logs the rejections. By default, all " +
+      "networks are allowed. This option protects the 'bind' and 'dns_addr' ports, but not 'rpc_addr' or " +
+      "'http_addr'.",
   ),
   label: option(
     { key: "label", type: "text", since: false },
-    "A name that all packets of the cluster carry, at most 255 bytes. It separates clusters that can reach " +
-      "each other, but it is not a secret. Agents can only communicate if they have the same label or both have none, " +
-      "so stop all agents before you add or change it. HashiCorp's agents cannot have a label.",
+    "A name of up to 255 bytes that is included in every packet. It keeps clusters apart on a shared " +
+      "network, but it is not a secret. Two agents can communicate only if they have the same label or " +
+      "neither has one, so stop all agents before you add or change it. HashiCorp's agents don't support " +
+      "labels.",
   ),
   httpAddr: option(
     { key: "http_addr", flag: "http-addr", hint: "=127.0.0.1:7380", type: "text", since: false },
@@ -118,15 +121,16 @@ const NETWORK = {
       range: [PACKET_SIZE_MIN, PACKET_SIZE_MAX],
       since: false,
     },
-    "The largest payload of a UDP packet to other agents. Lower it on all agents if a tunnel or a VPN drops " +
-      "fragments: an MTU of 1280 carries 1200 bytes. 'serf doctor' names a value that fits. Longer events, queries " +
-      "and responses go over TCP.",
+    "The maximum payload size of a UDP packet sent to other agents. Larger events, queries and responses " +
+      "are sent over TCP. If a tunnel or VPN drops fragmented packets, lower this value on all agents. For " +
+      "example, use 1200 for an MTU of 1280. 'serf doctor' suggests a value that fits.",
   ),
   disableDeathWatch: option(
     { key: "disable_death_watch", type: "bool", since: false },
-    "Keep no idle TCP connections to other members. They show within three seconds that a process has ended, but " +
-      "they also end when a sidecar or a proxy restarts that carries all traffic of this agent. Set it on the agents " +
-      "behind such a proxy. Their failures are then found by probes, which takes a few seconds longer.",
+    "Don't keep idle TCP connections to other members. These connections normally reveal within three " +
+      "seconds that an agent's process has exited. However, if all of an agent's traffic passes through a " +
+      "sidecar or proxy, they also close whenever the proxy restarts. Set this option on agents behind such " +
+      "a proxy. Probes still detect when those agents fail, but take a few seconds longer.",
   ),
   disableCompression: option(
     { flag: "disable-compression", type: "bool" },
@@ -138,29 +142,30 @@ const NETWORK = {
 const TIMINGS = {
   probeIntervalMs: option(
     { key: "probe_interval", type: "duration", range: ["100ms", "1m"], reload: true, since: false },
-    "The time between two probes. Each member probes one other member at a time. With half the interval, failures are " +
-      "found in half the time, and probes cost twice the packets.",
+    "The time between probes. Each member probes one other member at a time. Halving the interval detects " +
+      "failures in half the time, but doubles the number of probe packets.",
   ),
   probeTimeoutMs: option(
     { key: "probe_timeout", type: "duration", range: ["10ms", "30s"], reload: true, since: false },
-    "The time that a probed member has to answer before others are asked to probe it too. It must be shorter than " +
-      "'probe_interval'. If it is shorter than a round trip, each probe costs more packets.",
+    "How long the agent waits for a member to answer a probe before it asks other members to probe it " +
+      "too. This must be shorter than 'probe_interval'. If it is shorter than the network's round-trip " +
+      "time, each probe uses extra packets.",
   ),
   suspicionMult: option(
     { key: "suspicion_mult", type: "positive", range: [2, 20], reload: true, since: false },
-    "A member that does not answer probes is suspected for at least this number of probe intervals. Then it counts " +
-      "as failed. In clusters of more than 10 members, a suspicion lasts longer. A higher value avoids false " +
-      "reports from overloaded hosts, and delays true ones.",
+    "The minimum number of probe intervals for which an unresponsive member is suspected before it is " +
+      "declared failed. The suspicion lasts longer in clusters of more than 10 members. A higher value " +
+      "prevents false alarms caused by overloaded hosts, but also delays the detection of real failures.",
   ),
   gossipIntervalMs: option(
     { key: "gossip_interval", type: "duration", range: ["20ms", "5s"], reload: true, since: false },
-    "The time between two rounds of gossip, while there is something to send. A shorter interval spreads messages faster " +
-      "if packets are lost, and costs more packets per second.",
+    "The time between gossip rounds, as long as there is something to send. A shorter interval spreads " +
+      "messages faster when packets get lost, but sends more packets per second.",
   ),
   gossipNodes: option(
     { key: "gossip_nodes", type: "positive", range: [1, 16], reload: true, since: false },
-    "The number of members that get the messages of one round. A higher value spreads messages faster, and sends more " +
-      "packets in proportion.",
+    "The number of members that the agent gossips to in each round. A higher value spreads messages " +
+      "faster, but sends proportionally more packets.",
   ),
 };
 
@@ -173,7 +178,8 @@ const ENCRYPTION = {
   ),
   encryptKeyFile: option(
     { key: "encrypt_key_file", type: "text", since: false },
-    "A file with the key of 'encrypt_key'. The default is the systemd credential 'encrypt_key', if the service has it.",
+    "A file that contains the value for 'encrypt_key'. By default, the agent uses the systemd credential " +
+      "named 'encrypt_key', if the service has one.",
   ),
   keyringFile: option(
     { key: "keyring_file", flag: "keyring-file", type: "text", values: "file" },
@@ -183,13 +189,13 @@ const ENCRYPTION = {
   ),
   encryptVerifyIncoming: option(
     { key: "encrypt_verify_incoming", type: "bool", default: true, reload: true, since: false },
-    "If false, an agent with a key also accepts unencrypted messages. Use it only while a running cluster changes to " +
-      "encryption.",
+    "If false, the agent accepts unencrypted messages even though it has a key. Turn this off only while " +
+      "you switch a running cluster to encryption.",
   ),
   encryptVerifyOutgoing: option(
     { key: "encrypt_verify_outgoing", type: "bool", default: true, reload: true, since: false },
-    "If false, an agent with a key sends unencrypted messages. Use it only while a running cluster changes to " +
-      "encryption.",
+    "If false, the agent sends unencrypted messages even though it has a key. Turn this off only while " +
+      "you switch a running cluster to encryption.",
   ),
 };
 
@@ -198,26 +204,27 @@ const ENCRYPTION = {
 const MEMBERS = {
   reconnectIntervalMs: option(
     { key: "reconnect_interval", type: "duration", default: SERF_DEFAULTS.reconnectIntervalMs, reload: true },
-    "The time between two attempts to reconnect to failed members. Each attempt tries one of them.",
+    "The time between attempts to reconnect to failed members. Each attempt contacts one member.",
   ),
   reconnectTimeoutMs: option(
     { key: "reconnect_timeout", type: "duration", default: SERF_DEFAULTS.reconnectTimeoutMs, reload: true },
-    "How long a failed member stays in the member list. Then the agent removes it, and no longer tries to " +
-      "reconnect to it.",
+    "How long a failed member stays in the member list. After that, the agent removes the member and " +
+      "stops trying to reconnect to it.",
   ),
   reconnectTimeoutByTag: option(
     { key: "reconnect_timeout_by_tag", type: "map", reload: true, since: false },
-    "A different 'reconnect_timeout' for members with a certain tag, such as '{\"role=pod\": \"5m\"}'. If a member has several of " +
-      "the tags, the first entry counts. Each agent applies only its own list.",
+    "Overrides 'reconnect_timeout' for members that have a certain tag, for example '{\"role=pod\": \"5m\"}'. " +
+      "If a member matches several entries, the first one applies. Each agent uses only the entries in its " +
+      "own configuration.",
   ),
   tombstoneTimeoutMs: option(
     { key: "tombstone_timeout", type: "duration", default: SERF_DEFAULTS.tombstoneTimeoutMs, reload: true },
-    "How long a member that left stays in the member list.",
+    "How long a member stays in the member list after it leaves the cluster.",
   ),
   disableNameResolution: option(
     { key: "disable_name_resolution", type: "bool", reload: true },
-    "Keep running when another node has the same name. By default the members vote on which of the two nodes " +
-      "has to shut down. Despite its name, this option has nothing to do with DNS.",
+    "Keep running if another node has the same name. By default, the members vote on which of the two " +
+      "nodes must shut down. Despite its name, this option has nothing to do with DNS.",
   ),
 };
 
@@ -239,15 +246,15 @@ const JOINING = {
   ),
   joinCommand: option(
     { key: "join_command", type: "text", since: false },
-    "A command that prints addresses, which the agent joins like those of 'retry_join'. It can print one address in " +
-      "each line, several separated by spaces or commas, or a JSON list. It runs again at each attempt, for at most 30s. At most 256 addresses are used.",
+    "A command that prints addresses to join. The agent treats them like the addresses in 'retry_join'. " +
+      "The command can print one address per line, several separated by spaces or commas, or a JSON array. " +
+      "It runs again for each join attempt, with a time limit of 30 seconds. The agent uses at most 256 of " +
+      "the addresses.",
   ),
   keepJoining: option(
     { key: "keep_joining", type: "bool", default: true, since: false },
-    "If true, an agent that has joined still looks for members that it does not know, so that clusters which formed " +
-      "separately become one. Once a minute, it resolves the names of 'retry_join' and runs 'join_command'. Agents with the " +
-      "same names and command share this work. In its first 15 minutes, it also tries the IP addresses of 'retry_join' that " +
-      "never answered. If false, it joins again only when it is alone.",
+    "If true, the agent keeps looking for unknown members after it has joined, so that clusters that " +
+      "formed separately merge. If false, it tries to join again only when it is alone.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",
@@ -265,8 +272,8 @@ const JOINING = {
   }, "The maximum number of retries of -retry-join. If all fail, the agent exits. 0 means no limit."),
   preferFamily: option(
     { key: "prefer_family", type: "text", since: false },
-    "The address family for joins: 'ipv4' or 'ipv6'. If a name has addresses of this family, the agent contacts only " +
-      "these. By default it contacts all addresses.",
+    "The preferred address family for joining: 'ipv4' or 'ipv6'. If a DNS name has addresses in this " +
+      "family, the agent contacts only those. By default, it contacts all addresses.",
   ),
   discover: option(
     { key: "discover", flag: "discover", hint: "=cluster", type: "text" },
@@ -293,12 +300,12 @@ const JOINING = {
 const LEAVING = {
   leaveOnTerminate: option(
     { key: "leave_on_terminate", type: "bool", reload: true },
-    "Leave the cluster at SIGTERM. By default the agent exits at once, and the other members report it as " +
-      "failed.",
+    "Leave the cluster gracefully on SIGTERM. By default, the agent exits immediately, and the other " +
+      "members report it as failed.",
   ),
   skipLeaveOnInterrupt: option(
     { key: "skip_leave_on_interrupt", type: "bool", reload: true },
-    "Exit at once at SIGINT. By default the agent leaves the cluster first.",
+    "Exit immediately on SIGINT (Ctrl-C). By default, the agent leaves the cluster first.",
   ),
   broadcastTimeoutMs: option(
     {
@@ -353,8 +360,8 @@ const EVENTS = {
       default: SERF_DEFAULTS.userEventBytesMax,
       reload: true,
     },
-    "The largest user event that this agent sends, name and payload together. At most 9216. Events of more than about " +
-      "1300 bytes are sent over TCP, to every member.",
+    "The maximum size of a user event that this agent sends, including its name and payload. You can " +
+      "raise the limit to 9216. Events larger than about 1300 bytes are sent to every member over TCP.",
   ),
   filesSizeLimit: option(
     {
@@ -365,7 +372,8 @@ const EVENTS = {
       range: [1, SET_BYTES_MAX],
       since: false,
     },
-    "The largest size of the files of one version together, which this agent takes from 'serf rollout -file' or from members.",
+    "The maximum total size of the files in one version. The limit applies to files that this agent " +
+      "receives from 'serf rollout -file' or from other members.",
   ),
   querySizeLimit: option(
     {
@@ -375,8 +383,8 @@ const EVENTS = {
       default: SERF_DEFAULTS.queryBytesMax,
       reload: true,
     },
-    "The largest query that this agent sends. At most 61440. Queries of more than about 1300 bytes are sent over TCP, " +
-      "to every member.",
+    "The maximum size of a query that this agent sends. You can raise the limit to 61440. Queries larger " +
+      "than about 1300 bytes are sent to every member over TCP.",
   ),
   queryResponseSizeLimit: option(
     {
@@ -386,8 +394,9 @@ const EVENTS = {
       default: SERF_DEFAULTS.responseBytesMax,
       reload: true,
     },
-    "The largest response that this agent sends in a datagram. Longer ones, up to 60 KiB, go over TCP, and only " +
-      "agents of this program receive them. Raise the limit if HashiCorp's agents must receive longer responses.",
+    "The maximum size of a query response that this agent sends over UDP. Larger responses, up to 60 KiB, " +
+      "are sent over TCP, but HashiCorp's agents cannot receive them that way. Raise the limit if " +
+      "HashiCorp's agents need to receive larger responses.",
   ),
 };
 
@@ -395,14 +404,14 @@ const EVENTS = {
 const WITHOUT_EFFECT = {
   disableCoordinates: option(
     { key: "disable_coordinates", type: "bool" },
-    "No effect. The agent always computes network coordinates.",
+    "Has no effect. The agent always computes network coordinates.",
   ),
   enableCompression: option(
     { key: "enable_compression", type: "bool" },
-    "No effect. Only -disable-compression turns off compression.",
+    "Has no effect. To turn off compression, use -disable-compression.",
   ),
-  validateNodeNames: option({ key: "validate_node_names", type: "bool", since: "0.10.1" }, "No effect."),
-  msgpackNewTime: option({ key: "msgpackusenewtimeformat", type: "bool", since: "0.10.2" }, "No effect."),
+  validateNodeNames: option({ key: "validate_node_names", type: "bool", since: "0.10.1" }, "Has no effect."),
+  msgpackNewTime: option({ key: "msgpackusenewtimeformat", type: "bool", since: "0.10.2" }, "Has no effect."),
 };
 
 /** The options, grouped under the titles of docs/configuration.md. */
@@ -417,8 +426,8 @@ export const OPTION_GROUPS: readonly (readonly [title: string, options: Record<s
   ["Leaving and restarting", LEAVING],
   ["Events and queries", EVENTS],
   ["DNS", DNS],
-  ["Log and metrics", OBSERVING],
-  ["Accepted without effect", WITHOUT_EFFECT],
+  ["Logging and metrics", OBSERVING],
+  ["Options that have no effect", WITHOUT_EFFECT],
 ];
 
 /** All options. Each key is also the name of the field in the agent's configuration. */

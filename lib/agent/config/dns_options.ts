@@ -10,16 +10,18 @@ export const DNS = {
   ),
   dnsDomain: option(
     { key: "dns_domain", type: "text", default: "serf", reload: true, since: false },
-    "The domain of the names that -dns-addr answers. Queries for other domains are refused.",
+    "The domain that the DNS server answers for. It refuses queries for other domains.",
   ),
   dnsTtlMs: option(
     { key: "dns_ttl", type: "duration", range: ["1s", "1h"], reload: true, since: false },
-    "How long clients may keep an answer of -dns-addr, also a negative one, in whole seconds. By default they must " +
-      "not keep it. A failed service gets requests for this much longer.",
+    "How long clients may cache a DNS answer, in whole seconds. This also applies to negative answers. By " +
+      "default, answers must not be cached. With caching, a failed service can keep receiving requests for " +
+      "this much longer.",
   ),
   dnsFallback: option(
     { key: "dns_fallback", type: "bool", reload: true, since: false },
-    "If no copy of a service passes, DNS answers with the copies that fail. It never answers with those that are " +
-      "drained, have no result yet, or have 'may_fail'.",
+    "If no copy (instance) of a service passes its health check, answer with the failing copies instead. " +
+      "The answer never includes copies that are drained, that have no check result yet, or whose check " +
+      "sets 'may_fail'.",
   ),
 };

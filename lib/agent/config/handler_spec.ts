@@ -43,9 +43,8 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   },
   events: {
     type: "array of strings",
-    about:
-      "The events at which it runs, such as 'member-join', 'user:deploy' or 'query:load'. Without this key it " +
-      "runs at every event.",
+    about: "The events that trigger the handler, such as 'member-join', 'user:deploy' or 'query:load'. By " +
+      "default, it runs for every event.",
     read(value) {
       check(Array.isArray(value) && value.length > 0, 'an array of events, such as ["member-join"]');
       return { filters: value.flatMap(filtersOf) };
@@ -53,7 +52,7 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   },
   tags: {
     type: "object of strings",
-    about: "The command runs only on members that have all these tags, with exactly these values.",
+    about: "Run the command only on members that have all of these tags, with exactly these values.",
     read(value) {
       const isValid = isObject(value) && Object.values(value).every((tag) => typeof tag === "string");
       check(isValid, 'an object of tags, such as {"role": "web"}');
@@ -62,50 +61,54 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   },
   timeout: {
     type: "duration",
-    about:
-      "The time limit of a run. When it is reached, all processes of the command get SIGTERM, and 5 s later SIGKILL, and the " +
-      "agent logs a failure. Without this key there is no limit.",
+    about: "The time limit for each run. If the command exceeds it, the agent sends SIGTERM to all of the " +
+      "command's processes, sends SIGKILL 5 seconds later, and logs a failure. By default, there is no " +
+      "limit.",
     read: (value) => ({ timeoutMs: durationOf(value) }),
   },
   parallel: {
     type: "integer",
     about:
-      `How many runs are allowed at the same time, from 1 to ${PARALLEL_MAX}. Further events wait. The default is ` +
-      "1, which keeps the order of the events.",
+      `How many instances of the command can run at the same time, from 1 to ${PARALLEL_MAX}. Additional ` +
+      "events wait in a queue. The default is 1, which handles events in order.",
     read: (value) => ({ parallel: countOf(value, PARALLEL_MAX) }),
   },
   once: {
     type: "boolean",
     about:
-      "If true, only one member runs the command for an event: one of the live members that have the 'tags'. All " +
-      "these members need this handler. If members fail at that time, it can run twice or not at all.",
+      "If true, only one member runs the command for each event. It is chosen from the live members that " +
+      "match 'tags', so all of them must have this handler. If members fail around that time, the command " +
+      "may run twice or not at all.",
     read: (value) => ({ once: booleanOf(value) }),
   },
   retained: {
     type: "boolean",
     about:
-      "If true, the command also runs once for a retained event that this host has missed. It needs 'snapshot_path'.",
+      "If true, the command also runs once for a retained event that this host missed. This is called a " +
+      "catch-up. Requires 'snapshot_path'.",
     read: (value) => ({ retained: booleanOf(value) }),
   },
   retries: {
     type: "integer",
     about:
-      "How often a failed catch-up is repeated: after 1 s, and then with pauses that double, up to 5 minutes. " +
-      "The default is 0. It needs 'retained'.",
+      "How many times to retry a failed catch-up. The first retry comes after 1 second, and the delay then " +
+      "doubles each time, up to 5 minutes. The default is 0. Requires 'retained'.",
     read: (value) => ({ retries: countOf(value, RETRIES_MAX, 0) }),
   },
   files: {
     type: "boolean",
     about:
-      "If true, the command gets the files of 'serf rollout -file' in the directory SERF_FILES, and does not run without " +
-      "them. It needs 'snapshot_path', and 'events' of the form 'user:NAME'.",
+      "If true, the command receives the files sent with 'serf rollout -file', and doesn't run without " +
+      "them. The SERF_FILES environment variable points to their directory. Requires 'snapshot_path', and " +
+      "'events' of the form 'user:NAME'.",
     read: (value) => ({ files: booleanOf(value) }),
   },
   restarts: {
     type: "string",
     about:
-      "'agent' or 'host', if the command asks for a restart of one of them. A roll-out or a catch-up then succeeds " +
-      `only after that restart. The exit code ${NOT_NEEDED_CODE} says that none is needed this time. It needs 'snapshot_path'.`,
+      "Set this to 'agent' or 'host' if the command triggers a restart of the agent or a reboot of the " +
+      "host. A rollout or catch-up then succeeds only after the restart. If no restart is needed this time, " +
+      `the command should exit with code ${NOT_NEEDED_CODE}. Requires 'snapshot_path'.`,
     read(value) {
       check(value === "agent" || value === "host", '"agent" or "host"');
       return { restarts: value };
@@ -114,22 +117,23 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   drain: {
     type: "duration",
     about:
-      "In a roll-out, and when the host catches up, its services are drained for this time before the command runs, " +
-      "and until their checks pass again. From 0s to 1h. Without this key, nothing is drained.",
+      "How long to drain the host's services (take them out of DNS) before the command runs in a rollout or " +
+      "catch-up, from 0s to 1h. The services stay drained until their health checks pass again. By default, " +
+      "nothing is drained.",
     read: (value) => ({ drainMs: boundedDurationOf(value, "0s", "1h") }),
   },
   check_timeout: {
     type: "duration",
-    about:
-      "The time that the checks have to pass after the command, in a catch-up, and in a roll-out without -check-timeout. " +
-      "From 1s to 1h. The default is 1m.",
+    about: "How long to wait for the health checks to pass after the command finishes, from 1s to 1h. This " +
+      "applies to catch-ups, and to rollouts that don't set -check-timeout. The default is 1m.",
     read: (value) => ({ checkMs: boundedDurationOf(value, "1s", "1h") }),
   },
   only_if: {
     type: "string",
     about:
-      "A command that runs first, before any drain, with the same input and 'timeout'. With the exit code 0, the handler " +
-      `runs. With ${NOT_NEEDED_CODE}, it is skipped. Any other end counts as a failure of the handler.`,
+      "A command that decides whether the handler should run. It runs first, before any drain, with the " +
+      "same input and 'timeout' as the handler. If it exits with code 0, the handler runs. If it exits with " +
+      `${NOT_NEEDED_CODE}, the handler is skipped. Any other result counts as a handler failure.`,
     read(value) {
       check(typeof value === "string" && value.trim() !== "", "a command");
       return { onlyIf: value };
@@ -138,8 +142,9 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   prepare: {
     type: "string",
     about:
-      "A command that runs after 'only_if' and before any drain, such as a build. It has the same input, files and " +
-      "'timeout'. If it fails, the handler does not run, and the host keeps its version.",
+      "A command that prepares the deployment, such as a build. It runs after 'only_if' and before any " +
+      "drain, with the same input, files and 'timeout' as the handler. If it fails, the handler doesn't " +
+      "run, and the host keeps its current version.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", "a command");
       return { prepare: value };
@@ -147,8 +152,9 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   },
   services: {
     type: "array of strings",
-    about: "The services that are drained then, and that must pass their checks. The default is all. " +
-      "After the command has printed the line 'serf: restarted SERVICE', that service can return to DNS before the command ends.",
+    about: "The services that this handler affects. Only these are drained, and only these must pass their " +
+      "health checks. The default is all services. If the command prints the line 'serf: restarted " +
+      "SERVICE', that service can return to DNS before the command exits.",
     read(value) {
       const isValid = Array.isArray(value) && value.every((name) => typeof name === "string" && name !== "");
       check(isValid, 'an array of tags of checks, such as ["web"]');

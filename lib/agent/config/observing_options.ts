@@ -13,8 +13,8 @@ export const OBSERVING = {
   }, "The lowest level to log: trace, debug, info, warn or err."),
   logFormat: option(
     { key: "log_format", type: "text", default: "text", since: false },
-    "The format of the agent's output: 'text', or 'json' for one JSON object in each line, with 'time', 'level' and " +
-      "'message'.",
+    "The format of the agent's output: 'text' or 'json'. With 'json', each line is a JSON object with the " +
+      "fields 'time', 'level' and 'message'.",
   ),
   enableSyslog: option(
     { key: "enable_syslog", flag: "syslog", type: "bool" },
@@ -22,20 +22,20 @@ export const OBSERVING = {
   ),
   syslogFacility: option(
     { key: "syslog_facility", type: "text", default: "LOCAL0" },
-    "The syslog facility, such as DAEMON or LOCAL0 to LOCAL7.",
+    "The syslog facility, such as 'DAEMON' or 'LOCAL0' to 'LOCAL7'.",
   ),
   statsiteAddr: option(
     { key: "statsite_addr", type: "text" },
-    "The 'host:port' of a statsite server. The agent sends its metrics there over TCP.",
+    "The 'host:port' of a statsite server. The agent sends its metrics to this server over TCP.",
   ),
   statsdAddr: option(
     { key: "statsd_addr", type: "text" },
-    "The 'host:port' of a statsd server. The agent sends its metrics there over UDP.",
+    "The 'host:port' of a statsd server. The agent sends its metrics to this server over UDP.",
   ),
   diagnosisIntervalMs: option(
     { key: "diagnosis_interval", type: "duration", range: ["10s", "1h"], since: false },
-    "How often the agent runs the checks of 'serf doctor' by itself, such as '5m'. The findings go into its metrics and " +
-      "its history. By default it does not run them. Each run involves up to 32 other members, so set the option on " +
-      "two or three agents, not on all.",
+    "How often the agent runs the 'serf doctor' diagnosis automatically, such as '5m'. The findings " +
+      "appear in the agent's metrics and history. This is off by default. Each run involves up to 32 other " +
+      "members, so set this option on only two or three agents.",
   ),
 };

@@ -27,31 +27,43 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
 ]);
 
 const OWN_FLAGS = [
-  flag("dry-run", "bool", "", "With add: print the files, and change nothing."),
+  flag(
+    "dry-run",
+    "bool",
+    "",
+    "With 'add', print the files that would be written, without changing anything.",
+  ),
   flag(
     "host",
     "text",
     "=DOMAIN",
-    "With add: the header Host of the checks by HTTP. It stays until you give another, or an empty one.",
+    "With 'add', the 'Host' header that HTTP health checks send. The value is remembered until you pass a " +
+      "different or empty one.",
   ),
-  flag("n", "int", `=${DEFAULT_LINES}`, "With logs: the number of lines."),
-  flag("node", "list", "=NAME", "With logs: ask only this member. May be repeated."),
+  flag("n", "int", `=${DEFAULT_LINES}`, "With 'logs', the number of lines to show."),
+  flag("node", "list", "=NAME", "With 'logs', show only this member's logs. May be repeated."),
 ];
 
 export default defineCommand<Platform>({
   name: "app",
   args: "add|logs|remove|run [options] name [process ... | command]",
   about: [
-    "'serf app add shop web=8080/health worker' prepares this host for the application shop: it writes systemd units, " +
-    "and the agent's checks and handlers. Run it as root on each host, and again to change the processes. A process " +
-    "is a line of the Procfile: NAME, NAME=PORT, or NAME=PORT/PATH for a check by HTTP. It becomes a service, such " +
-    "as shop-web. Write NAME=127.0.0.1:PORT if it is meant to listen only on loopback.",
-    "Then deploy a tar archive that has the Procfile, and perhaps a file with variables: " +
-    "'serf rollout -retain -auto-rollback -file=app.tar.gz -file=.env shop v1'.",
-    "'serf app logs shop' prints the last lines from all hosts, in the order of their times. You can add the name of a process.",
-    "'serf app run shop ./manage.py shell' runs a command on this host, with the user, the directory and the variables " +
-    "of the running version. Without a command, it starts a shell. Flags end at the name.",
-    "'serf app remove shop' stops the application on this host, and keeps its data.",
+    "Sets up and manages an application that has a Procfile. The examples below use an application named " +
+    "'shop'.",
+    "'serf app add shop web=8080/health worker' prepares this host to run the application. It writes the " +
+    "systemd units, and the agent's health checks and event handlers. Run it as root on each host, and " +
+    "run it again to change the list of processes.",
+    "Each process refers to a line in the Procfile, and becomes a service such as 'shop-web'. Write it as " +
+    "'NAME', as 'NAME=PORT', or as 'NAME=PORT/PATH' for an HTTP health check. If the process is meant to " +
+    "listen only on loopback, write 'NAME=127.0.0.1:PORT'.",
+    "'serf rollout -retain -auto-rollback -file=app.tar.gz -file=.env shop v1' then deploys a version. " +
+    "The tar archive must contain the Procfile. The optional '.env' file sets environment variables.",
+    "'serf app logs shop' prints the latest log lines from all hosts in chronological order. Add a " +
+    "process name to see only that process.",
+    "'serf app run shop ./manage.py shell' runs a command on this host, with the same user, directory and " +
+    "environment variables as the running version. If you omit the command, it starts a shell. Serf's own " +
+    "flags must come before the application name.",
+    "'serf app remove shop' stops the application on this host, but keeps its data.",
   ],
   flags: [...OWN_FLAGS, ...RPC_FLAGS],
 }, async (context) => {

@@ -15,20 +15,25 @@ export default defineCommand({
   name: "deployed",
   args: "[options] [name]",
   about: [
-    "Shows which version each host runs: the payload of its last roll-out, catch-up or event with each name, and the result. It asks all members, and names those that do not answer or are too old.",
+    "Shows which version each host runs. For each event name, it lists the payload and the result of the " +
+    "host's last run. That run may have been a rollout, a plain event, or a catch-up (a host running a " +
+    "retained event that it missed).",
+    "The command asks every member, and lists any that don't answer or whose agent is too old.",
   ],
   flags: [
     flag(
       "history",
       "bool",
       "",
-      "Also show the earlier payloads of this name, and the failure of a release that was taken back. Each host keeps its last 20 runs.",
+      "Also show earlier payloads for this event name, and why a rolled-back release failed. Each host " +
+        "keeps its last 20 runs.",
     ),
     flag(
       "log",
       "text",
       "=MEMBER",
-      "Print the output of this member's last run of the name, and of a failed one that was taken back. It needs the role write.",
+      "Print the output of this member's last run for the event name. If a failed run was rolled back, " +
+        "print its output too. Requires the 'write' role.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,

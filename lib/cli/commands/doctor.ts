@@ -30,21 +30,25 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Finds out what is wrong with the cluster: blocked ports, wrong addresses and keys, agents that were paused, failing event handlers and more. For this, the members test their network connections to each other. After 10 seconds at most, the command prints what it has found.",
-    "The output says what to do about each problem. The exit code is 0 if there are no problems, 1 for warnings, 2 for errors, and 3 if the check was not possible, or was cut short before it found anything.",
+    "Diagnoses problems in the cluster, such as blocked ports, wrong addresses or keys, paused agents and " +
+    "failing event handlers. As part of the diagnosis, members test their network connections to each " +
+    "other. The command prints its findings within 10 seconds, and suggests a fix for each problem.",
+    "The exit code is 0 if there are no problems, 1 for warnings, and 2 for errors. It is 3 if the " +
+    "diagnosis could not run, or was cut short before it found anything.",
   ],
   flags: [
     flag(
       "all",
       "bool",
       "",
-      "Test more connections than the usual sample, and print a table that shows which member reaches which.",
+      "Test more connections than the usual sample, and print a table of which members can reach each " +
+        "other.",
     ),
     flag(
       "service",
       "text",
       "=<name>",
-      "Also open a TCP connection from this host to each published copy of this service.",
+      "Also test a TCP connection from this host to each published copy (instance) of this service.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,

@@ -13,11 +13,14 @@ export default defineCommand({
   name: "drain",
   args: "[options] [service ...]",
   about: [
-    "Removes the tags of all checks of the agent, so that other members no longer find its services. Use it before " +
-    "maintenance. The agent stays a member, and keeps its other tags. The command returns when the change is sent.",
-    "With the name of a service, such as web, it drains only that one, and with web=5001 only the copy on this port.",
-    "If the agent has a snapshot, the drain survives a restart. If the agent has tokens, the command needs one with " +
-    "the role admin.",
+    "Takes this host's services out of DNS, for example before maintenance. It removes the tags that the " +
+    "agent's health checks control, so other members no longer find the services. The agent stays in the " +
+    "cluster and keeps its other tags. The command returns once the change has been sent to other " +
+    "members.",
+    "To drain only one service, give its name, such as 'web'. To drain only one copy (instance) of a " +
+    "service, add its port, as in 'web=5001'.",
+    "If the agent has a snapshot file, the drain survives a restart. If the agent uses tokens, you need " +
+    "one with the 'admin' role.",
   ],
   flags: [
     ...RPC_FLAGS,
@@ -25,7 +28,8 @@ export default defineCommand({
       "off",
       "bool",
       "",
-      "End the drains of these services, or all. Each check runs at once, and its tags return if it passes.",
+      "Stop draining the named services, or all services if you name none. Each health check runs " +
+        "immediately, and its tags are restored if it passes.",
     ),
   ],
 }, (context) => {

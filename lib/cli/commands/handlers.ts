@@ -37,14 +37,16 @@ const test = defineCommand<Platform>({
   name: "handlers",
   args: "test [options] event [payload]",
   about: [
-    "Shows which event handlers this member would run at an event, with their environment and standard input. The event " +
-    "is 'user:NAME', 'query:NAME' or a member event such as 'member-join'. For a member event, the " +
-    "test uses this node as the member that joins, leaves or fails.",
-    "Use the same -cluster, -config-file, -config-dir, -event-handler, -node, -tag and -tags-file as for 'serf agent'. No " +
-    "running agent is needed, and all checks count as passing. Without -run, the handlers are only shown.",
+    "Shows which event handlers this member would run for an event, along with their environment " +
+    "variables and standard input. Write the event as 'user:NAME', 'query:NAME' or a member event such as " +
+    "'member-join'. For a member event, the test pretends that this node is the one that joins, leaves or " +
+    "fails.",
+    "Pass the same -cluster, -config-file, -config-dir, -event-handler, -node, -tag and -tags-file flags " +
+    "that you pass to 'serf agent'. The test doesn't need a running agent, and assumes that all health " +
+    "checks pass. It runs the handlers only if you add -run.",
   ],
   flags: [
-    flag("run", "bool", "", "Also run the handlers, one after another, and print what the agent would log."),
+    flag("run", "bool", "", "Also run the handlers, one at a time, and print what the agent would log."),
     ...agent.spec.flags.filter(({ name }) => AGENT_FLAGS.includes(name)),
   ],
 }, async ({ flags, platform }) => {

@@ -13,23 +13,28 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Tells what happened in the cluster: when it was split, which members failed, restarted, moved or left, whose process was paused, which handlers and reloads failed, and which user events arrived. It asks up to 16 members, because a single one may have been cut off. If only a few of them saw something, it names them.",
-    "An agent remembers its history after a restart if it has the option -history.",
+    "Shows what happened in the cluster: network partitions, paused agents, failed handlers and reloads, " +
+    "user events, and members that failed, restarted, left or changed their address.",
+    "The command asks up to 16 members, because any single member may have been cut off from the rest. If " +
+    "only a few of them saw an incident, the output says which ones.",
+    "To keep an agent's history across restarts, start the agent with -history.",
   ],
   flags: [
     flag(
       "since",
       "text",
       "=24h",
-      "The start of the period. Write an age such as 90m, 5min or 7d, or a time such as 01:40, yesterday or '2026-12-24 01:40'.",
+      "The start of the period to show. Give an age such as '90m', '5min' or '7d', or a time such as " +
+        "'01:40', 'yesterday' or '2026-12-24 01:40'.",
     ),
     flag(
       "until",
       "text",
       "=0s",
-      "The end of the period, written in the same way. A time without a day is the first such time after the start.",
+      "The end of the period, in the same format as -since. A time without a date means its first " +
+        "occurrence after the start of the period.",
     ),
-    flag("member", "text", "=name", "Tells only what happened to this member."),
+    flag("member", "text", "=name", "Show only what happened to this member."),
     FORMAT_FLAG,
     ...RPC_FLAGS,
   ],

@@ -18,46 +18,52 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
     "join",
     "text",
     "=FILE",
-    "Join the cluster of the secret in this file. With '-', the first secret in standard input counts.",
+    "Join an existing cluster, using the join secret in this file. With '-', use the first join secret " +
+      "found on standard input.",
     "file",
   ),
   flag(
     "access",
     "text",
     "=open",
-    "With 'group', every user of this host can read, but only root and the group serf can deploy, and only root gets the " +
-      "key. This also works on a host that is set up already. With 'open', every user can do everything. With -join, the " +
-      "default comes from the secret.",
+    "Who can use the agent. With 'open', every user on this host can do everything. With 'group', every " +
+      "user can read, but only root and the 'serf' group can deploy, and only root can get the key. You can " +
+      "also switch to 'group' on a host that is already set up. With -join, the default comes from the join " +
+      "secret.",
     ACCESS_VALUES,
   ),
-  flag("node", "text", "=hostname", "The name of this node. The default is the host's name."),
-  flag("tag", "list", " key=value", "A tag of this node. May be repeated."),
-  flag("advertise", "text", "=addr", "The address at which other members reach this host."),
+  flag("node", "text", "=hostname", "The name of this node. The default is the hostname."),
+  flag("tag", "list", " key=value", "A tag for this node. May be repeated."),
+  flag("advertise", "text", "=addr", "The address that other members use to reach this host."),
   flag(
     "port",
     "int",
     "=7946",
-    "The port for other agents. With -join, the default comes from the secret. That of a new named cluster follows from its name.",
+    "The port that other agents connect to. With -join, the default comes from the join secret. For a new " +
+      "named cluster, the default is derived from the cluster's name.",
   ),
-  flag("profile", "text", "=lan", "The timings of a new cluster, as for 'serf agent'.", [
+  flag("profile", "text", "=lan", "The timing profile for a new cluster. See -profile in 'serf agent -h'.", [
     "lan",
     "wan",
     "local",
   ]),
-  flag("label", "text", "=name", "The option 'label' of a new cluster."),
+  flag("label", "text", "=name", "Set the 'label' option for a new cluster."),
 ];
 
 export default defineCommand<Platform>({
   name: "init",
   args: "[options]",
   about: [
-    "Prepares this host for an encrypted cluster. It writes /etc/serf/cluster.json and /var/lib/serf/keyring.json, " +
-    "which you can edit. It overwrites no file, and does not start the agent. On a host that has the key, it changes " +
-    "nothing, except that -access=group adds /etc/serf/access.json.",
-    "On the first host, it makes a key, and prints a secret. Give that to 'serf init -join=-' on each further host. " +
-    "The secret contains the key of the cluster, and does not expire.",
-    "With -cluster=NAME, it adds a further cluster to this host: the service serf@NAME, with ports of its own, and its files " +
-    "in /etc/serf@NAME and /var/lib/serf@NAME. The secret carries the name.",
+    "Prepares this host for an encrypted cluster. It writes /etc/serf/cluster.json and " +
+    "/var/lib/serf/keyring.json, which you can edit afterwards. It never overwrites a file, and it " +
+    "doesn't start the agent. If the host already has the key, nothing changes, except that -access=group " +
+    "adds /etc/serf/access.json.",
+    "On the first host, the command generates an encryption key and prints a join secret. On every other " +
+    "host, run 'serf init -join=-' and paste that secret. The secret contains the cluster's key and does " +
+    "not expire.",
+    "Use -cluster=NAME to add this host to an additional cluster. That cluster runs as the 'serf@NAME' " +
+    "systemd service, uses its own ports, and keeps its files in /etc/serf@NAME and /var/lib/serf@NAME. " +
+    "Its join secret includes the cluster's name.",
   ],
   flags: [
     ...SET_UP_FLAGS,
@@ -65,20 +71,23 @@ export default defineCommand<Platform>({
       "dir",
       "text",
       "=DIR",
-      "Keep all files in this directory, for an agent that is not the systemd service. This needs no root.",
+      "Keep all files in this directory, for an agent that you run without the systemd service. This does " +
+        "not require root.",
       "directory",
     ),
     flag(
       "retry-join",
       "list",
       "=addr",
-      "A DNS name or an address at which members can always be found. It goes into the configuration and the secret. May be repeated.",
+      "A DNS name or address where members can always be found. It is saved in the configuration and in the " +
+        "join secret. May be repeated.",
     ),
     flag(
       "print",
       "bool",
       "",
-      "Only print the secret, with the present key and members of the running agent. If the agent is stopped, they come from its files.",
+      "Print the join secret without changing anything. The secret contains the running agent's current key " +
+        "and members. If the agent is stopped, they are read from its files.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,

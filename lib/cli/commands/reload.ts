@@ -8,10 +8,11 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Makes the agent read its configuration files again, as SIGHUP does, and waits for the result. If the agent refuses " +
-    "the new configuration, it keeps the old one. The command then prints the faults, and its exit code is 1.",
-    "Changed options that need a restart are named on standard error. If the agent has tokens, the command needs one " +
-    "with the role admin that was valid before the reload.",
+    "Makes the agent reload its config files, as SIGHUP does, and waits for the result. If the agent " +
+    "rejects the new configuration, it keeps the old one, and the command prints the errors and exits " +
+    "with code 1.",
+    "If you changed options that require a restart, the command lists them on standard error. If the " +
+    "agent uses tokens, you need an 'admin' token that was valid before the reload.",
   ],
   flags: RPC_FLAGS,
 }, (context) =>

@@ -12,11 +12,17 @@ export default defineCommand({
   name: "retained",
   args: "[options] [name]",
   about: [
-    "Lists the values that 'serf event -retain' and 'serf rollout -retain' have left in the cluster. With a name, it " +
-    "prints only the whole payload of that value.",
+    "Lists the retained values. A retained value is the latest payload sent with 'serf event -retain' or " +
+    "'serf rollout -retain', which the cluster keeps so that new and returning hosts can catch up. If you " +
+    "give an event name, the command prints only that event's full payload.",
   ],
   flags: [
-    flag("delete", "text", "=NAME", "Delete this value in the whole cluster. No handler runs."),
+    flag(
+      "delete",
+      "text",
+      "=NAME",
+      "Delete this retained value from the whole cluster. This does not run any handlers.",
+    ),
     FORMAT_FLAG,
     ...RPC_FLAGS,
   ],

@@ -7,8 +7,14 @@ export default defineCommand({
   name: "rollback",
   args: "[options] name [version]",
   about: [
-    "Takes back the last release of a name, on the hosts that have begun it. Each goes to its last good version, or to the one that you name by its payload or by the id of its files. It first stops the roll-outs of the name on these hosts, and then works like 'serf rollout'. Hosts that were failing before do not count against -max-failures. If the bad or the good version is retained, it retains the good one.",
-    "It never toggles: typed again, it finishes the same work, or says that nothing is left to do. The exit codes are those of 'serf rollout'.",
+    "Rolls back the last release of an event name, on the hosts that started deploying it. Each host " +
+    "returns to its last good version. To choose the version yourself, give its payload or the ID of its " +
+    "files.",
+    "The command first stops any rollouts of that name on those hosts, and then works like 'serf " +
+    "rollout'. Hosts that were already failing don't count toward -max-failures. If either the bad or the " +
+    "good version is retained, the good version becomes the retained value.",
+    "Running the command twice does not undo the rollback. The second run finishes any remaining work, or " +
+    "reports that there is nothing left to do. The exit codes are the same as for 'serf rollout'.",
   ],
   flags: [...optionFlags("back"), FORMAT_FLAG, ...RPC_FLAGS],
 }, leadRollback);

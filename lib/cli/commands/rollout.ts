@@ -15,8 +15,16 @@ export default defineCommand({
   name: "rollout",
   args: "[options] name payload",
   about: [
-    "Runs the handlers for a user event on one host after the other, and stops at the first failure. The targets are the members with a handler for 'user:NAME'. A host has succeeded when its handlers end with exit code 0, and it is then seen serving. A host goes only while its services can spare it, and only one batch goes until the version is proven. 'serf rollback' takes a version back.",
-    "The exit code is 1 if a target has failed or was not started. It is 2 if all targets have succeeded, but selected members are down, do not answer, or are too old. Ctrl-C starts no further host, and waits for the running ones.",
+    "Deploys a version host by host, and stops if a handler or a health check fails. The targets are the " +
+    "members that have a handler for 'user:NAME'. Each target runs its handlers with the payload, which " +
+    "is usually a version label. A host succeeds if its handlers exit with code 0 and it is then seen to " +
+    "be healthy.",
+    "To keep your services up, a host starts deploying only if enough other hosts are healthy (see " +
+    "-min-healthy). Only one batch starts at first, and the rest wait until a host has stayed healthy on " +
+    "the new version (see -observe). Use 'serf rollback' to return to an earlier version.",
+    "The exit code is 1 if a target failed or was never started. It is 2 if all targets succeeded, but " +
+    "some selected members are down, don't answer, or run an agent that is too old. If you press Ctrl-C, " +
+    "no more hosts start, and the command waits for the hosts that are still deploying.",
   ],
   flags: [
     ...START_FLAGS,
@@ -24,14 +32,16 @@ export default defineCommand({
       "watch",
       "bool",
       "",
-      "Follow the running roll-out with this name, or show the last one, and end with its exit code.",
+      "Follow the running rollout with this name, or show the last one if none is running. The command " +
+        "exits with that rollout's exit code.",
     ),
-    flag("stop", "bool", "", "Stop the roll-outs with this name, whichever member leads them."),
+    flag("stop", "bool", "", "Stop all rollouts with this name, no matter which member started them."),
     flag(
       "kill",
       "bool",
       "",
-      "With -stop: also end the handlers that run for this name. A roll-out that waits for one of them goes on.",
+      "With -stop, also kill any handlers that are running for this name. A rollout that was waiting for " +
+        "one of those handlers is not stopped.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,

@@ -15,8 +15,10 @@ export default defineCommand({
   name: "services",
   args: "[options] [service]",
   about: [
-    "Lists the services of the cluster, and how many copies of each pass. A service is a tag of a check. With the name " +
-    "of a service, it lists each copy with its member, address and state, and asks up to 32 members why theirs fail.",
+    "Lists the cluster's services, and how many copies of each are passing their health checks. A service " +
+    "is a tag that a health check controls, and a copy is one instance of a service.",
+    "If you give a service name, the command lists each copy with its member, address and state. It also " +
+    "asks up to 32 members why their copies are failing.",
   ],
   flags: [FORMAT_FLAG, ...RPC_FLAGS],
 }, (context) => {

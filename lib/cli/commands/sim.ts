@@ -27,50 +27,56 @@ const FLAGS: readonly FlagSpec[] = [
     "profile",
     "text",
     "=[lan|wan|local]",
-    "How often members exchange messages, and how fast they detect failures: see -profile in 'serf agent -h'.",
+    "The timing profile, which sets how often members gossip and how quickly they detect failures. See " +
+      "-profile in 'serf agent -h'.",
     ["lan", "wan", "local"],
   ),
-  flag("loss", "text", "=0%", "The share of packets that are lost, such as 25% or 0.25."),
+  flag("loss", "text", "=0%", "The fraction of packets that are lost, such as '25%' or '0.25'."),
   flag(
     "latency",
     "text",
     "=250us:500us",
-    "The minimum latency of a packet, and the maximum random delay that is added. 250us:500us gives 250us to 750us.",
+    "The minimum packet latency, followed by the maximum random delay to add. For example, '250us:500us' " +
+      "gives latencies from 250us to 750us.",
   ),
-  flag("duplicate", "text", "=0%", "The share of packets that arrive twice."),
-  flag("reorder", "text", "=0%", "The share of packets that are delayed by up to 50ms."),
+  flag("duplicate", "text", "=0%", "The fraction of packets that arrive twice."),
+  flag("reorder", "text", "=0%", "The fraction of packets that are delayed by up to 50ms."),
   flag(
     "partition",
     "text",
     "=0%",
-    "The share of members that are separated from the others. The separated members still reach each other. 20%:30s separates 20% for 30 seconds. Without a time, the partition lasts for half of -duration.",
+    "The fraction of members that a network partition cuts off from the rest. They can still reach each " +
+      "other. For example, '20%:30s' cuts off 20% of the members for 30 seconds. If you omit the time, the " +
+      "partition lasts for half of -duration.",
   ),
   flag(
     "slow",
     "text",
     "=0",
-    "The number of members that pause repeatedly. Each pauses for 4 seconds, runs for 1 second, and pauses again. With 8:2s:3s, 8 members pause for 2 seconds and run for 3 seconds.",
+    "The number of members that pause repeatedly. By default, each one alternates between pausing for 4 " +
+      "seconds and running for 1 second. With '8:2s:3s', 8 members pause for 2 seconds and run for 3.",
   ),
   flag(
     "kill",
     "int",
     "=1",
-    "The number of members that fail at the same time, two seconds after the cluster is complete.",
+    "The number of members that fail simultaneously, two seconds after all members have joined.",
   ),
   flag(
     "churn",
     "int",
     "=0",
-    "The number of members that fail per minute. Each restarts after ten seconds. Half of the members never fail in this way.",
+    "The number of members that fail per minute. Each one restarts after ten seconds. Half of the members " +
+      "are exempt from these failures.",
   ),
-  flag("event", "int", "=1", "The number of user events. Each is sent by a random member."),
-  flag("duration", "duration", "=1m", "The simulated time after the cluster is complete."),
-  flag("seed", "int", "=1", "The seed of all random numbers. The same seed gives the same output."),
+  flag("event", "int", "=1", "The number of user events to send, each from a random member."),
+  flag("duration", "duration", "=1m", "How much time to simulate after all members have joined."),
+  flag("seed", "int", "=1", "The random seed. The same seed always produces the same output."),
   flag(
     "format",
     "text",
     "=[text|json|svg]",
-    "The output format: text, json or svg. 'svg' draws the results as curves. The default is text.",
+    "The output format: text, json or svg. 'svg' plots the results as a chart. The default is text.",
     ["text", "json", "svg"],
   ),
 ];
@@ -107,8 +113,12 @@ export default defineCommand<Platform>({
   name: "sim",
   args: "[options]",
   about: [
-    "Simulates a cluster in memory. The members run the code of the agent; network and clock are simulated. Shows how fast members join, how fast events spread, how fast failures are detected, how often live members are reported as failed, and how much traffic the members send.",
-    "It needs no agent and sends nothing. The traffic is measured before compression.",
+    "Simulates a cluster in memory. The members run the real agent code, but the network and the clock " +
+    "are simulated. The report shows how quickly members join, events spread and failures are detected. " +
+    "It also shows how often live members are wrongly reported as failed, and how much traffic the " +
+    "members send.",
+    "The simulation doesn't need a running agent, and sends nothing over the network. Traffic is measured " +
+    "before compression.",
   ],
   flags: FLAGS,
 }, ({ flags, platform }) => {

@@ -15,8 +15,10 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Shows the state of the cluster, as the agent sees it: a summary, the services, then the members, those with problems first. The column SINCE shows how long a member has had its status. The column RTT shows the round-trip time between the agent and the member.",
-    "'serf doctor' looks for the causes of problems. For scripts, use 'serf members' or -format=json.",
+    "Shows an overview of the cluster as the agent sees it: a summary, the services, and then the " +
+    "members. Members with problems are listed first. The SINCE column shows how long a member has had " +
+    "its current status. The RTT column shows the round-trip time between the agent and the member.",
+    "To find the cause of a problem, run 'serf doctor'. In scripts, use -format=json or 'serf members'.",
   ],
   flags: [
     FORMAT_FLAG,
@@ -24,7 +26,8 @@ export default defineCommand({
       "watch",
       "bool",
       "",
-      "Show the state and its problems until you press q. The arrow keys scroll, and / filters.",
+      "Show a live view of the cluster and its problems. Use the arrow keys to scroll, '/' to filter, and " +
+        "'q' to quit.",
     ),
     ...RPC_FLAGS,
   ],

@@ -35,15 +35,20 @@ export default defineCommand<Platform>(
     args: "[options]",
     ignoresArguments: true,
     about: [
-      "Serves the dashboard: a page with the problems, the members, the latest events and a map of the cluster. Prints its address, and runs until Ctrl-C. The page shows the cluster as the running agent sees it.",
-      "If the agent has tokens, the page asks for one. Any token of the agent allows a visitor to read. Only the token of this command allows more. If the command has found its token in a file, it prints a random one for the page.",
+      "Serves a web dashboard that shows problems, members, recent events and a map of the cluster, as the " +
+      "running agent sees them. The command prints the dashboard's address, and runs until you press " +
+      "Ctrl-C.",
+      "If the agent uses tokens, the dashboard asks visitors for one. Any of the agent's tokens grants read " +
+      "access, but only the token that you gave this command allows more. If the command found its token in " +
+      "a file, it prints a random token to enter in the dashboard instead.",
     ],
     flags: [
       flag(
         "http-addr",
         "text",
         `=${DEFAULT_ADDRESS}`,
-        "The address of the page. The default is a free port. Without a host (':8080') it is the loopback address, which only this host can reach.",
+        "The address to serve the dashboard on. By default, the command picks a free port. If you omit the " +
+          "host, as in ':8080', it listens on the loopback address, which only this host can reach.",
       ),
       ...RPC_FLAGS,
     ],

@@ -9,19 +9,21 @@ export default defineCommand<Platform>(
     name: "validate",
     args: "[options] [file ...]",
     about: [
-      "Checks configuration files, and prints each fault with the file, the line and the name of the option. It makes the " +
-      "same checks as an agent that starts, but needs no agent and changes nothing. The exit code is 0 if an agent can " +
-      "start with these files, else 1.",
-      "Warnings do not change the exit code. They say, for example, that every user of the host can read a secret.",
+      "Checks config files, and prints each error with its file, line and option name. It runs the same " +
+      "checks as the agent does at startup, but doesn't need a running agent and changes nothing. The exit " +
+      "code is 0 if an agent can start with these files, and 1 otherwise.",
+      "The command may also print warnings, for example if every user on the host can read a secret. " +
+      "Warnings don't affect the exit code.",
     ],
     flags: [
       ...CONFIG_FLAGS,
-      clusterFlag("Check the files of this cluster's service."),
+      clusterFlag("Check the config files that this cluster's systemd service uses."),
       flag(
         "rollback",
         "bool",
         "",
-        "Also warn of options that HashiCorp's agent does not have, before you go back to it.",
+        "Also warn about options that HashiCorp's agent doesn't support. Use this before you switch back to " +
+          "it.",
       ),
     ],
   },

@@ -16,7 +16,7 @@ export function optionFlags(direction: "forward" | "back"): FlagSpec[] {
   const options = OPTIONS.filter(([, { isForwardOnly }]) => direction === "forward" || !isForwardOnly);
   return [
     ...options.map(([key, option]) => flagFor(flagOf(key), option)),
-    flag("dry-run", "bool", "", "Show the plan, and start nothing."),
+    flag("dry-run", "bool", "", "Show the plan without deploying anything."),
     flag("node", "list", "=NAME", "Select only this member. May be repeated."),
     flag(
       "tag",

@@ -18,8 +18,8 @@ export const FILE_FLAG: FlagSpec = {
     "file",
     "list",
     "=PATH",
-    "Send this file to the targets whose handler has 'files'. NAME=PATH gives it another name, and NAME=- reads standard " +
-      "input. May be repeated.",
+    "Send this file to the targets whose handler sets 'files'. Write 'NAME=PATH' to send it under a " +
+      "different name, or 'NAME=-' to read it from standard input. May be repeated.",
     "file",
   ),
   isNeverPayload: true,

@@ -44,7 +44,8 @@ export const ROLLOUT_OPTIONS = {
     default: "1",
     what: "the batch",
     since: Capability.rollouts,
-    about: "How many hosts are at work at a time: a number, or a share of the targets such as 25%.",
+    about:
+      "How many hosts to deploy to at a time. Give a number, or a percentage of the targets such as 25%.",
   },
   maxFailures: {
     setting: "maxFailures",
@@ -52,7 +53,7 @@ export const ROLLOUT_OPTIONS = {
     default: "0",
     what: "the allowed failures",
     since: Capability.rollouts,
-    about: "How many hosts may fail before no further one starts: a number or a share.",
+    about: "How many hosts may fail, as a number or a percentage. If more fail, no new hosts start.",
   },
   checkTimeout: {
     setting: "checkMs",
@@ -63,7 +64,8 @@ export const ROLLOUT_OPTIONS = {
     what: "for the checks",
     since: Capability.rollouts,
     about:
-      "The time that the checks of a host have to pass after its handlers. A handler's key 'check_timeout' sets another default.",
+      "How long to wait for a host's health checks to pass after its handlers finish. A handler can change " +
+      "the default with its 'check_timeout' key.",
   },
   observe: {
     setting: "observeMs",
@@ -73,7 +75,8 @@ export const ROLLOUT_OPTIONS = {
     what: "to observe",
     since: Capability.records,
     about:
-      "How long a host must be seen serving. Only one batch of a service goes before that has proven the version.",
+      "How long a host must stay healthy after deploying. Until one of a service's hosts has passed this " +
+      "test, only one batch of its hosts can start.",
   },
   minHealthy: {
     setting: "minHealthy",
@@ -82,8 +85,8 @@ export const ROLLOUT_OPTIONS = {
     what: "the healthy hosts",
     since: Capability.records,
     about:
-      "How many hosts must keep serving each service: a number or a share. 0 turns this off. 'auto' keeps one, " +
-      "unless the service has only one, or the batch has all targets.",
+      "How many hosts must stay healthy for each service, as a number or a percentage. 0 turns this rule " +
+      "off. 'auto' means one host, unless the service has only one host or the batch covers all targets.",
   },
   wait: {
     setting: "waitMs",
@@ -93,7 +96,8 @@ export const ROLLOUT_OPTIONS = {
     what: "to wait",
     since: Capability.records,
     about:
-      "How long to wait for another roll-out, for a host that the service can spare, or to see a host's health.",
+      "How long to wait for another rollout to finish, for a service to have enough healthy hosts, or for a " +
+      "host to report its health.",
   },
   restartTimeout: {
     setting: "restartMs",
@@ -103,35 +107,38 @@ export const ROLLOUT_OPTIONS = {
     isZeroDefault: true,
     what: "for a restart",
     since: Capability.records,
-    about: "How long to wait for the restart of a handler with 'restarts'.",
+    about: "How long to wait for the agent or host to restart, if the handler sets 'restarts'.",
   },
   skipCurrent: {
     setting: "skipCurrent",
     kind: "flag",
     since: Capability.records,
     isForwardOnly: true,
-    about: "Skip healthy hosts whose last run had this payload and succeeded.",
+    about: "Skip healthy hosts whose last run succeeded with the same payload and the same files.",
   },
   keepFiles: {
     setting: "keepFiles",
     kind: "flag",
     since: Capability.releases,
     isForwardOnly: true,
-    about: "Take the files that -file does not name from the version that the targets have.",
+    about: "Reuse the files from the targets' current good version, except for those that you replace with " +
+      "-file.",
   },
   retain: {
     setting: "retain",
     kind: "flag",
     since: Capability.rollouts,
     isForwardOnly: true,
-    about: "If all targets succeed, retain the event, so that new and absent hosts catch up.",
+    about:
+      "If all targets succeed, keep the event in the cluster, so that new and returning hosts catch up to " +
+      "this version.",
   },
   retainMinority: {
     setting: "retainMinority",
     kind: "flag",
     // Version 1.3.0 ignores it, but always does what it asks for.
     since: Capability.rollouts,
-    about: "Retain even if most possible targets are out of reach.",
+    about: "Retain the version even if most of the possible targets are unreachable.",
   },
   autoRollback: {
     setting: "autoRollback",
@@ -139,7 +146,8 @@ export const ROLLOUT_OPTIONS = {
     since: Capability.rollbacks,
     isForwardOnly: true,
     about:
-      "If failures stop the roll-out, take it back at once, as 'serf rollback' does. The exit code stays 1.",
+      "If failures stop the rollout, roll it back immediately, as 'serf rollback' does. The exit code is " +
+      "still 1.",
   },
 } as const satisfies Readonly<Record<string, Option>>;
 

@@ -2,6 +2,7 @@
 import { COMMAND_GROUPS } from "../../../lib/cli/command_table.ts";
 import type { FlagSpec } from "../../../lib/cli/flags.ts";
 import { type CommandDoc, GENERATED } from "./command_docs.ts";
+import { markdown } from "./markdown.ts";
 
 /** A flag that at least this many commands have, with the same help, is described only once. */
 const SHARED_BY_MIN = 4;
@@ -10,8 +11,8 @@ const INTRODUCTION = `# Commands
 
 This page lists every command and its flags. \`serf help\` and \`serf COMMAND -h\` print the same text.
 
-Flags start with one or two dashes. A value follows an equals sign, or is the next argument. Durations are written as
-\`500ms\`, \`10s\` or \`1h30m\`. The [interface reference](reference/interfaces.md) has the exit codes and output formats.`;
+Flags start with one or two dashes. Give a flag's value after an equals sign or as the next argument. Write durations as
+\`500ms\`, \`10s\` or \`1h30m\`. The [interface reference](reference/interfaces.md) describes the exit codes and output formats.`;
 
 const AGENT_FLAGS =
   "[Configuration](configuration.md) describes all flags of `serf agent`, together with the " +
@@ -32,7 +33,7 @@ export function commandsPage(commands: readonly CommandDoc[]): string {
     INTRODUCTION,
     table(["Command", "What it does"], overview),
     "## Shared flags",
-    "Many commands accept these flags. Each command's section says which of them it takes.",
+    "Many commands accept these flags. Each command's section lists the ones that it supports.",
     flagTable(shared),
     ...groups.flatMap(({ title, docs }) => [`## ${title}`, ...docs.flatMap((doc) => section(doc, shared))]),
   ].join("\n\n") + "\n";
@@ -79,12 +80,4 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   const line = (cells: readonly string[]) =>
     `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
   return [head, head.map(() => "---"), ...rows].map(line).join("\n");
-}
-
-/** Help texts put code in single quotes. Those parts and the names of flags become code, and the rest stays plain text. */
-function markdown(text: string): string {
-  return text.replace(
-    /(?<!\w)'([^']+)'(?!\w)|(?<![\w/=-])(--?[a-z][\w-]*(?:=[\w/-]+)?)|([<*[\\`])/g,
-    (_, quoted, flag, special) => special === undefined ? `\`${quoted ?? flag}\`` : `\\${special}`,
-  );
 }

@@ -5,45 +5,127 @@
 import type { AgentOption } from "../../../lib/agent/config/agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "../../../lib/agent/config/agent_options.ts";
 import { formatGoDuration } from "../../../lib/base/go_duration.ts";
+import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../../lib/files/file_set.ts";
 import { PROFILES, type Timings } from "../../../lib/memberlist/options.ts";
 
 /** The notes about groups of options, by the title of the group. */
 export const GROUP_NOTES: Readonly<Record<string, string>> = {
-  Timings: `The [\`profile\`](#profile) sets the defaults:
+  Timings:
+    `These options control [failure detection and gossip](how-it-works.md#failure-detection). Their defaults depend
+on the [\`profile\`](#profile):
 
 ${timingsTable()}
 
-Set the same timings on all members. HashiCorp's agents always have these defaults.`,
+Use the same timings on all members. HashiCorp's agents always use their profile's defaults.`,
 
-  DNS: "[discovery.md](discovery.md) lists the names, and has examples for HAProxy, nginx and resolvers.",
+  DNS:
+    "The [DNS guide](discovery.md) lists the names that you can look up, with examples for HAProxy, nginx and resolvers.",
 
-  Access: `Each token has a name, which the log shows: \`"read_tokens": { "grafana": "SECRET" }\`.
-[access.md](access.md#tokens) says what each allows, and when clients need one.`,
+  Access:
+    `Each token has a name that identifies it in the log, as in \`"read_tokens": { "grafana": "SECRET" }\`.
+The [access guide](access.md#tokens) explains what each kind of token allows, and when clients need one.`,
 };
 
-const ENCRYPTION_STEPS = "[access.md](access.md#encrypt-a-running-cluster) describes the steps.";
+/**
+ * Descriptions that replace an option's help text on the page, by the field name of the option. The output of
+ * `serf agent -h` keeps its released wording, which is too terse for these options.
+ */
+export const OPTION_TEXTS: Readonly<Record<string, string>> = {
+  cluster:
+    "The cluster's name, for a host that belongs to [several clusters](several-clusters.md). `serf init " +
+    "-cluster` sets it. When it is set, handlers and health checks receive the `SERF_CLUSTER` and " +
+    "`SERF_RPC_ADDR` environment variables. If you pass `-cluster` without `-config-file` or " +
+    "`-config-dir`, the agent reads its configuration from `/etc/serf@NAME`. The name is not sent to " +
+    "other members, so it is the encryption keys that keep clusters apart.",
+  tags: "Tags that describe this node to all members, such as its role or datacenter. `serf members` and " +
+    "`serf query` can select nodes by tag. A node's tags are limited to 512 bytes in total.",
+  advertise:
+    "The address that other members use to reach this node, such as `10.0.0.5` or `10.0.0.5:7946`. Set it " +
+    "if they can't reach the default address, for example behind NAT. If you omit the port, the agent " +
+    "uses the `bind` port for an address that belongs to this host, and 7946 for any other address.",
+  httpAddr:
+    "The address of the HTTP server, which serves the API, Prometheus metrics and health checks. By " +
+    "default, there is no HTTP server. If you omit the host, as in `:7380`, the agent listens on the " +
+    "loopback address, which only this host can reach. If the agent uses tokens, requests for the API and " +
+    "the metrics must include one in an `Authorization: Bearer TOKEN` header.",
+  tokenDir:
+    "A directory where the agent writes new tokens each time it starts. One token is for root and the " +
+    "agent's own user, and the other is for a group that is allowed to deploy. All other users have " +
+    "read-only access. Commands look for the tokens in `/run/serf`, or in the directory that " +
+    "`SERF_TOKEN_DIR` names. `serf init -access=group` sets this option. On Windows, the agent rejects " +
+    "it.",
+  encryptKey:
+    "The key that encrypts traffic between agents: 16, 24 or 32 bytes, encoded in base64. All members " +
+    "need the same key, which you can generate with `serf keygen`. Avoid the `-encrypt` flag, because " +
+    "every user on the host can see its value. It is safer to use `keyring_file`, or to set `encrypt_key` " +
+    "in a config file.",
+  startJoin:
+    "The addresses of agents to join at startup. Each is an IP address or a DNS name, such as `10.0.0.1` " +
+    "or `web1.example.com:7946`. If the agent can't join any of them, it exits.",
+  retryIntervalMs: "The time between `retry_join` attempts. The minimum is 1s.",
+  retryMaxAttempts:
+    "The maximum number of times to retry `retry_join`. If every attempt fails, the agent exits. 0 means " +
+    "no limit.",
+  broadcastTimeoutMs:
+    "How long the agent waits, at most, for a change to be sent to other members. This applies when the " +
+    "agent leaves, and to `serf force-leave` and `serf tags`. The minimum is 1s.",
+  snapshotPath:
+    "A file where the agent records the live members and the time of the latest events. After a restart, " +
+    "the agent uses it to rejoin those members, and to avoid running handlers again for old events. It " +
+    "doesn't rejoin if it left the cluster before stopping, unless you set `rejoin_after_leave`.",
+  eventHandlers: "The commands to run when events arrive. Write each as `[FILTERS=]COMMAND`, such as " +
+    "`user:deploy=/opt/deploy.sh`. The filters are a comma-separated list of `member-join`, " +
+    "`member-leave`, `member-failed`, `member-update`, `member-reap`, `user`, `user:NAME`, `query`, " +
+    "`query:NAME` or `*`. A command without filters runs for every event. `member-reap` means that a " +
+    "member was removed from the member list, and `user` matches events sent with `serf event`.",
+  dnsAddr:
+    "The address of the DNS server, which listens on both UDP and TCP. It answers queries for names such " +
+    "as `web.service.serf` from the agent's member list. By default, there is no DNS server. If you omit " +
+    "the host, as in `:8600`, the agent listens on the loopback address. DNS doesn't use tokens, so any " +
+    "host in `allowed_networks` that can reach this address can look up members and tags.",
+} satisfies Partial<Record<OptionField, string>>;
+
+const ENCRYPTION_STEPS =
+  "For the steps, see [how to encrypt a running cluster](access.md#encrypt-a-running-cluster).";
 
 /** The note for options with a file that must not be in the directory of `-config-dir`. */
 const NOT_IN_CONFIG_DIR =
-  "In the directory of `-config-dir`, its name must not end in `.json` or `.serf`: the agent would read it as " +
-  "configuration.";
+  "If you keep the file in the `-config-dir` directory, its name must not end in `.json` or `.serf`, or " +
+  "the agent will read it as a config file.";
+
+const GIB = 1024 ** 3;
 
 /** The notes about single options, by the field name of the option in {@linkcode AGENT_OPTIONS}. */
 export const OPTION_NOTES: Readonly<Record<string, string>> = {
-  tags:
-    'With flags: `-tag role=web -tag datacenter=east`. In a file: `"tags": { "role": "web", "datacenter": "east" }`.',
-  tagsFile: `It also cannot be combined with \`tags\` or \`role\` in a file. ${NOT_IN_CONFIG_DIR}`,
-
+  tags: "On the command line, write `-tag role=web -tag datacenter=east`. In a config file, write " +
+    '`"tags": { "role": "web", "datacenter": "east" }`.',
+  tagsFile: "It also cannot be combined with `tags` or `role` in a config file. " + NOT_IN_CONFIG_DIR,
+  advertise:
+    "The default is the `bind` address. If that is `0.0.0.0`, the agent chooses one of this host's " +
+    "private addresses, preferring the interface that has the default route. If the host later loses that " +
+    "address, the agent chooses another.",
+  allowedNetworks:
+    "List every network that members send from. If a reload removes a network that running members are " +
+    "on, those members are reported as failed. They come back once you reload with the correct list.",
   probeTimeoutMs:
-    "If you shorten `probe_interval` and do not set this option, its default is shortened in the same ratio.",
+    "If you shorten `probe_interval` without setting this option, the default timeout shrinks in " +
+    "proportion.",
   encryptVerifyIncoming: ENCRYPTION_STEPS,
   encryptVerifyOutgoing: ENCRYPTION_STEPS,
   keyringFile:
-    "It also cannot be combined with `encrypt_key`, `encrypt_key_file` or the systemd credential `encrypt_key`. " +
-    "The agent's user needs the right to write to it. With the systemd service, use `/var/lib/serf/keyring.json`. " +
-    `${NOT_IN_CONFIG_DIR} [\`serf init\`](access.md#encryption) creates it.`,
+    "It also cannot be combined with `encrypt_key`, `encrypt_key_file` or the `encrypt_key` systemd " +
+    "credential. [`serf init`](access.md#encryption) creates the file for you. The agent's user needs " +
+    "write access to it, so with the systemd service, use `/var/lib/serf/keyring.json`. " + NOT_IN_CONFIG_DIR,
+  keepJoining:
+    "To find members, the agent resolves the DNS names in `retry_join` and runs `join_command` once a " +
+    "minute. Agents that have the same names and command share this work. For its first 15 minutes, the " +
+    "agent also retries any IP addresses in `retry_join` that have never answered.",
   eventHandlers:
-    "[handlers.md](handlers.md#what-a-handler-receives) describes the data that a command receives.",
+    "The command reads [the event's data](handlers.md#what-a-handler-receives) from standard input. For a " +
+    "query (see `serf query`), the command's output is sent as the response.",
+  filesSizeLimit: `The default is ${SET_BYTES_DEFAULT / GIB} GiB, and you can raise it to ${
+    SET_BYTES_MAX / GIB
+  } GiB.`,
 } satisfies Partial<Record<OptionField, string>>;
 
 /** The timings of each profile, as a table. */
@@ -54,7 +136,7 @@ function timingsTable(): string {
     range !== undefined && field in PROFILES.lan
   );
   return [
-    row(["option", ...profiles.map(([name]) => `\`${name}\``)]),
+    row(["Option", ...profiles.map(([name]) => `\`${name}\``)]),
     row(["---", ...profiles.map(() => "---")]),
     ...timings.map(([field, { key, type }]) => {
       const values = profiles.map(([, profile]) => profile[field as keyof Timings]);

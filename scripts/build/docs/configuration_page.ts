@@ -6,7 +6,8 @@ import { HANDLER_KEYS } from "../../../lib/agent/config/handler_spec.ts";
 import type { ObjectKeys } from "../../../lib/support/object_keys.ts";
 import { CHECK_KEYS } from "../../../lib/services/check_spec.ts";
 import { GENERATED } from "./command_docs.ts";
-import { GROUP_NOTES, OPTION_NOTES } from "./configuration_notes.ts";
+import { GROUP_NOTES, OPTION_NOTES, OPTION_TEXTS } from "./configuration_notes.ts";
+import { markdown } from "./markdown.ts";
 
 /** A complete example configuration, with a value of every type. */
 const EXAMPLE = {
@@ -34,64 +35,76 @@ const TYPES: Readonly<Record<OptionType, string>> = {
   duration: "duration",
   list: "array of strings",
   handlers: "array of strings and [objects](#event-handlers)",
-  checks: "array of [objects](#keys-of-a-check)",
+  checks: "array of [objects](#health-checks)",
   map: "object of strings",
 };
 
 const HANDLERS = `## Event handlers
 
-A string \`[FILTERS=]COMMAND\`, or an object with these keys. [handlers.md](handlers.md) has examples.
+Each entry in \`event_handlers\` is either a string of the form \`[FILTERS=]COMMAND\`, or an object with the keys below.
+For examples, see the guides to [event handlers](handlers.md) and [deploying](deploy.md).
 
 ${keyList(HANDLER_KEYS)}
 `;
 
-const CHECKS = `## Keys of a check
+const CHECKS = `## Health checks
 
-A check has \`tags\`, and one of \`http\`, \`tcp\` and \`command\`. [checks.md](checks.md) has examples.
+Each entry in \`checks\` is an object with the keys below. It must have \`tags\`, and exactly one of \`http\`, \`tcp\`
+and \`command\`. For examples, see the [health check guide](checks.md).
 
 ${keyList(CHECK_KEYS)}
 `;
 
-const INTRODUCTION = `# Configuration of the agent
+const INTRODUCTION = `# Configuration
 
 <!-- ${GENERATED} -->
 
-An option is a key in a JSON file, a flag of \`serf agent\`, or both. A boolean is \`false\` unless a default is given.
+This page describes every option of the agent. You set an option with a key in a JSON config file or with a flag of
+\`serf agent\`. Some options are available in only one of the two forms.
 
 ## Files
+
+The agent can read a single config file or a whole directory:
 
 \`\`\`sh
 serf agent -config-file=/etc/serf/serf.json     # one file
 serf agent -config-dir=/etc/serf                # its .json and .serf files, in alphabetical order
 \`\`\`
 
-The systemd service reads \`/etc/serf\`. Check the files before you restart or reload the agent:
+The systemd service reads the \`/etc/serf\` directory. Check the files before you restart or reload the agent:
 
 \`\`\`sh
 serf validate -config-dir=/etc/serf
 \`\`\`
 
-Here is a complete example. It has no key, so every host that reaches port 7946 can join. \`serf init\` sets one.
+Here is a complete example. It has no encryption key, so any host that can reach port 7946 can join the cluster. Use
+\`serf init\` to set up a key.
 
 \`\`\`json
 ${JSON.stringify(EXAMPLE, null, 2)}
 \`\`\`
 
-- **Order.** Flags override files, and a later file overrides an earlier one.
-- **Arrays and objects** are merged: first the entries of the files, then those of the flags. If an object has a key
-  twice, such as the tag \`role\`, the later value counts.
-- **Empty values** (\`""\`, \`0\`, \`false\`) override nothing. So neither a later file nor a flag such as
-  \`-rejoin=false\` turns off an option that a file turns on. Only options with the default \`true\` can be turned off.
-  An agent with an empty key or token runs without it, and warns at the start.
-- **Unknown options** prevent the start. The names of options are not case-sensitive.
-- **\`.serf\` files** are JSON too, but HashiCorp's agent does not read them. Use them only for options that it does not
-  know, and never for a key or a token.
-- **Nested keys.** \`mdns.interface\` is the key \`interface\` in the object \`mdns\`.
-- **Durations** are strings with a unit: \`"500ms"\`, \`"30s"\`, \`"1h30m"\`.
-- **Reload.** At \`serf reload\`, \`systemctl reload serf\` or SIGHUP, the agent reads its files again, and applies the options with
-  "Reload: yes". The others need a restart. A reload with a fault [changes nothing](reference/interfaces.md#212-reload).
-- **HashiCorp's Serf** 0.9.4 and later accepts all options except those marked "HashiCorp's Serf: no" or
-  "since" a later version. Some values also [stop its agent](compatibility.md#what-can-break-you).
+These rules apply to all options:
+
+- **Precedence.** Flags override files, and later files override earlier ones.
+- **Arrays and objects** are merged, with the entries from files first and the entries from flags last. If the same key
+  appears twice in an object, such as the \`role\` tag, the later value wins.
+- **Booleans** are \`false\` unless this page gives a different default.
+- **Empty values** (\`""\`, \`0\`, \`false\`) don't override earlier values. For example, if one file sets
+  \`rejoin_after_leave\` to \`true\`, neither a later file nor \`-rejoin=false\` can turn it off. Only options that default
+  to \`true\` can be turned off. If an encryption key or token is empty, the agent runs without it and prints a warning
+  at startup.
+- **Unknown options** prevent the agent from starting. Option names are not case-sensitive.
+- **\`.serf\` files** also contain JSON, but HashiCorp's agent doesn't read them. Use them only for options that
+  HashiCorp's agent doesn't support, and never for an encryption key or a token.
+- **Nested keys** are written with a dot on this page. \`mdns.interface\` means the \`interface\` key inside the \`mdns\` object.
+- **Durations** are strings with a unit, such as \`"500ms"\`, \`"30s"\` or \`"1h30m"\`.
+- **Reloading.** The agent rereads its files when you run \`serf reload\` or \`systemctl reload serf\`, or send it SIGHUP.
+  A reload applies the options marked "Reload: yes". All others require a restart. If the new configuration contains an
+  error, the reload [changes nothing](reference/interfaces.md#212-reload).
+- **HashiCorp's Serf** 0.9.4 and later accepts every option, unless it is marked "HashiCorp's Serf: no" or with the
+  later version that introduced it. Certain values can also
+  [make HashiCorp's agent fail](compatibility.md#what-can-break-you).
 `;
 
 /** @returns the text of docs/configuration.md. */
@@ -104,18 +117,20 @@ export function configurationPage(): string {
   const sections = OPTION_GROUPS.map(([title, options]) => {
     const note = GROUP_NOTES[title];
     const parts = note === undefined ? [] : [`${note}\n`];
-    for (const [field, option] of Object.entries(options)) parts.push(entry(option, OPTION_NOTES[field]));
+    for (const [field, option] of Object.entries(options)) parts.push(entry(field, option));
     return `## ${title}\n\n${parts.join("\n")}`;
   });
   return [INTRODUCTION, `## Options\n\n${index.join("\n")}\n`, ...sections, HANDLERS, CHECKS].join("\n");
 }
 
 function keyList<T>(keys: ObjectKeys<T>): string {
-  return Object.entries(keys).map(([key, { type, about }]) => `- \`${key}\` (${type}): ${markup(about)}`)
+  return Object.entries(keys).map(([key, { type, about }]) => `- \`${key}\` (${type}): ${markdown(about)}`)
     .join("\n");
 }
 
-function entry(option: AgentOption, note?: string): string {
+function entry(field: string, option: AgentOption): string {
+  const about = OPTION_TEXTS[field] ?? markdown(option.about);
+  const note = OPTION_NOTES[field];
   const { key, flag, since, reload = false } = option;
   const facts = [
     `Type: ${TYPES[option.type]}${option.unit === undefined ? "" : ` (${option.unit})`}`,
@@ -125,7 +140,7 @@ function entry(option: AgentOption, note?: string): string {
     ...(reload ? ["Reload: yes"] : []),
     ...(since === undefined ? [] : [`HashiCorp's Serf: ${since === false ? "no" : `since ${since}`}`]),
   ];
-  const texts = [`### \`${nameOf(option)}\``, markup(option.about), ...(note === undefined ? [] : [note])];
+  const texts = [`### \`${nameOf(option)}\``, about, ...(note === undefined ? [] : [note])];
   return `${texts.join("\n\n")}\n\n${facts.join(". ")}.\n`;
 }
 
@@ -144,8 +159,6 @@ function anchorOf(option: AgentOption): string {
  * option's description says what happens if the option is not set.
  */
 function defaultFact(option: AgentOption): string[] {
-  // The table of the profiles has these defaults.
-  if (option.range !== undefined) return [];
   if (option.default !== undefined) {
     // The format of Go has parts that are 0, as in "24h0m0s".
     const value = option.type === "duration"
@@ -154,10 +167,4 @@ function defaultFact(option: AgentOption): string[] {
     return [`Default: \`${JSON.stringify(value)}\``];
   }
   return option.type === "int" ? ["Default: `0`"] : [];
-}
-
-/** Formats quoted texts, flags, variables and addresses as code in Markdown. */
-function markup(text: string): string {
-  const literal = /(?<!\w)'([^']+)'|(?<!\w)(-[a-z][a-z-]+|SERF_[A-Z_]+|\[::1\](?::7946)?|\*\.(?:json|serf))/g;
-  return text.replace(literal, (_, quoted, bare) => `\`${quoted ?? bare}\``);
 }

@@ -15,57 +15,66 @@ const CLOSING: readonly (readonly [title: string, blocks: readonly string[]])[] 
     tagged("0", "Success."),
     tagged(
       "1",
-      "Failure. The error is on standard output. Errors about flags are on standard error. For 'serf doctor': warnings.",
+      "Failure. The error is printed on standard output, except that flag errors go to standard error. For " +
+        "'serf doctor', this code means that it found warnings.",
     ),
-    tagged("2", "'serf doctor' has found errors."),
-    tagged("3", "'serf doctor' was not able to check the cluster."),
-    tagged("78", "'serf agent', with a service manager: the configuration has a fault."),
-    tagged("127", "Unknown command, or no command."),
-    tagged("130, 143", "'serf agent': SIGINT or SIGTERM has ended the start."),
-    tagged("141", "The reader of the output has closed the pipe."),
+    tagged(
+      "2",
+      "'serf doctor' found errors. For 'serf rollout' and 'serf rollback', all targets succeeded, but some " +
+        "selected members were left out.",
+    ),
+    tagged("3", "'serf doctor' could not check the cluster."),
+    tagged("78", "'serf agent' was started by a service manager, and its configuration is invalid."),
+    tagged("127", "The command is unknown or missing."),
+    tagged("130, 143", "'serf agent' was stopped by SIGINT or SIGTERM during startup."),
+    tagged("141", "The program that was reading the output closed the pipe."),
   ]],
   ["ENVIRONMENT", [
     tagged(
       "SERF_CLUSTER",
-      "The cluster for commands without -cluster and -rpc-addr. 'serf agent' ignores it.",
+      "The cluster to use if neither -cluster nor -rpc-addr is given. 'serf agent' ignores it.",
     ),
     tagged(
       "SERF_RPC_ADDR",
-      "The RPC address of the agent for commands without -rpc-addr. 'serf agent' ignores it.",
+      "The agent's RPC address, used if -rpc-addr is not given. 'serf agent' ignores it.",
     ),
-    tagged("SERF_RPC_AUTH", "The RPC token for commands without -rpc-auth. 'serf agent' ignores it."),
-    tagged("SERF_RPC_AUTH_FILE", "The path of a file with the RPC token, if SERF_RPC_AUTH is not set."),
+    tagged("SERF_RPC_AUTH", "The RPC token, used if -rpc-auth is not given. 'serf agent' ignores it."),
+    tagged("SERF_RPC_AUTH_FILE", "A file that contains the RPC token, used if SERF_RPC_AUTH is not set."),
     tagged(
       "SERF_TOKEN_DIR",
-      "The agent's token_dir, for commands that are given no token. The default is /run/serf.",
+      "The directory where commands look for a token if none is given. It should match the agent's " +
+        "token_dir option. The default is /run/serf.",
     ),
   ]],
   ["FILES", [
     tagged(
       "/etc/serf/*.json",
-      "The configuration of the agent in the systemd service: one JSON object per file, in alphabetical order. Later " +
-        "files override earlier ones.",
+      "The config files of the systemd service. Each file contains one JSON object. The agent reads them in " +
+        "alphabetical order, and later files override earlier ones.",
     ),
-    tagged("/etc/serf@NAME/*.json", "The same for the cluster NAME, whose service is serf@NAME."),
+    tagged(
+      "/etc/serf@NAME/*.json",
+      "The config files for the cluster NAME, which runs as the serf@NAME service.",
+    ),
   ]],
   ["SIGNALS", [
     tagged("SIGINT", "The agent leaves the cluster and exits, unless skip_leave_on_interrupt is set."),
     tagged("SIGTERM", "The agent exits. It leaves the cluster first if leave_on_terminate is set."),
     tagged(
       "SIGHUP",
-      `The agent reads its configuration files again. These options can change: ${RELOADED.join(", ")}.`,
+      `The agent reloads its config files. A reload can change these options: ${RELOADED.join(", ")}.`,
     ),
-    tagged("SIGUSR1, SIGUSR2", "The agent prints its metrics on standard error."),
+    tagged("SIGUSR1, SIGUSR2", "The agent prints its metrics to standard error."),
   ]],
   ["EXAMPLES", [
-    example("Start two members of one cluster", [
+    example("Start a cluster with two members", [
       "serf agent -node=a -bind=10.0.0.1",
       "serf agent -node=b -bind=10.0.0.2 -join=10.0.0.1",
     ]),
     example("List the live members as JSON", ["serf members -status=alive -format=json"]),
     example("Encrypt the traffic between members", [
-      "serf init -access=group # on the first host; prints a secret",
-      "serf init -join=-       # on each further host; paste the secret",
+      "serf init -access=group # on the first host; prints a join secret",
+      "serf init -join=-       # on every other host; paste the secret",
       "systemctl restart serf",
     ]),
   ]],
@@ -86,14 +95,15 @@ export function manPage(commands: readonly CommandDoc[], release: string): strin
     ]),
     section("DESCRIPTION", [
       line(
-        "An agent runs on every host of a cluster. The agents keep a list of all members, detect failed ones, and " +
-          "broadcast events and queries. There is no central server. All other commands connect to an agent: the " +
-          "one on the same host, or the one at -rpc-addr.",
+        "Serf provides cluster membership, failure detection and events. You run one agent on each host, and " +
+          "there is no central server. The agents keep track of all members, detect failures, and broadcast " +
+          "events and queries. Most other commands connect to an agent, either on the same host or at the " +
+          "address given with -rpc-addr.",
       ),
       ".PP\n",
       line(
-        "Flags start with one dash or two. A value follows after '=' or as the next argument. They can also " +
-          "come after other arguments, but not after '--'. Durations are written as 500ms, 10s or 1h30m.",
+        "Flags start with one or two dashes. Give a flag's value after '=' or as the next argument. Flags can " +
+          "also follow other arguments, but not '--'. Write durations as 500ms, 10s or 1h30m.",
       ),
     ]),
     section("COMMANDS", commands.map(commandPart)),

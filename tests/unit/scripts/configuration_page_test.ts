@@ -6,7 +6,7 @@ import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { SignalWatch } from "../../../lib/daemon/signals.ts";
 import { OPTION_ENTRIES } from "../../../lib/agent/config/config_layer.ts";
 import { runAgent } from "../../../lib/daemon/run_agent.ts";
-import { GROUP_NOTES, OPTION_NOTES } from "../../../scripts/build/docs/configuration_notes.ts";
+import { GROUP_NOTES, OPTION_NOTES, OPTION_TEXTS } from "../../../scripts/build/docs/configuration_notes.ts";
 import { configurationPage } from "../../../scripts/build/docs/configuration_page.ts";
 import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
 
@@ -44,7 +44,15 @@ Deno.test("docs/configuration.md: the list of options has every option, and each
 });
 
 Deno.test("docs/configuration.md has every note", () => {
-  for (const note of [...Object.values(GROUP_NOTES), ...Object.values(OPTION_NOTES)]) {
+  for (const note of [GROUP_NOTES, OPTION_NOTES, OPTION_TEXTS].flatMap((texts) => Object.values(texts))) {
     ok(PAGE.includes(`\n\n${note}\n\n`), note);
+  }
+});
+
+Deno.test("docs/configuration.md shows every fixed default, even if the option has a range", () => {
+  for (const [, option] of OPTION_ENTRIES) {
+    if (option.default === undefined) continue;
+    const entry = PAGE.split(`### \`${option.key}\`\n`)[1]!;
+    match(/^Type: .*/m.exec(entry)![0], / Default: `/);
   }
 });
