@@ -38,8 +38,8 @@ type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platf
 
 /**
  * The new address has the family of the old one, and is on the same interface, or on that of the default route. Otherwise a
- * host without its cable would move to the bridge of its containers, and stay there for ever. It is never a floating
- * address, which another host can take over at any time.
+ * host without its cable would move to the bridge of its containers, and stay there for ever. It must not look like a
+ * floating address, which another host can take over at any time.
  */
 export class AddressWatch {
   readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
@@ -165,12 +165,10 @@ export class AddressWatch {
 }
 
 /** Tools such as keepalived give a floating address a label, or a network of its own. The lost address sets the norm. */
-function mayFloat(
-  { interfaceName, label, host, prefixLength }: InterfaceAddress,
-  own: InterfaceAddress,
-): boolean {
-  const isSingle = interfaceName === own.interfaceName && !host.includes(":") && prefixLength === 32;
-  return label !== undefined && label !== own.label || isSingle && own.prefixLength < 32;
+function mayFloat(other: InterfaceAddress, own: InterfaceAddress): boolean {
+  const isSingle = ({ host, prefixLength }: InterfaceAddress) =>
+    prefixLength === (host.includes(":") ? 128 : 32);
+  return other.label !== undefined && other.label !== own.label || isSingle(other) && !isSingle(own);
 }
 
 function isAt(host: string, ip: Uint8Array): boolean {

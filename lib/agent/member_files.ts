@@ -5,7 +5,7 @@ import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { SerfPorts } from "../serf/serf_ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
-import { replaySnapshot } from "../serf/snapshot/snapshot_lines.ts";
+import { addressIn } from "../serf/snapshot/snapshot_lines.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
 
@@ -65,13 +65,6 @@ export async function withMemberFiles<T>(
     for (const file of opened) file?.close();
     throw error;
   }
-}
-
-function addressIn(snapshot: Uint8Array, name: string): Address | undefined {
-  const ignore = () => {};
-  return replaySnapshot(snapshot, { rejoinAfterLeave: true, warn: ignore, onLeave: ignore }).state.alive.get(
-    name,
-  );
 }
 
 /** A failure does not prevent the start, because earlier versions need only the snapshot itself. */

@@ -40,6 +40,7 @@ import { PacketReceiver } from "./inbound/packet_receiver.ts";
 import { PacketSender } from "./network/packet_sender.ts";
 import { PingResponder } from "./detector/ping_responder.ts";
 import { Prober } from "./detector/prober.ts";
+import { UnreachedNodes } from "./detector/unreached_nodes.ts";
 import { PushPull } from "./push_pull/push_pull.ts";
 import { StreamFrames } from "./network/stream_frames.ts";
 import { LinkTests } from "./diagnosis/link_tests.ts";
@@ -82,6 +83,7 @@ export class Memberlist implements TransportSink {
   readonly #receiver: PacketReceiver;
   readonly #responder: PingResponder;
   readonly #prober: Prober;
+  readonly #unreached: UnreachedNodes;
   readonly #deathWatch: DeathWatch;
   readonly #addressClaims: AddressClaims;
   readonly #gossiper: Gossiper;
@@ -131,7 +133,9 @@ export class Memberlist implements TransportSink {
     this.#addressClaims = new AddressClaims(parts, () => doubts.onBehind("moved"));
     this.linkTests = new LinkTests(parts);
     const announcer = new TcpAnnouncer(engine, this.#repairs);
-    this.#prober = new Prober(parts, [this.#deathWatch.streams, catchUp, new SlowLinks(engine), announcer]);
+    this.#unreached = new UnreachedNodes(parts);
+    const listeners = [this.#deathWatch.streams, catchUp, new SlowLinks(engine), announcer, this.#unreached];
+    this.#prober = new Prober(parts, listeners);
     this.#gossiper = new Gossiper(engine, sender);
     this.#longGossiper = new LongGossiper(engine, frames);
     this.#server = new StreamServer(engine, frames, this.#pushPull, this.#deathWatch.streams);
@@ -382,7 +386,7 @@ export class Memberlist implements TransportSink {
 
   /** True if a live node has not answered its latest direct ping. Other members may still reach that node. */
   get missesLiveNode(): boolean {
-    return this.#prober.missesLiveNode;
+    return !this.#unreached.isEmpty;
   }
 
   /** True until this node has exchanged its state with a member. */

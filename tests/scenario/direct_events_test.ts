@@ -214,3 +214,26 @@ Deno.test("direct events: gossip ends when the member answers again, or has fail
     equal(life.serf.sizes.eventQueue, 0, what);
   }
 });
+
+Deno.test("direct events: a single lost ping does not make a member gossip its events", () => {
+  const cluster = create();
+  const { memberlist, host } = cluster.node(0);
+  cluster.world.faults.cut(host, cluster.node(1).host, CutKind.datagrams);
+  ok(cluster.runUntil(() => cluster.world.network.counters.packetsCut > 0, 30_000, 0));
+  cluster.world.faults.heal();
+  cluster.runFor(600);
+  equal(memberlist.missesLiveNode, false);
+});
+
+Deno.test("direct events: of a burst of long events, a member that is cut off from another gossips only the first", () => {
+  const cluster = new SerfCluster({ seed: 1, size: 10 }, () => ({ options: { userEventBytesMax: 9_000 } }));
+  cluster.formAtOnce();
+  const { memberlist, life, host } = cluster.node(0);
+  cluster.world.faults.cut(host, cluster.node(1).host, CutKind.datagrams);
+  ok(cluster.runUntil(() => memberlist.missesLiveNode, 30_000));
+  const { counters } = cluster.world.network;
+  const before = counters.exchangesOpened;
+  for (let i = 0; i < 100; i++) life.serf.userEvent(`e${i}`, new Uint8Array(5_000), false);
+  ok(cluster.runUntil(() => heard(cluster).every(({ length }) => length === 100), 30_000));
+  ok(counters.exchangesOpened - before < 300, `${counters.exchangesOpened - before} connections`);
+});

@@ -87,3 +87,25 @@ Deno.test("overload: a crash is still reported during the overload, and as fast 
   }
   equal(cluster.countEvents("member-failed"), 99 + 98);
 });
+
+Deno.test("overload: a silent host is reported soon after a brief lag has ended", () => {
+  for (const seed of seeds(3, 20)) {
+    const cluster = new SerfCluster({ seed, size: 2 });
+    cluster.formAtOnce();
+    cluster.runFor(5_000);
+    cluster.partition([[0], [1]]);
+    for (let stall = 0; stall < 2; stall++) {
+      cluster.node(0).process.blockFor(2_000);
+      cluster.runFor(3_000);
+    }
+    ok(cluster.runUntil(() => cluster.node(0).life.sight("n1") === "failed", 15_000), `seed ${seed}`);
+  }
+});
+
+Deno.test("overload: a silent host is reported by all members during the overload", () => {
+  const cluster = form(1, 100, 1, 300);
+  cluster.node(50).process.blockFor(600_000);
+  const others = cluster.nodes.filter(({ name }) => name !== "n50");
+  ok(cluster.runUntil(() => others.every(({ life }) => life.sight("n50") === "failed"), 30_000, 100));
+  equal(cluster.countEvents("member-failed"), 99);
+});

@@ -4,12 +4,16 @@ import {
   chooseAdvertised,
   choosePrivate,
   isWildcard,
+  keepEarlierAddress,
 } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { isContainerBridge } from "../../agent/config/container_bridges.ts";
 import { Address, parseIp } from "../../base/address.ts";
+import { attempt } from "../../base/attempt.ts";
 import { isLinkLocal, isLoopback } from "../../base/special_addresses.ts";
 import type { Platform } from "../../platform/platform.ts";
+import { addressIn } from "../../serf/snapshot/snapshot_lines.ts";
+import { encodeText } from "../../wire/text.ts";
 import { CommandFailure } from "../command.ts";
 
 /** A host with containers can have hundreds of addresses. */
@@ -23,13 +27,16 @@ export interface OwnAddress {
 
 /** @throws {Error} if there is none that other members can use. */
 export async function findOwnAddress(
-  config: Pick<AgentConfig, "bind" | "advertise">,
-  platform: Pick<Platform, "interfaces" | "defaultRoute">,
+  config: Pick<AgentConfig, "bind" | "advertise" | "nodeName" | "snapshotPath">,
+  platform: Pick<Platform, "interfaces" | "defaultRoute" | "files">,
 ): Promise<OwnAddress> {
   const { bind, advertise } = config;
   const bound = Address.fromHost(bind.host || "0.0.0.0", bind.port);
   // The list of the other addresses says more than the warning about a guess.
-  const address = await chooseAdvertised(config, bound, platform, () => {});
+  const chosen = await chooseAdvertised(config, bound, platform, () => {});
+  const earlier = () =>
+    attempt(() => addressIn(encodeText(platform.files.readText(config.snapshotPath)), config.nodeName));
+  const address = keepEarlierAddress(config, chosen, earlier, platform, () => {});
   if (isWildcard(address.host)) {
     throw new Error(`Other members cannot reach ${address.host}. Give -advertise an address of this host`);
   }
@@ -56,11 +63,15 @@ export function findProvenHost(
   platform: Pick<Platform, "interfaces">,
 ): string | undefined {
   if (advertise !== undefined || !isWildcard(bind.host) || sources.includes(address.host)) return undefined;
+  const interfaces = platform.interfaces();
+  const ownInterface = interfaces.find(({ host }) => host === address.host)?.interfaceName;
   // A connection over a bridge has only reached a container on this host.
-  const used = platform.interfaces().filter((entry) =>
-    sources.includes(entry.host) && !isContainerBridge(entry)
+  const used = interfaces.filter((entry) => sources.includes(entry.host) && !isContainerBridge(entry));
+  // Another IPv6 address of the same interface is probably a temporary one (RFC 8981).
+  const lasting = used.filter(({ host, interfaceName }) =>
+    !host.includes(":") || interfaceName !== ownInterface
   );
-  return choosePrivate(used, undefined);
+  return choosePrivate(lasting, undefined);
 }
 
 /** @throws {CommandFailure} if the agent would choose the address of a bridge for containers by itself. */

@@ -34,6 +34,8 @@ interface ProbeListener {
   onTick?(): void;
   /** Called after each probe that the member `name` has answered itself. */
   onRoundTrip?(name: string, tookMs: number): void;
+  /** Called after each probe whose direct ping got no answer. @param isAlive true if it was answered in another way. */
+  onPingLost?(node: NodeState, isAlive: boolean): void;
   /** Called after each probe that was answered only over TCP. */
   onAckedOverTcp?(node: NodeState): void;
 }
@@ -53,8 +55,6 @@ export class Prober {
   #isTickPending = false;
   /** The place of the next node in the probe order. */
   #index = 0;
-  /** The names of the nodes that have not answered their latest direct ping. The node table bounds them. */
-  readonly #unreached = new Set<string>();
 
   constructor(parts: Parts, listeners: readonly ProbeListener[]) {
     const { clock, logger } = parts.engine;
@@ -77,19 +77,6 @@ export class Prober {
   stop(): void {
     this.#engine.clock.disarm(this.#tickTimer);
     this.#probe.stop();
-  }
-
-  /** True if a live node has not answered its latest direct ping. Other members may still reach that node. */
-  get missesLiveNode(): boolean {
-    this.#forgetGone();
-    return this.#unreached.size > 0;
-  }
-
-  #forgetGone(): void {
-    for (const name of this.#unreached) {
-      const node = this.#engine.table.get(name);
-      if (node === undefined || isGone(node)) this.#unreached.delete(name);
-    }
   }
 
   /** Called once per probe interval. Begins the next probe, or waits for the end of the current probe first. */
@@ -124,9 +111,10 @@ export class Prober {
     const { awareness, local } = this.#engine;
     const { roundTripMs, target } = this.#probe;
     if (roundTripMs !== undefined) {
-      this.#unreached.delete(target.name);
       for (const listener of this.#listeners) listener.onRoundTrip?.(target.name, roundTripMs);
-    } else if (outcome !== ProbeOutcome.late) this.#unreached.add(target.name);
+    } else if (outcome !== ProbeOutcome.late) {
+      for (const listener of this.#listeners) listener.onPingLost?.(target, outcome !== ProbeOutcome.failed);
+    }
     if (outcome === ProbeOutcome.failed) {
       suspectTarget(this.#parts, this.#probe);
       awareness.apply(this.#probe.missingNacks);
@@ -171,7 +159,6 @@ export class Prober {
       return nowMs - node.statusChangeMs > (hasLeft ? leftMs : gossipToTheDeadMs);
     });
     table.shuffle();
-    this.#forgetGone();
     this.#index = 0;
   }
 }

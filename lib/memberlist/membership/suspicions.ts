@@ -82,8 +82,16 @@ export class Suspicions {
   }
 
   #minTimeoutMs(): number {
+    const { options, table } = this.#engine;
+    return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs);
+  }
+
+  /** Adjusts the suspicion to the current lag. @returns the time of its next ping, or else of its deadline. */
+  #dueMs(suspicion: Suspicion): number {
     const { lag, options, table } = this.#engine;
-    return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs + lag.slackMs);
+    suspicion.extraMs = suspicionMinMs(options.suspicionMult, table.clusterSize, lag.slackMs);
+    const pingMs = options.finalPings ? suspicion.nextPingMs(options.probeTimeoutMs) : Infinity;
+    return Math.min(pingMs, suspicion.deadlineMs);
   }
 
   /**
@@ -92,13 +100,16 @@ export class Suspicions {
   arm(node: NodeState): void {
     const { clock, options } = this.#engine;
     const suspicion = node.suspicion!;
-    const dueMs = options.finalPings ? suspicion.nextPingMs(options.probeTimeoutMs) : Infinity;
-    clock.arm(suspicion.timer, Math.max(0, Math.min(dueMs, suspicion.deadlineMs) - clock.nowMs()));
+    const waitMs = Math.max(0, this.#dueMs(suspicion) - clock.nowMs());
+    // The extra time shrinks when the lag ends.
+    clock.arm(suspicion.timer, suspicion.extraMs > 0 ? Math.min(waitMs, options.probeIntervalMs) : waitMs);
   }
 
   #onTimer(node: NodeState): void {
     const suspicion = node.suspicion!;
     const nowMs = this.#engine.clock.nowMs();
+    const isAdjusted = suspicion.extraMs > 0 || this.#engine.lag.slackMs > 0;
+    if (isAdjusted && nowMs < this.#dueMs(suspicion)) return this.arm(node);
     if (nowMs >= suspicion.deadlineMs && !this.#isPostponed(suspicion, nowMs)) {
       this.#onDeadline(node, suspicion);
       return;

@@ -11,8 +11,8 @@
  * has succeeded           for three more times its duration
  * has failed              no longer
  * ```
- * No push/pull occupies the slot for more than half the minimum suspicion timeout. So a suspect that only TCP reaches can
- * still refute in time, even if the previous partner hangs.
+ * A partner that hangs must not block all repairs. So no push/pull occupies the slot for more than half the minimum
+ * suspicion timeout, which grows with the cluster and with the lag of this process.
  */
 import type { MemberlistEngine } from "../engine.ts";
 import { suspicionMinMs } from "../formulas.ts";
@@ -46,16 +46,17 @@ export class ExchangeSlot {
   }
 
   /** The longest time for which one push/pull occupies the slot. */
-  get occupiedMsMax(): number {
-    const { options, table } = this.#engine;
-    return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs) / 2;
+  get #occupiedMsMax(): number {
+    const { lag, options, table } = this.#engine;
+    return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs + lag.slackMs) /
+      2;
   }
 
   /** Call this when a push/pull starts. */
   occupy(): SlotUse {
     const { clock, options } = this.#engine;
     const startMs = clock.nowMs();
-    const latestMs = startMs + this.occupiedMsMax;
+    const latestMs = startMs + this.#occupiedMsMax;
     const use = { untilMs: Math.min(latestMs, startMs + options.probeTimeoutMs / 2) };
     // Retransmitted connection requests, such as those during a partition, cost nobody any work. They do not count.
     let connectedMs = startMs;

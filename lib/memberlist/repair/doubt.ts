@@ -53,6 +53,8 @@ export interface Doubt {
   readonly about: PingTarget;
   /** Asked before each step, and before {@linkcode onPinged}. False if the doubt was settled in another way. */
   readonly persists?: () => boolean;
+  /** When the push/pull would be too late. Halfway to that time, it starts even if the slot is occupied. */
+  readonly deadlineMs?: () => number;
   readonly onPinged?: PingEnd;
   /**
    * Can run the push/pull in place of the scheduler, and must then call `done` once.

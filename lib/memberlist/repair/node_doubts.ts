@@ -70,7 +70,13 @@ export class NodeDoubts {
 
   #onRefutationMissing(about: NodeState): void {
     const persists = () => this.#statusOf(about.name) !== NodeStatus.alive;
-    this.#repairs.report({ reason: "unrefuted", about, persists });
+    const suspicion = about.suspicion!;
+    this.#repairs.report({
+      reason: "unrefuted",
+      about,
+      persists,
+      deadlineMs: () => suspicion.answeredDeadlineMs,
+    });
   }
 
   /** A probe that is answered over TCP begins no suspicion. So an answer over TCP must be able to end one, too. */
@@ -82,6 +88,7 @@ export class NodeDoubts {
       reason: "unanswered",
       about,
       persists: () => table.get(about.name)?.suspicion === suspicion,
+      deadlineMs: () => suspicion.answeredDeadlineMs,
       onPinged: (error) => suspicion.isAnswered ||= error === undefined,
     });
   }

@@ -6,7 +6,7 @@
  * reported --budget--> ping by name --ack, budget, free slot--> push/pull --> settled
  *                           +--------no ack---------------------------------> settled
  * ```
- * The budget limits what forged messages can cause. The slot (exchange_slot.ts) runs one push/pull at a time, and fewer
+ * The budget limits what forged messages can cause. The slot (exchange_slot.ts) spaces push/pulls out, the more so
  * the longer they take. Both go to the most urgent reason that has a step waiting, and a step that is no longer needed
  * is dropped. A repair is never repeated from here: if its cause lasts, the doubt is reported again.
  */
@@ -27,6 +27,7 @@ const COST = { datagram: 1, stream: 2, brief: 4, full: 6, pushPull: 10 } as cons
 const DOUBTS_MAX = 32;
 /** If all members have the same doubt about one node, that node gets a push/pull about this often. See `isSpread`. */
 const SPREAD_MS_PER_MEMBER = 40;
+const SPREAD_MS_MAX = 5_000;
 /** A node can serve this many members at once. */
 const UNSPREAD_MEMBERS = 10;
 
@@ -38,8 +39,9 @@ interface Repair {
   readonly doubt: Doubt;
   /** The step that is waiting. Undefined while a step runs. */
   next: PingOptions | "pushPull" | undefined;
-  /** The push/pull does not start before this monotonic time. */
-  spreadUntilMs: number;
+  /** The push/pull does not start before the first of these monotonic times, and ignores the slot after the second. */
+  earliestMs: number;
+  latestMs: number;
 }
 
 export class RepairScheduler {
@@ -68,7 +70,7 @@ export class RepairScheduler {
     const key = `${address} ${name}`;
     if (this.#isStopped || open.has(key)) return;
     if (open.size === DOUBTS_MAX) return void this.#engine.counters.overLimit++;
-    const repair = { key, doubt, next: REMEDIES[reason].ping, spreadUntilMs: 0 };
+    const repair = { key, doubt, next: REMEDIES[reason].ping, earliestMs: 0, latestMs: Infinity };
     if (repair.next === undefined) this.#queuePushPull(repair);
     open.set(key, repair);
     this.#run();
@@ -108,22 +110,22 @@ export class RepairScheduler {
   }
 
   /** How long the next step must wait at least. 0 or less if it can begin. */
-  #waitMs({ next, spreadUntilMs }: Repair): number {
+  #waitMs({ next, earliestMs, latestMs }: Repair): number {
     const nowMs = this.#engine.clock.nowMs();
     const budgetMs = this.#budget.has(nowMs) ? 0 : 1_000 / TOKENS_PER_SECOND;
     if (next !== "pushPull") return budgetMs;
-    return Math.max(budgetMs, spreadUntilMs - nowMs, this.#pushPull.slot.freeAtMs - nowMs);
+    return Math.max(budgetMs, earliestMs - nowMs, Math.min(latestMs, this.#pushPull.slot.freeAtMs) - nowMs);
   }
 
   #queuePushPull(repair: Repair): void {
     const { clock, random, table } = this.#engine;
+    const nowMs = clock.nowMs();
+    const patienceMs = Math.max(0, (repair.doubt.deadlineMs?.() ?? Infinity) - nowMs) / 2;
     repair.next = "pushPull";
+    repair.latestMs = nowMs + patienceMs;
     if (REMEDIES[repair.doubt.reason].isSpread !== true) return;
-    const spreadMs = Math.min(
-      Math.max(0, table.aliveCount - UNSPREAD_MEMBERS) * SPREAD_MS_PER_MEMBER,
-      this.#pushPull.slot.occupiedMsMax,
-    );
-    repair.spreadUntilMs = clock.nowMs() + random.uniform() * spreadMs;
+    const spreadMs = Math.max(0, table.aliveCount - UNSPREAD_MEMBERS) * SPREAD_MS_PER_MEMBER;
+    repair.earliestMs = nowMs + random.uniform() * Math.min(spreadMs, SPREAD_MS_MAX, patienceMs);
   }
 
   #ping(repair: Repair, options: PingOptions): void {

@@ -40,6 +40,8 @@ export class Suspicion implements AckSink {
   pingSeqNo: number | undefined = undefined;
   /** True if the suspect has acknowledged a ping of this suspicion, over UDP or TCP. */
   isAnswered = false;
+  /** Added to the minimum and the current timeout while this process lags (lag.ts). */
+  extraMs = 0;
 
   /**
    * @param accuser the first member that suspects the node.
@@ -78,7 +80,12 @@ export class Suspicion implements AckSink {
    */
   get deadlineMs(): number {
     const timeoutMs = suspicionTimeoutMs(this.#minMs, this.#maxMs, this.#k, this.confirmations);
-    return Math.max(this.#startMs + timeoutMs, this.#postponedMs);
+    return Math.max(this.#startMs + timeoutMs + this.extraMs, this.#postponedMs);
+  }
+
+  /** The earliest time at which a suspect that has answered a ping can be declared dead, whatever confirmations follow. */
+  get answeredDeadlineMs(): number {
+    return this.#postponements.includes("answered") ? this.#postponedMs : this.#startMs + 2 * this.#minMs;
   }
 
   /**
@@ -106,7 +113,7 @@ export class Suspicion implements AckSink {
   nextPingMs(probeTimeoutMs: number): number {
     // The previous ping may have been sent late. So wait at least half a probe timeout after it.
     const fromMs = this.#pingedMs + probeTimeoutMs / 2;
-    for (const endMs of [this.#startMs + this.#minMs, this.deadlineMs]) {
+    for (const endMs of [this.#startMs + this.#minMs + this.extraMs, this.deadlineMs]) {
       for (let left = FINAL_PINGS; left > 0; left--) {
         const atMs = endMs - left * probeTimeoutMs;
         if (atMs > fromMs) return atMs;

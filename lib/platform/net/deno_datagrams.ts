@@ -15,7 +15,7 @@ const FAILURES_BEFORE_PAUSE = 8;
 const RETRY_PAUSE_MS = 100;
 /**
  * While packets are waiting, Deno delivers more than a hundred of them before it fires a timer or reads a TCP stream. On
- * an overloaded host, that takes seconds. So the loop yields once it has handled this many packets and run for this long.
+ * an overloaded host, that takes seconds. So after every so many packets, the loop yields if this much time has passed.
  */
 const TURN_PACKETS = 8;
 const TURN_MS = 20;

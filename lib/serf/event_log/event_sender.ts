@@ -144,8 +144,13 @@ export class EventSender {
    * the first events are gossiped. Their receivers then announce the others (spreader.ts).
    */
   #gossipIfCutOff(message: Uint8Array): void {
-    const { broadcasts, memberlist } = this.#engine;
-    if (memberlist.missesLiveNode && broadcasts.depth("event") < QUEUE_DEPTH_MAX) this.#gossip(message);
+    const { broadcasts, clock, memberlist } = this.#engine;
+    if (!memberlist.missesLiveNode || broadcasts.depth("event") >= QUEUE_DEPTH_MAX) return;
+    if (!broadcasts.isLong(message.length)) return this.#gossip(message);
+    // A long event takes a connection to each member, so at most one is gossiped in each round.
+    if (clock.nowMs() < this.#burstEndMs) return;
+    this.#burstEndMs = clock.nowMs() + this.#engine.options.memberlist.gossipIntervalMs;
+    this.#gossip(message);
   }
 
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {

@@ -137,6 +137,14 @@ export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): Repla
   return { state, isClean: start === bytes.length && !bytes.includes(0), hasLeft };
 }
 
+/** The address that a snapshot has for a member, even after a leave. */
+export function addressIn(snapshot: Uint8Array, name: string): Address | undefined {
+  const ignore = () => {};
+  return replaySnapshot(snapshot, { rejoinAfterLeave: true, warn: ignore, onLeave: ignore }).state.alive.get(
+    name,
+  );
+}
+
 /**
  * Decodes a line, without NUL bytes at its start. After a power failure, such bytes can replace a lost part of the
  * file.

@@ -181,3 +181,12 @@ Deno.test("init -format=json names the unit, and asks for a restart until the ag
   deepEqual(await outcome("-cluster=cache"), ["serf@cache", true, true]);
   deepEqual(await outcome("-dir=/d"), [undefined, true, true]);
 });
+
+Deno.test("init judges the address that the agent would keep from its snapshot", async () => {
+  const host = new Host(RENTED, { "/var/lib/serf/snapshot": "alive: web1 172.17.0.1:7946\n" });
+  const labelled = { interfaceName: "eth0", label: "eth0:1", host: "10.0.0.5", prefixLength: 24 };
+  const interfaces = [...host.interfaces(), labelled];
+  host.interfaces = () => interfaces;
+  await host.refuses(["-node=web1"], /172.17.0.1 is on docker0.* use -advertise=10.0.0.5/);
+  match(await host.init("-node=web2"), /This host is 10.0.0.5/);
+});

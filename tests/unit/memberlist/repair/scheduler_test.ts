@@ -169,7 +169,7 @@ Deno.test("repair: pings do not wait for the slot", () => {
   equal(f.pings.length, 1);
 });
 
-Deno.test("repair: in a large cluster, push/pulls with a suspect are spread over half of a suspicion", () => {
+Deno.test("repair: in a large cluster, push/pulls with a suspect are spread over several seconds", () => {
   const f = fixture();
   const address = Address.fromHost("127.0.0.2", 1);
   for (let i = 0; i < 100; i++) f.table.add(new NodeState(`m${i}`, address, NodeStatus.alive, 0));
@@ -186,4 +186,18 @@ Deno.test("repair: in a large cluster, push/pulls with a suspect are spread over
   f.clock.runFor(10_000);
   f.report("cutOff", 2);
   equal(f.exchanged.at(-1), 2, "catching up does not wait");
+});
+
+Deno.test("repair: more urgent doubts that keep the slot occupied do not make a suspect miss its deadline", () => {
+  const f = fixture(true);
+  for (let port = 10; port < 20; port++) f.report("cutOff", port);
+  f.report("unrefuted", 1, { deadlineMs: () => 5_000 });
+  while (f.clock.nowMs() < 2_500) {
+    equal(f.exchanged.includes(1), false);
+    const exchanges = f.running.splice(0);
+    for (const { connect } of exchanges) connect();
+    f.clock.runFor(250);
+    for (const { end } of exchanges) end();
+  }
+  equal(f.exchanged.includes(1), true);
 });
