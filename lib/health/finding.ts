@@ -101,7 +101,7 @@ const FINDING = objectOf({
 }, ["explanation", "deployment"]);
 export type Finding = Of<typeof FINDING>;
 
-/** docs/troubleshooting.md describes them. */
+/** docs/reference/findings.md describes them. */
 export const REMARK_CODES = [
   "bridge-advertised",
   "config-warning",

@@ -10,12 +10,13 @@ const texts = new Map(
 
 Deno.test("documents: every link leads to an existing file and heading", async () => {
   const broken: string[] = [];
-  for (const [path, text] of texts) {
+  const pages = new Map([...texts, ["CHANGELOG.md", await readDocument("CHANGELOG.md")]]);
+  for (const [path, text] of pages) {
     for (const [, target] of text.matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^https?:/.test(target!)) continue;
       const [file, anchor] = target!.split("#");
       const resolved = file === "" ? path : new URL(file!, `file:///${path}`).pathname.slice(1);
-      const page = texts.get(resolved);
+      const page = pages.get(resolved);
       const isFound = anchor === undefined ? await exists(resolved) : page && anchorsOf(page).has(anchor);
       if (!isFound) broken.push(`${path}: ${target}`);
     }

@@ -104,7 +104,7 @@ These rules apply to all options:
   error, the reload [changes nothing](reference/interfaces.md#212-reload).
 - **HashiCorp's Serf** 0.9.4 and later accepts every option, unless it is marked "HashiCorp's Serf: no" or with the
   later version that introduced it. Certain values can also
-  [make HashiCorp's agent fail](compatibility.md#what-can-break-you).
+  [make HashiCorp's agent fail](compatibility.md#what-can-break-your-setup).
 `;
 
 /** @returns the text of docs/configuration.md. */
