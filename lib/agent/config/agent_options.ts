@@ -142,8 +142,8 @@ const NETWORK = {
 const TIMINGS = {
   probeIntervalMs: option(
     { key: "probe_interval", type: "duration", range: ["100ms", "1m"], reload: true, since: false },
-    "The time between probes. Each member probes one other member at a time. Halving the interval detects " +
-      "failures in half the time, but doubles the number of probe packets.",
+    "The time between probes. Each member probes one other member at a time. With half the interval, " +
+      "failures are detected twice as fast, but the agent sends twice as many probe packets.",
   ),
   probeTimeoutMs: option(
     { key: "probe_timeout", type: "duration", range: ["10ms", "30s"], reload: true, since: false },
@@ -253,8 +253,8 @@ const JOINING = {
   ),
   keepJoining: option(
     { key: "keep_joining", type: "bool", default: true, since: false },
-    "If true, the agent keeps looking for unknown members after it has joined, so that clusters that " +
-      "formed separately merge. If false, it tries to join again only when it is alone.",
+    "If true, the agent keeps looking for unknown members after it has joined, so that it can merge " +
+      "clusters that formed separately. If false, it tries to join again only when it is alone.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",

@@ -61,7 +61,7 @@ export default defineCommand<Platform>({
     "On the first host, the command generates an encryption key and prints a join secret. On every other " +
     "host, run 'serf init -join=-' and paste that secret. The secret contains the cluster's key and does " +
     "not expire.",
-    "Use -cluster=NAME to add this host to an additional cluster. That cluster runs as the 'serf@NAME' " +
+    "Use -cluster=NAME to add this host to another cluster. That cluster runs as the 'serf@NAME' " +
     "systemd service, uses its own ports, and keeps its files in /etc/serf@NAME and /var/lib/serf@NAME. " +
     "Its join secret includes the cluster's name.",
   ],

@@ -102,8 +102,8 @@ These rules apply to all options:
 - **Reloading.** The agent rereads its files when you run \`serf reload\` or \`systemctl reload serf\`, or send it SIGHUP.
   A reload applies the options marked "Reload: yes". All others require a restart. If the new configuration contains an
   error, the reload [changes nothing](reference/interfaces.md#212-reload).
-- **HashiCorp's Serf** 0.9.4 and later accepts every option, unless it is marked "HashiCorp's Serf: no" or with the
-  later version that introduced it. Certain values can also
+- **HashiCorp's Serf** 0.9.4 and later accepts every option except those marked "HashiCorp's Serf: no". An option
+  marked "HashiCorp's Serf: since VERSION" requires at least that version. Certain values can also
   [make HashiCorp's agent fail](compatibility.md#what-can-break-your-setup).
 `;
 

@@ -103,7 +103,7 @@ export function manPage(commands: readonly CommandDoc[], release: string): strin
       ".PP\n",
       line(
         "Flags start with one or two dashes. Give a flag's value after '=' or as the next argument. Flags can " +
-          "also follow other arguments, but not '--'. Write durations as 500ms, 10s or 1h30m.",
+          "also come after other arguments, but not after '--'. Write durations as 500ms, 10s or 1h30m.",
       ),
     ]),
     section("COMMANDS", commands.map(commandPart)),
