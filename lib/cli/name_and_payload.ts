@@ -8,7 +8,8 @@ export const PAYLOAD_FLAG: FlagSpec = {
     "payload-file",
     "text",
     "=PATH",
-    "Read the payload from a file, or from standard input if PATH is '-'. The payload can then contain any bytes.",
+    "Read the payload from a file, or from standard input if PATH is '-'. This lets the payload contain " +
+      "arbitrary bytes.",
     "file",
   ),
   isNeverPayload: true,

@@ -109,8 +109,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   explain: {
     type: "string",
     about:
-      "A shell command that shows why the service is failing, such as 'journalctl -u web -n 20'. The agent " +
-      "runs it periodically while the check is failing.",
+      "A shell command, such as 'journalctl -u web -n 20', that shows why the service is failing. The " +
+      "agent runs it periodically while the check is failing.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", 'a string such as "journalctl -u web -n 20"');
       return { explain: value };
@@ -118,7 +118,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   name: {
     type: "string",
-    about: "The check's name in messages and metrics. By default, it is built from the check's tag names.",
+    about: "The check's name in messages and metrics. The default name is built from the check's tag names.",
     read(value) {
       const isValid = typeof value === "string" && value.length <= NAME_LENGTH_MAX;
       check(isValid, `a string of at most ${NAME_LENGTH_MAX} characters`);
@@ -160,8 +160,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   headers: {
     type: "object of strings",
     about:
-      "Headers to send with the HTTP request, such as 'Host' or 'Authorization'. Their values are treated " +
-      "as secrets, except for 'Host' and 'X-Forwarded-Proto'.",
+      "Headers to send with the HTTP request, such as 'Host' or 'Authorization'. All header values are " +
+      "treated as secrets, except those of 'Host' and 'X-Forwarded-Proto'.",
     read(value) {
       check(isObject(value), 'an object of strings, such as {"Host": "shop.example.com"}');
       for (const [name, text] of Object.entries(value)) {
@@ -185,8 +185,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   tls_server_name: {
     type: "string",
     about:
-      "The server name that the check requests (SNI), which the certificate must match. The default is the " +
-      "hostname in the URL.",
+      "The server name that the check sends in the TLS handshake (SNI). The certificate must match this " +
+      "name. The default is the hostname in the URL.",
     read(value) {
       check(typeof value === "string" && /^[\w.-]{1,253}$/.test(value), 'a name such as "shop.example.com"');
       return { serverName: value };
@@ -196,7 +196,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
     type: "string",
     about:
       "A PEM file with the certificate authorities to trust instead of the default ones. The agent rereads " +
-      "it on reload.",
+      "the file on reload.",
     read(value) {
       check(typeof value === "string" && value !== "", "the path of a file");
       return { caFile: value };

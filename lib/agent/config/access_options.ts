@@ -26,17 +26,17 @@ export const ACCESS = {
   ),
   writeTokens: option(
     { key: "write_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens for clients that can also send events and queries, such as a deployment job.",
+    "Tokens that grant read access and also let a client, such as a deployment job, send events and queries.",
   ),
   adminTokens: option(
     { key: "admin_tokens", type: "map", reload: true, secret: true, since: false },
-    "Tokens that allow every command, like 'rpc_auth'. Give each administrator a separate token, so that " +
-      "the audit log shows who did what.",
+    "Tokens that grant access to every command, as 'rpc_auth' does. Give each administrator a separate " +
+      "token, so that the audit log shows who did what.",
   ),
   rpcSocketMode: option(
     { key: "rpc_socket_mode", type: "text", default: "0660", since: false },
     "The file permissions of the socket, if 'rpc_addr' is a Unix socket. Users need write permission to " +
-      "connect. The socket belongs to the agent's group, or to the directory's group if the directory has " +
-      "the setgid bit.",
+      "connect. The socket belongs to the agent's group, or to its directory's group if that directory has " +
+      "the setgid bit set.",
   ),
 };

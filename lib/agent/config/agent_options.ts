@@ -14,23 +14,26 @@ import { PACKET_SIZE_MAX, PACKET_SIZE_MIN } from "../../base/packet_sizes.ts";
 const NODE = {
   nodeName: option(
     { key: "node_name", flag: "node", hint: "=hostname", type: "text" },
-    "The name of this node. It must be unique in the cluster. The default is the host's name.",
+    "The name of this node. It must be unique in the cluster. The default is the hostname.",
   ),
   cluster: option(
     { key: "cluster", flag: "cluster", hint: "=name", type: "text", values: "cluster", since: false },
-    "The name of the cluster, for a host that is in several. 'serf init -cluster' sets it. Handlers and checks then get " +
-      "SERF_CLUSTER and SERF_RPC_ADDR. Without -config-file and -config-dir, the flag reads /etc/serf@NAME. The name " +
-      "is not sent to other members: keys keep clusters apart.",
+    "The name of this agent's cluster. Set it if the host belongs to several clusters ('serf init " +
+      "-cluster' does this for you). Handlers and health checks then receive SERF_CLUSTER and " +
+      "SERF_RPC_ADDR. Unless you pass -config-file or -config-dir, the configuration is read from " +
+      "/etc/serf@NAME. The name is not sent to other members. Clusters are kept apart by their encryption " +
+      "keys.",
   ),
   tags: option(
     { key: "tags", flag: "tag", hint: " key=value", type: "map", reload: true },
-    "A tag that describes this node to all members, such as its role or its datacenter. 'serf members' and " +
-      "'serf query' select nodes by tag. All tags together have at most 512 bytes.",
+    "A tag that describes this node, for example its role or datacenter. Tags are visible to all members, " +
+      "and 'serf members' and 'serf query' can select nodes by tag. A node's tags are limited to 512 bytes " +
+      "in total.",
   ),
   tagsFile: option(
     { key: "tags_file", flag: "tags-file", hint: "=/path/to/file", type: "text", values: "file" },
-    'A file that stores the tags as JSON, such as \'{"role": "web"}\'. The agent reads the file when it starts, and \'serf ' +
-      "tags' changes or creates it. It cannot be combined with -tag or -role.",
+    'A file that stores the tags as JSON, such as \'{"role": "web"}\'. The agent reads the file at ' +
+      "startup, and 'serf tags' updates or creates it. You can't combine this option with -tag or -role.",
   ),
   checks: option(
     { key: "checks", type: "checks", reload: true, since: false },
@@ -46,13 +49,13 @@ const NODE = {
 const NETWORK = {
   bind: option(
     { key: "bind", flag: "bind", hint: "=0.0.0.0:7946", type: "text", default: "0.0.0.0" },
-    "The address to listen on for other agents, over UDP and TCP. The port is 7946 if none is given. Write an IPv6 " +
-      "address as [::1] or [::1]:7946.",
+    "The address where the agent listens for UDP and TCP traffic from other agents. The default port is " +
+      "7946. Write an IPv6 address as [::1] or [::1]:7946.",
   ),
   interfaceName: option(
     { key: "interface", flag: "iface", type: "text" },
-    "The network interface to listen on. Use it when the name of the interface is known, but not its " +
-      "address. With -bind, the address must belong to this interface.",
+    "The network interface to listen on. Use this option if you know the interface's name but not its " +
+      "address. If you also set -bind, the bind address must belong to this interface.",
   ),
   advertise: option(
     { key: "advertise", flag: "advertise", hint: "=0.0.0.0", type: "text" },
@@ -63,29 +66,28 @@ const NETWORK = {
   ),
   rpcAddr: option(
     { key: "rpc_addr", flag: "rpc-addr", hint: "=127.0.0.1:7373", type: "text", default: "127.0.0.1:7373" },
-    "The address to listen on for commands such as 'serf members': 'host:port', or 'unix:/path/to/socket' for a Unix " +
-      "socket. If you change it, give the other commands the same address, with -rpc-addr or SERF_RPC_ADDR. 'serf agent' " +
-      "ignores SERF_RPC_ADDR.",
+    "The address where the agent listens for commands such as 'serf members'. Write 'host:port', or " +
+      "'unix:/path/to/socket' for a Unix socket. If you change the address, pass it to those commands with " +
+      "-rpc-addr or SERF_RPC_ADDR. 'serf agent' itself ignores SERF_RPC_ADDR.",
   ),
   rpcAuth: option(
     { key: "rpc_auth", type: "text", reload: true, secret: true },
-    "The token that clients must send. It allows every command. If you set neither a token nor " +
+    "The token that clients must send. It grants access to every command. If you set neither a token nor " +
       "'token_dir', any client that can reach 'rpc_addr' can run every command. The token is sent " +
       "unencrypted over TCP, so keep 'rpc_addr' on a loopback address or a Unix socket, and use SSH to " +
       "connect from other hosts.",
   ),
   allowedNetworks: option(
     { key: "allowed_networks", type: "list", reload: true, since: false },
-    "The networks that belong to the cluster, such as '10.0.0.0/8'. The agent rejects packets, " +
-      "connections and members from any other network, and counts and logs the rejections. By default, all " +
-      "networks are allowed. This option protects the 'bind' and 'dns_addr' ports, but not 'rpc_addr' or " +
-      "'http_addr'.",
+    "The networks that belong to the cluster, such as '10.0.0.0/8'. The agent rejects packets, connections " +
+      "and members from any other network. It counts and logs the rejections. By default, all networks are " +
+      "allowed. This option protects the 'bind' and 'dns_addr' ports, but not 'rpc_addr' or 'http_addr'.",
   ),
   label: option(
     { key: "label", type: "text", since: false },
     "A name of up to 255 bytes that is included in every packet. It keeps clusters apart on a shared " +
-      "network, but it is not a secret. Two agents can communicate only if they have the same label or " +
-      "neither has one, so stop all agents before you add or change it. HashiCorp's agents don't support " +
+      "network, but it is not a secret. Two agents can communicate only if they have the same label or if " +
+      "neither has one. Stop all agents before you add or change a label. HashiCorp's agents don't support " +
       "labels.",
   ),
   httpAddr: option(
@@ -104,13 +106,13 @@ const NETWORK = {
       default: "lan",
       values: ["lan", "wan", "local"],
     },
-    "How often members exchange messages (gossip), and how fast they detect failures. Use 'lan' in a local network, " +
-      "'wan' over the Internet, and 'local' for tests on one machine. The default is 'lan'.",
+    "How often members exchange messages (gossip), and how fast they detect failures. Use 'lan' on a local " +
+      "network, 'wan' over the Internet, and 'local' for tests on one machine. The default is 'lan'.",
   ),
   protocol: option(
     { key: "protocol", flag: "protocol", hint: "=n", type: "positive", default: 5 },
-    "The version of Serf's protocol, from 2 to 5. The default is the latest. Use a lower one only while a " +
-      "cluster is upgraded from an old version.",
+    "The Serf protocol version, from 2 to 5. The default is the latest. Use a lower version only while you " +
+      "are upgrading a cluster from an old release.",
   ),
   packetSize: option(
     {
@@ -129,8 +131,9 @@ const NETWORK = {
     { key: "disable_death_watch", type: "bool", since: false },
     "Don't keep idle TCP connections to other members. These connections normally reveal within three " +
       "seconds that an agent's process has exited. However, if all of an agent's traffic passes through a " +
-      "sidecar or proxy, they also close whenever the proxy restarts. Set this option on agents behind such " +
-      "a proxy. Probes still detect when those agents fail, but take a few seconds longer.",
+      "sidecar or proxy, the connections also close whenever the proxy restarts. Set this option on agents " +
+      "behind such a proxy. If one of those agents fails, probes still detect the failure, but it takes a " +
+      "few seconds longer.",
   ),
   disableCompression: option(
     { flag: "disable-compression", type: "bool" },
@@ -142,24 +145,24 @@ const NETWORK = {
 const TIMINGS = {
   probeIntervalMs: option(
     { key: "probe_interval", type: "duration", range: ["100ms", "1m"], reload: true, since: false },
-    "The time between probes. Each member probes one other member at a time. With half the interval, " +
+    "The time between probes. Each member probes one other member at a time. If you halve the interval, " +
       "failures are detected twice as fast, but the agent sends twice as many probe packets.",
   ),
   probeTimeoutMs: option(
     { key: "probe_timeout", type: "duration", range: ["10ms", "30s"], reload: true, since: false },
-    "How long the agent waits for a member to answer a probe before it asks other members to probe it " +
-      "too. This must be shorter than 'probe_interval'. If it is shorter than the network's round-trip " +
-      "time, each probe uses extra packets.",
+    "How long the agent waits for a member to answer a probe before asking other members to probe that " +
+      "member too. The timeout must be shorter than 'probe_interval'. If it is shorter than the network's " +
+      "round-trip time, each probe uses extra packets.",
   ),
   suspicionMult: option(
     { key: "suspicion_mult", type: "positive", range: [2, 20], reload: true, since: false },
-    "The minimum number of probe intervals for which an unresponsive member is suspected before it is " +
-      "declared failed. The suspicion lasts longer in clusters of more than 10 members. A higher value " +
-      "prevents false alarms caused by overloaded hosts, but also delays the detection of real failures.",
+    "The minimum time, in probe intervals, that an unresponsive member remains a suspect before it is " +
+      "declared failed. This period is longer in clusters of more than 10 members. A higher value prevents " +
+      "false alarms caused by overloaded hosts, but also delays the detection of real failures.",
   ),
   gossipIntervalMs: option(
     { key: "gossip_interval", type: "duration", range: ["20ms", "5s"], reload: true, since: false },
-    "The time between gossip rounds, as long as there is something to send. A shorter interval spreads " +
+    "The time between gossip rounds while the agent has something to send. A shorter interval spreads " +
       "messages faster when packets get lost, but sends more packets per second.",
   ),
   gossipNodes: option(
@@ -183,9 +186,9 @@ const ENCRYPTION = {
   ),
   keyringFile: option(
     { key: "keyring_file", flag: "keyring-file", type: "text", values: "file" },
-    'A file that stores the encryption keys as a JSON array, the primary key first: \'["KEY1", "KEY2"]\'. Create ' +
-      "it before you start the agent. The agent reads the file when it starts, and 'serf keys' changes the file. It cannot be " +
-      "combined with -encrypt.",
+    "A file that stores the encryption keys as a JSON array, with the primary key first: " +
+      '\'["KEY1", "KEY2"]\'. Create the file before you start the agent. The agent reads it at startup, ' +
+      "and 'serf keys' updates it. You can't combine this option with -encrypt.",
   ),
   encryptVerifyIncoming: option(
     { key: "encrypt_verify_incoming", type: "bool", default: true, reload: true, since: false },
@@ -240,21 +243,23 @@ const JOINING = {
   ),
   retryJoin: option(
     { key: "retry_join", flag: "retry-join", hint: "=addr", type: "list" },
-    "Like -join, but the agent keeps running and retries until a join succeeds. Use it if all hosts may boot at " +
-      "the same time. An address can be a DNS name, including one with SRV records such as '_serf._tcp.example.com'. " +
-      "Each attempt resolves it again and contacts all its addresses.",
+    "Like -join, but the agent keeps running and retries until a join succeeds. Use this option if all " +
+      "your hosts might boot at the same time. An address can be a DNS name, including an SRV name such as " +
+      "'_serf._tcp.example.com'. On each attempt, the agent resolves the name again and contacts all the " +
+      "resulting addresses.",
   ),
   joinCommand: option(
     { key: "join_command", type: "text", since: false },
     "A command that prints addresses to join. The agent treats them like the addresses in 'retry_join'. " +
-      "The command can print one address per line, several separated by spaces or commas, or a JSON array. " +
-      "It runs again for each join attempt, with a time limit of 30 seconds. The agent uses at most 256 of " +
-      "the addresses.",
+      "The command can separate the addresses with newlines, spaces or commas, or print them as a JSON " +
+      "array. It runs again for each join attempt, with a time limit of 30 seconds. The agent uses at most " +
+      "256 of the addresses.",
   ),
   keepJoining: option(
     { key: "keep_joining", type: "bool", default: true, since: false },
     "If true, the agent keeps looking for unknown members after it has joined, so that it can merge " +
-      "clusters that formed separately. If false, it tries to join again only when it is alone.",
+      "clusters that formed separately. If false, the agent tries to join again only when it has no live " +
+      "peers.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",
@@ -277,11 +282,12 @@ const JOINING = {
   ),
   discover: option(
     { key: "discover", flag: "discover", hint: "=cluster", type: "text" },
-    "A name for the cluster. Agents with the same cluster name find each other on the local network by mDNS, and join.",
+    "A name for the cluster. Agents with the same cluster name use mDNS to find and join each other on the " +
+      "local network.",
   ),
   mdnsInterface: option(
     { key: "mdns.interface", flag: "mdns-iface", type: "text", since: "0.10.2" },
-    "The network interface for mDNS. The default is the interface of -iface.",
+    "The network interface for mDNS. The default is the interface set with -iface.",
   ),
   mdnsDisableIpv4: option({
     key: "mdns.disable_ipv4",
@@ -334,8 +340,8 @@ const LEAVING = {
       values: "file",
       since: false,
     },
-    "A file that stores what happened in the cluster, for 'serf history'. It needs at most 2 MB. Without it the agent " +
-      "forgets its history when it stops.",
+    "A file where the agent stores the cluster history that 'serf history' shows. The file takes up at " +
+      "most 2 MB. Without this option, the agent loses its history when it stops.",
   ),
   rejoinAfterLeave: option(
     { key: "rejoin_after_leave", flag: "rejoin", type: "bool" },
@@ -346,11 +352,13 @@ const LEAVING = {
 const EVENTS = {
   eventHandlers: option(
     { key: "event_handlers", flag: "event-handler", hint: "=foo", type: "handlers", reload: true },
-    "A command to run at events, written as '[FILTERS=]COMMAND', such as 'user:deploy=/opt/deploy.sh'. Filters are " +
-      "separated by commas: 'member-join', 'member-leave', 'member-failed', 'member-update', 'member-reap', 'user', " +
-      "'user:NAME', 'query', 'query:NAME' or '*'. Without filters the command runs at every event. 'member-reap' means that " +
-      "a member was removed from the member list, and 'user' means an event from 'serf event'. The command reads the data " +
-      "of the event from standard input. For a query (see 'serf query'), the output of the command is the response.",
+    "A command to run when events arrive. Write it as '[FILTERS=]COMMAND', for example " +
+      "'user:deploy=/opt/deploy.sh'. FILTERS is a comma-separated list of 'member-join', 'member-leave', " +
+      "'member-failed', 'member-update', 'member-reap', 'user', 'user:NAME', 'query', 'query:NAME' or '*'. " +
+      "A command without filters runs for every event. 'member-reap' means that a member was removed from " +
+      "the member list, and 'user' matches events sent with 'serf event'. The command reads the event's " +
+      "data from standard input. For a query (see 'serf query'), the command's output is sent as the " +
+      "response.",
   ),
   userEventSizeLimit: option(
     {
@@ -372,8 +380,8 @@ const EVENTS = {
       range: [1, SET_BYTES_MAX],
       since: false,
     },
-    "The maximum total size of the files in one version. The limit applies to files that this agent " +
-      "receives from 'serf rollout -file' or from other members.",
+    "The maximum total size of the files in one deployed version. The limit applies to files that this " +
+      "agent receives from 'serf rollout -file' or from other members.",
   ),
   querySizeLimit: option(
     {

@@ -10,18 +10,18 @@ export const DNS = {
   ),
   dnsDomain: option(
     { key: "dns_domain", type: "text", default: "serf", reload: true, since: false },
-    "The domain that the DNS server answers for. It refuses queries for other domains.",
+    "The domain that the DNS server answers for. The server refuses queries for other domains.",
   ),
   dnsTtlMs: option(
     { key: "dns_ttl", type: "duration", range: ["1s", "1h"], reload: true, since: false },
     "How long clients may cache a DNS answer, in whole seconds. This also applies to negative answers. By " +
-      "default, answers must not be cached. With caching, a failed service can keep receiving requests for " +
-      "this much longer.",
+      "default, clients are told not to cache answers. If you allow caching, a failed service can keep " +
+      "receiving requests until the cached answers expire.",
   ),
   dnsFallback: option(
     { key: "dns_fallback", type: "bool", reload: true, since: false },
-    "If no copy (instance) of a service passes its health check, answer with the failing copies instead. " +
-      "The answer never includes copies that are drained, that have no check result yet, or whose check " +
-      "sets 'may_fail'.",
+    "If no copy (instance) of a service passes its health check, answer with the failing copies instead. A " +
+      "copy is still left out if it is drained, if it has no check result yet, or if its check sets " +
+      "'may_fail'.",
   ),
 };

@@ -44,7 +44,7 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   events: {
     type: "array of strings",
     about: "The events that trigger the handler, such as 'member-join', 'user:deploy' or 'query:load'. By " +
-      "default, it runs for every event.",
+      "default, the handler runs for every event.",
     read(value) {
       check(Array.isArray(value) && value.length > 0, 'an array of events, such as ["member-join"]');
       return { filters: value.flatMap(filtersOf) };
@@ -76,9 +76,9 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   once: {
     type: "boolean",
     about:
-      "If true, only one member runs the command for each event. It is chosen from the live members that " +
-      "match 'tags', so all of them must have this handler. If members fail around that time, the command " +
-      "may run twice or not at all.",
+      "If true, only one member runs the command for each event. That member is chosen from the live " +
+      "members that match 'tags', so all of them must have this handler. If members fail around the time " +
+      "of the event, the command may run twice or not at all.",
     read: (value) => ({ once: booleanOf(value) }),
   },
   retained: {
@@ -100,15 +100,15 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
     about:
       "If true, the command receives the files sent with 'serf rollout -file', and doesn't run without " +
       "them. The SERF_FILES environment variable points to their directory. Requires 'snapshot_path', and " +
-      "'events' of the form 'user:NAME'.",
+      "the entries in 'events' must have the form 'user:NAME'.",
     read: (value) => ({ files: booleanOf(value) }),
   },
   restarts: {
     type: "string",
     about:
       "Set this to 'agent' or 'host' if the command triggers a restart of the agent or a reboot of the " +
-      "host. A rollout or catch-up then succeeds only after the restart. If no restart is needed this time, " +
-      `the command should exit with code ${NOT_NEEDED_CODE}. Requires 'snapshot_path'.`,
+      "host. A rollout or catch-up then succeeds only after the restart. If a particular run needs no " +
+      `restart, the command should exit with code ${NOT_NEEDED_CODE}. Requires 'snapshot_path'.`,
     read(value) {
       check(value === "agent" || value === "host", '"agent" or "host"');
       return { restarts: value };
@@ -142,9 +142,9 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   prepare: {
     type: "string",
     about:
-      "A command that prepares the deployment, such as a build. It runs after 'only_if' and before any " +
-      "drain, with the same input, files and 'timeout' as the handler. If it fails, the handler doesn't " +
-      "run, and the host keeps its current version.",
+      "A command, such as a build, that prepares the deployment. It runs after 'only_if' and before any " +
+      "drain, with the same input, files and 'timeout' as the handler. If this command fails, the handler " +
+      "doesn't run, and the host keeps its current version.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", "a command");
       return { prepare: value };

@@ -22,7 +22,7 @@ export const OBSERVING = {
   ),
   syslogFacility: option(
     { key: "syslog_facility", type: "text", default: "LOCAL0" },
-    "The syslog facility, such as 'DAEMON' or 'LOCAL0' to 'LOCAL7'.",
+    "The syslog facility, such as 'DAEMON' or one of 'LOCAL0' through 'LOCAL7'.",
   ),
   statsiteAddr: option(
     { key: "statsite_addr", type: "text" },
@@ -34,8 +34,8 @@ export const OBSERVING = {
   ),
   diagnosisIntervalMs: option(
     { key: "diagnosis_interval", type: "duration", range: ["10s", "1h"], since: false },
-    "How often the agent runs the 'serf doctor' diagnosis automatically, such as '5m'. The findings " +
-      "appear in the agent's metrics and history. This is off by default. Each run involves up to 32 other " +
-      "members, so set this option on only two or three agents.",
+    "The interval at which the agent automatically runs the 'serf doctor' diagnosis, for example '5m'. The " +
+      "findings appear in the agent's metrics and history. Automatic diagnosis is off by default. Each run " +
+      "involves up to 32 other members, so set this option on only two or three agents.",
   ),
 };

@@ -23,8 +23,8 @@ export const CONFIG_FLAGS: readonly FlagSpec[] = [
     target: CONFIG_PATHS,
     values: "file",
     about:
-      "A JSON file with options of the agent, such as '{\"node_name\": \"web-1\"}'. Flags of 'serf agent' override it. May " +
-      "be repeated: later files override earlier ones.",
+      "A JSON file of agent options, such as '{\"node_name\": \"web-1\"}'. Flags passed to 'serf agent' " +
+      "override these options. May be repeated, in which case later files override earlier ones.",
   },
   {
     name: "config-dir",
@@ -33,8 +33,8 @@ export const CONFIG_FLAGS: readonly FlagSpec[] = [
     target: CONFIG_PATHS,
     values: "directory",
     about:
-      "A directory with configuration files in JSON. Its *.json and *.serf files are read in alphabetical order. May be " +
-      "repeated.",
+      "A directory of JSON config files. Its *.json and *.serf files are read in alphabetical order. May " +
+      "be repeated.",
   },
 ];
 

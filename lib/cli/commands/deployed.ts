@@ -15,25 +15,25 @@ export default defineCommand({
   name: "deployed",
   args: "[options] [name]",
   about: [
-    "Shows which version each host runs. For each event name, it lists the payload and the result of the " +
-    "host's last run. That run may have been a rollout, a plain event, or a catch-up (a host running a " +
-    "retained event that it missed).",
-    "The command asks every member, and lists any that don't answer or whose agent is too old.",
+    "Shows which version each host runs. For each event name, the command lists the payload and result of " +
+    "the host's last handler run. That run may have been triggered by a rollout, a plain event, or a " +
+    "catch-up (in which a host handles a retained event that it missed).",
+    "The command queries every member, and reports any member that doesn't answer or whose agent is too old.",
   ],
   flags: [
     flag(
       "history",
       "bool",
       "",
-      "Also show earlier payloads for this event name, and why a rolled-back release failed. Each host " +
-        "keeps its last 20 runs.",
+      "Also show earlier payloads for this event name. If a release was rolled back, show why it failed. " +
+        "Each host keeps its last 20 runs.",
     ),
     flag(
       "log",
       "text",
       "=MEMBER",
       "Print the output of this member's last run for the event name. If a failed run was rolled back, " +
-        "print its output too. Requires the 'write' role.",
+        "also print that run's output. Requires the 'write' role.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,

@@ -13,9 +13,9 @@ export default defineCommand({
   name: "drain",
   args: "[options] [service ...]",
   about: [
-    "Takes this host's services out of DNS, for example before maintenance. It removes the tags that the " +
-    "agent's health checks control, so other members no longer find the services. The agent stays in the " +
-    "cluster and keeps its other tags. The command returns once the change has been sent to other " +
+    "Takes this host's services out of DNS, for example before maintenance. The command removes the tags " +
+    "that are controlled by health checks, so other members no longer find the services. The agent stays " +
+    "in the cluster and keeps its other tags. The command returns once the change has been sent to other " +
     "members.",
     "To drain only one service, give its name, such as 'web'. To drain only one copy (instance) of a " +
     "service, add its port, as in 'web=5001'.",

@@ -13,7 +13,9 @@ export default defineCommand({
   args: "[options] name payload",
   payloads: 2,
   about: [
-    "Sends a user event to all members. Each agent runs its event handlers for this name, such as 'user:deploy=/opt/deploy.sh' for the name 'deploy'. The payload is an optional text that the handlers read from standard input.",
+    "Sends a user event to all members. Each agent runs the handlers that match the event's name. For " +
+    "example, an event named 'deploy' triggers the handler 'user:deploy=/opt/deploy.sh'. The payload is " +
+    "optional text that the handlers read from standard input.",
   ],
   flags: [
     flag(
@@ -26,7 +28,8 @@ export default defineCommand({
       "retain",
       "bool",
       "",
-      "The cluster also keeps the event, for hosts that are new or miss it. 'serf retained' lists these events.",
+      "Also keep the event in the cluster, for hosts that miss it or join later. 'serf retained' lists the " +
+        "events that are kept.",
     ),
     PAYLOAD_FLAG,
     ...RPC_FLAGS,

@@ -8,7 +8,8 @@ export default defineCommand({
   name: "force-leave",
   args: "[options] name",
   about: [
-    'Moves a failed member to the "left" state, so that agents stop trying to reconnect to it. A member that is still alive returns to the "alive" state.',
+    'Moves a failed member to the "left" state, so that agents stop trying to reconnect to it. If the ' +
+    'member is actually still running, it returns to the "alive" state.',
   ],
   flags: [
     ...RPC_FLAGS,
@@ -16,7 +17,7 @@ export default defineCommand({
       "prune",
       "bool",
       "",
-      "Also remove the member from the member list of every agent. Fails if the member is alive.",
+      "Also remove the member from every agent's member list. The command fails if the member is alive.",
     ),
   ],
 }, (context) => {

@@ -13,10 +13,10 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Shows what happened in the cluster: network partitions, paused agents, failed handlers and reloads, " +
-    "user events, and members that failed, restarted, left or changed their address.",
-    "The command asks up to 16 members, because any single member may have been cut off from the rest. If " +
-    "only a few of them saw an incident, the output says which ones.",
+    "Shows what happened in the cluster: network partitions, paused agents, reloads, failed handlers and " +
+    "user events. It also shows when members failed, restarted, left or changed their address.",
+    "The command queries up to 16 members, because any single member may have been cut off from the rest. " +
+    "If only a few of them saw an incident, the output says which ones.",
     "To keep an agent's history across restarts, start the agent with -history.",
   ],
   flags: [
@@ -31,8 +31,8 @@ export default defineCommand({
       "until",
       "text",
       "=0s",
-      "The end of the period, in the same format as -since. A time without a date means its first " +
-        "occurrence after the start of the period.",
+      "The end of the period, in the same format as -since. If you give a time without a date, the command " +
+        "uses the first occurrence of that time after the start of the period.",
     ),
     flag("member", "text", "=name", "Show only what happened to this member."),
     FORMAT_FLAG,

@@ -26,10 +26,10 @@ const SET_UP_FLAGS: readonly FlagSpec[] = [
     "access",
     "text",
     "=open",
-    "Who can use the agent. With 'open', every user on this host can do everything. With 'group', every " +
-      "user can read, but only root and the 'serf' group can deploy, and only root can get the key. You can " +
-      "also switch to 'group' on a host that is already set up. With -join, the default comes from the join " +
-      "secret.",
+    "Who can use the agent. With 'open', every user on this host has full access. With 'group', every user " +
+      "has read access, but only root and the 'serf' group can deploy, and only root can get the " +
+      "encryption key. You can also switch to 'group' on a host that is already set up. With -join, the " +
+      "default comes from the join secret.",
     ACCESS_VALUES,
   ),
   flag("node", "text", "=hostname", "The name of this node. The default is the hostname."),
@@ -54,13 +54,13 @@ export default defineCommand<Platform>({
   name: "init",
   args: "[options]",
   about: [
-    "Prepares this host for an encrypted cluster. It writes /etc/serf/cluster.json and " +
-    "/var/lib/serf/keyring.json, which you can edit afterwards. It never overwrites a file, and it " +
-    "doesn't start the agent. If the host already has the key, nothing changes, except that -access=group " +
-    "adds /etc/serf/access.json.",
-    "On the first host, the command generates an encryption key and prints a join secret. On every other " +
-    "host, run 'serf init -join=-' and paste that secret. The secret contains the cluster's key and does " +
-    "not expire.",
+    "Prepares this host for an encrypted cluster. The command writes /etc/serf/cluster.json and " +
+    "/var/lib/serf/keyring.json, which you can edit afterwards. It never overwrites a file, and it doesn't " +
+    "start the agent. If the host already has the cluster's key, the command changes nothing, except that " +
+    "-access=group still adds /etc/serf/access.json.",
+    "On the first host, the command generates an encryption key and prints a join secret. On each of the " +
+    "other hosts, run 'serf init -join=-' and paste that secret. The secret contains the cluster's key and " +
+    "does not expire.",
     "Use -cluster=NAME to add this host to another cluster. That cluster runs as the 'serf@NAME' " +
     "systemd service, uses its own ports, and keeps its files in /etc/serf@NAME and /var/lib/serf@NAME. " +
     "Its join secret includes the cluster's name.",
@@ -71,8 +71,8 @@ export default defineCommand<Platform>({
       "dir",
       "text",
       "=DIR",
-      "Keep all files in this directory, for an agent that you run without the systemd service. This does " +
-        "not require root.",
+      "Keep all files in this directory. Use this flag if you run the agent without the systemd service. " +
+        "You don't need to be root.",
       "directory",
     ),
     flag(
@@ -86,8 +86,9 @@ export default defineCommand<Platform>({
       "print",
       "bool",
       "",
-      "Print the join secret without changing anything. The secret contains the running agent's current key " +
-        "and members. If the agent is stopped, they are read from its files.",
+      "Print the join secret without changing anything. The secret contains the running agent's current " +
+        "key and the members that it knows about. If the agent is stopped, the command reads this " +
+        "information from the agent's files.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,

@@ -9,7 +9,8 @@ export default defineCommand({
   name: "join",
   args: "[options] address ...",
   about: [
-    "Makes a running agent join a cluster. The address of one member is enough. If an address has no port, the agent assumes that the other member has the same gossip port as itself.",
+    "Makes a running agent join a cluster. You only need the address of one member. If you omit the port, " +
+    "the agent uses its own gossip port number.",
   ],
   flags: [
     flag(

@@ -10,7 +10,8 @@ const SPEC: CommandSpec = {
   name: "keygen",
   args: "",
   about: [
-    "Prints a new random encryption key for the agent's -encrypt flag or its encrypt_key option. All agents of a cluster need the same key.",
+    "Prints a new random encryption key for the agent's -encrypt flag or its encrypt_key option. All " +
+    "agents in a cluster need the same key.",
   ],
   flags: [],
 };

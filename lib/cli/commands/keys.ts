@@ -48,14 +48,18 @@ export default defineCommand({
   args: "[options]...",
   ignoresArguments: true,
   about: [
-    "Lists or changes the encryption keys of all members. Each agent has a keyring. The agent decrypts messages with any key in it, and encrypts them with the primary key.",
-    "To replace the key, first install the new one, then make it the primary key with -use, then remove the old one. Each command succeeds when all members have confirmed it. Repeat a command until it succeeds, before you run the next one.",
+    "Lists or changes the encryption keys on all members. Each agent has a keyring. The agent encrypts " +
+    "messages with the primary key, but can decrypt them with any key in the keyring.",
+    "To replace the primary key, install the new key, make it primary with -use, and then remove the old " +
+    "key. Each step succeeds once all members have confirmed it. If a step fails, repeat it until it " +
+    "succeeds, and only then move on.",
     "Remove keys that are no longer needed. Each additional key makes decryption slower.",
-    "Every user of the host can see a key on the command line in the list of processes. Write '-' instead of the key to read it from standard input: 'serf keys -install=- < FILE'.",
+    "If you pass a key on the command line, every user on the host can see it in the process list. To read " +
+    "the key from standard input instead, write '-' in its place: 'serf keys -install=- < FILE'.",
   ],
   flags: [
-    keyFlag("install", "Add a key to all keyrings. Agents encrypt with it only after -use."),
-    keyFlag("use", "Make a key the primary key. Changes nothing if a running member lacks it."),
+    keyFlag("install", "Add a key to all keyrings. Agents don't encrypt with it until you pass it to -use."),
+    keyFlag("use", "Make a key the primary key. If any running member is missing the key, nothing changes."),
     keyFlag("remove", "Remove a key from all keyrings. The primary key cannot be removed."),
     flag("list", "bool", "", "List all keys, each with the number of members that have it."),
     ...RPC_FLAGS,

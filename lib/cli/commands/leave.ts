@@ -6,7 +6,10 @@ export default defineCommand({
   name: "leave",
   args: "",
   ignoresArguments: true,
-  about: ["Makes the agent leave the cluster and exit. The other members report it as left, not as failed."],
+  about: [
+    'Makes the agent leave the cluster and exit. The other members report its status as "left" rather ' +
+    'than "failed".',
+  ],
   flags: RPC_FLAGS,
 }, (context) =>
   withClient(context, async (client) => {

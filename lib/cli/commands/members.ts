@@ -12,9 +12,9 @@ export default defineCommand({
   name: "members",
   args: "[options]",
   ignoresArguments: true,
-  about: ["Lists the members of the cluster that the agent knows."],
+  about: ["Lists the cluster members that the agent knows about."],
   flags: [
-    flag("detailed", "bool", "", "Also show protocol versions. JSON always has them."),
+    flag("detailed", "bool", "", "Also show protocol versions. JSON output always includes them."),
     FORMAT_FLAG,
     flag(
       "name",
@@ -32,13 +32,15 @@ export default defineCommand({
       "status",
       "text",
       "=<regexp>",
-      "List only members whose status matches. The values are alive, leaving, left and failed. The expression must match the whole status.",
+      "List only members whose status matches. The possible statuses are alive, leaving, left and failed. " +
+        "The expression must match the whole status.",
     ),
     flag(
       "tag",
       "list",
       " <key>=<regexp>",
-      "List only members whose tag matches. The expression must match the whole value. May be repeated: then all tags must match.",
+      "List only members whose tag matches. The expression must match the whole value. May be repeated, in " +
+        "which case all the tags must match.",
     ),
     ...RPC_FLAGS,
   ],

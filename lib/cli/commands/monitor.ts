@@ -13,7 +13,8 @@ export default defineCommand(
     args: "[options]",
     ignoresArguments: true,
     about: [
-      "Shows the log of a running agent: first the recent lines, then new ones. Also shows events as they occur. It can show more detail than the agent writes to its own log.",
+      "Shows a running agent's recent log lines, and then streams new lines and events as they occur. The " +
+      "command can show more detail than the agent writes to its own log.",
     ],
     flags: [
       flag("log-level", "text", "=info", "The lowest level to show: trace, debug, info, warn or err.", [

@@ -20,8 +20,13 @@ export default defineCommand({
   args: "[options] name payload",
   payloads: 2,
   about: [
-    "Sends a query to all members, or only to those that -node and -tag select, and prints their responses. A member responds if it has an event handler for this name, such as 'query:load=uptime' for the name 'load'. The payload is an optional text that the handlers read from standard input.",
-    "The query ends when every member has responded or has no handler for it, and at the latest after the timeout. Members that run HashiCorp's Serf, the original program, do not report a missing handler. Then the query lasts until the timeout.",
+    "Sends a query to all members, or only to those selected by -node and -tag, and prints their " +
+    "responses. A member responds if it has a handler that matches the query's name. For example, the " +
+    "handler 'query:load=uptime' answers a query named 'load'. The payload is optional text that the " +
+    "handlers read from standard input.",
+    "The query ends when it times out, or as soon as every member has either responded or reported that it " +
+    "has no matching handler. Members that run HashiCorp's original Serf never send that report, so if one " +
+    "of them has no handler, the query lasts until the timeout.",
   ],
   flags: [
     FORMAT_FLAG,
@@ -30,7 +35,8 @@ export default defineCommand({
       "tag",
       "list",
       " key=regexp",
-      "Query only members whose tag matches. The expression may match any part of the value. May be repeated: then all tags must match.",
+      "Query only members whose tag matches. The expression may match any part of the value. May be " +
+        "repeated, in which case all the tags must match.",
     ),
     flag(
       "timeout",
@@ -38,18 +44,19 @@ export default defineCommand({
       '="15s"',
       "The maximum time to wait for responses, such as 15s. The default depends on the number of members.",
     ),
-    flag("first", "bool", "", "End at the first response."),
+    flag("first", "bool", "", "End the query after the first response."),
     flag(
       "min",
       "int",
       "=N",
-      "End after N responses. If fewer members respond, the query ends as usual, with exit code 0.",
+      "End the query after N responses. If fewer members respond, it ends as usual, with exit code 0.",
     ),
     flag(
       "all",
       "bool",
       "",
-      "Require a response from every queried member. If responses are missing, print the names of these members and exit with code 1. A member without a handler for the query counts as missing.",
+      "Require a response from every queried member. If any members don't respond, print their names and " +
+        "exit with code 1. This includes members that have no handler for the query.",
     ),
     flag(
       "no-ack",
@@ -61,7 +68,8 @@ export default defineCommand({
       "relay-factor",
       "int",
       "",
-      "The number of other members that also forward each response, in case the direct response is lost. At most 255.",
+      "The number of other members that also forward each response, in case the direct response is lost. " +
+        "The maximum is 255.",
     ),
     PAYLOAD_FLAG,
     ...RPC_FLAGS,

@@ -26,7 +26,8 @@ export default defineCommand({
   args: "[options]",
   ignoresArguments: true,
   about: [
-    "Tests whether messages from the agent reach all live members. Sends a query, and lists the live members that do not acknowledge it.",
+    "Tests whether messages from the agent reach all live members. The command sends a query, and lists " +
+    "the live members that do not acknowledge it.",
   ],
   flags: [
     ...RPC_FLAGS,

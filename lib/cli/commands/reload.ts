@@ -9,7 +9,7 @@ export default defineCommand({
   ignoresArguments: true,
   about: [
     "Makes the agent reload its config files, as SIGHUP does, and waits for the result. If the agent " +
-    "rejects the new configuration, it keeps the old one, and the command prints the errors and exits " +
+    "rejects the new configuration, it keeps the old one. The command then prints the errors and exits " +
     "with code 1.",
     "If you changed options that require a restart, the command lists them on standard error. If the " +
     "agent uses tokens, you need an 'admin' token that was valid before the reload.",

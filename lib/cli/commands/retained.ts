@@ -13,7 +13,7 @@ export default defineCommand({
   args: "[options] [name]",
   about: [
     "Lists the retained values. A retained value is the latest payload sent with 'serf event -retain' or " +
-    "'serf rollout -retain', which the cluster keeps so that new and returning hosts can catch up. If you " +
+    "'serf rollout -retain'. The cluster keeps it so that new and returning hosts can catch up. If you " +
     "give an event name, the command prints only that event's full payload.",
   ],
   flags: [

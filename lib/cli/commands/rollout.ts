@@ -16,12 +16,12 @@ export default defineCommand({
   args: "[options] name payload",
   about: [
     "Deploys a version host by host, and stops if a handler or a health check fails. The targets are the " +
-    "members that have a handler for 'user:NAME'. Each target runs its handlers with the payload, which " +
-    "is usually a version label. A host succeeds if its handlers exit with code 0 and it is then seen to " +
-    "be healthy.",
+    "members that have a handler for 'user:NAME'. Each target passes the payload, usually a version label, " +
+    "to its handlers. A host succeeds if its handlers exit with code 0 and the host is then confirmed " +
+    "healthy.",
     "To keep your services up, a host starts deploying only if enough other hosts are healthy (see " +
-    "-min-healthy). Only one batch starts at first, and the rest wait until a host has stayed healthy on " +
-    "the new version (see -observe). Use 'serf rollback' to return to an earlier version.",
+    "-min-healthy). At first, only one batch of hosts starts. The remaining hosts wait until one host has " +
+    "stayed healthy on the new version (see -observe). Use 'serf rollback' to return to an earlier version.",
     "The exit code is 1 if a target failed or was never started. It is 2 if all targets succeeded, but " +
     "some selected members are down, don't answer, or run an agent that is too old. If you press Ctrl-C, " +
     "no more hosts start, and the command waits for the hosts that are still deploying.",
@@ -40,8 +40,8 @@ export default defineCommand({
       "kill",
       "bool",
       "",
-      "With -stop, also kill any handlers that are running for this name. A rollout that was waiting for " +
-        "one of those handlers is not stopped.",
+      "With -stop, also kill any handlers that are running for this event name. If another rollout was " +
+        "waiting for one of those handlers to finish, that rollout continues.",
     ),
     FORMAT_FLAG,
     ...RPC_FLAGS,

@@ -10,8 +10,10 @@ export default defineCommand({
   name: "rtt",
   args: "[options] node1 [node2]",
   about: [
-    "Estimates the round-trip time between two nodes. Agents measure round-trip times all the time, and compute a position for each node from them, as on a map. The estimate is the distance between two positions, so this command sends no packet between the nodes.",
-    "Nodes are given by name, as in 'serf members'. Without node2, the second node is the agent's own.",
+    "Estimates the round-trip time between two nodes. Agents continuously measure round-trip times, and " +
+    "use them to give each node a position on a virtual map. The estimate is the distance between the two " +
+    "nodes' positions, so the command doesn't send any packets between them.",
+    "Use the node names that 'serf members' shows. If you omit node2, it defaults to the agent's own node.",
   ],
   flags: RPC_FLAGS,
   // The node names are checked after connecting. So a failed connection is reported first, as in HashiCorp's command.

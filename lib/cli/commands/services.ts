@@ -15,8 +15,8 @@ export default defineCommand({
   name: "services",
   args: "[options] [service]",
   about: [
-    "Lists the cluster's services, and how many copies of each are passing their health checks. A service " +
-    "is a tag that a health check controls, and a copy is one instance of a service.",
+    "Lists the cluster's services, and shows how many copies (instances) of each are passing their health " +
+    "checks. A service is a tag that is controlled by a health check.",
     "If you give a service name, the command lists each copy with its member, address and state. It also " +
     "asks up to 32 members why their copies are failing.",
   ],

@@ -45,9 +45,9 @@ const FLAGS: readonly FlagSpec[] = [
     "partition",
     "text",
     "=0%",
-    "The fraction of members that a network partition cuts off from the rest. They can still reach each " +
-      "other. For example, '20%:30s' cuts off 20% of the members for 30 seconds. If you omit the time, the " +
-      "partition lasts for half of -duration.",
+    "The fraction of members that a network partition cuts off from the rest. The cut-off members can " +
+      "still reach each other. For example, '20%:30s' cuts off 20% of the members for 30 seconds. If you " +
+      "omit the time, the partition lasts for half of -duration.",
   ),
   flag(
     "slow",
@@ -113,10 +113,10 @@ export default defineCommand<Platform>({
   name: "sim",
   args: "[options]",
   about: [
-    "Simulates a cluster in memory. The members run the real agent code, but the network and the clock " +
-    "are simulated. The report shows how quickly members join, events spread and failures are detected. " +
-    "It also shows how often live members are wrongly reported as failed, and how much traffic the " +
-    "members send.",
+    "Simulates a cluster in memory. The members run the real agent code, but the network and the clock are " +
+    "simulated. The report shows how long it takes for members to join, for events to spread and for " +
+    "failures to be detected. It also shows how often live members are wrongly reported as failed, and how " +
+    "much traffic the members send.",
     "The simulation doesn't need a running agent, and sends nothing over the network. Traffic is measured " +
     "before compression.",
   ],

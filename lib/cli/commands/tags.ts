@@ -8,7 +8,7 @@ export default defineCommand({
   name: "tags",
   args: "[options] ...",
   ignoresArguments: true,
-  about: ["Changes the tags of a running agent. The agent sends them to the cluster."],
+  about: ["Changes the tags of a running agent. The agent sends the updated tags to the cluster."],
   flags: [
     ...RPC_FLAGS,
     flag("set", "list", " key=value", "Add or change a tag. May be repeated."),

@@ -38,9 +38,9 @@ export default defineCommand<Platform>(
       "Serves a web dashboard that shows problems, members, recent events and a map of the cluster, as the " +
       "running agent sees them. The command prints the dashboard's address, and runs until you press " +
       "Ctrl-C.",
-      "If the agent uses tokens, the dashboard asks visitors for one. Any of the agent's tokens grants read " +
-      "access, but only the token that you gave this command allows more. If the command found its token in " +
-      "a file, it prints a random token to enter in the dashboard instead.",
+      "If the agent uses tokens, the dashboard asks visitors for one. Any of the agent's tokens grants " +
+      "read access. To do more, a visitor must enter the token that you passed to this command. If the " +
+      "command found its token in a file automatically, it prints a random token for you to enter instead.",
     ],
     flags: [
       flag(
@@ -48,7 +48,8 @@ export default defineCommand<Platform>(
         "text",
         `=${DEFAULT_ADDRESS}`,
         "The address to serve the dashboard on. By default, the command picks a free port. If you omit the " +
-          "host, as in ':8080', it listens on the loopback address, which only this host can reach.",
+          "host, as in ':8080', the dashboard listens on the loopback address, which only this host can " +
+          "reach.",
       ),
       ...RPC_FLAGS,
     ],

@@ -9,9 +9,9 @@ export default defineCommand<Platform>(
     name: "validate",
     args: "[options] [file ...]",
     about: [
-      "Checks config files, and prints each error with its file, line and option name. It runs the same " +
-      "checks as the agent does at startup, but doesn't need a running agent and changes nothing. The exit " +
-      "code is 0 if an agent can start with these files, and 1 otherwise.",
+      "Checks config files, and prints each error with its file, line and option name. The command runs " +
+      "the same checks that the agent runs at startup. It doesn't need a running agent, and it changes " +
+      "nothing. The exit code is 0 if an agent can start with these files, and 1 otherwise.",
       "The command may also print warnings, for example if every user on the host can read a secret. " +
       "Warnings don't affect the exit code.",
     ],
@@ -22,8 +22,8 @@ export default defineCommand<Platform>(
         "rollback",
         "bool",
         "",
-        "Also warn about options that HashiCorp's agent doesn't support. Use this before you switch back to " +
-          "it.",
+        "Also warn about options that HashiCorp's agent doesn't support. Use this flag before you switch " +
+          "back to that agent.",
       ),
     ],
   },

@@ -75,8 +75,8 @@ export const ROLLOUT_OPTIONS = {
     what: "to observe",
     since: Capability.records,
     about:
-      "How long a host must stay healthy after deploying. Until one of a service's hosts has passed this " +
-      "test, only one batch of its hosts can start.",
+      "How long a host must stay healthy after deploying. For each service, only one batch of hosts can " +
+      "start until one host has stayed healthy for this long.",
   },
   minHealthy: {
     setting: "minHealthy",
@@ -85,8 +85,9 @@ export const ROLLOUT_OPTIONS = {
     what: "the healthy hosts",
     since: Capability.records,
     about:
-      "How many hosts must stay healthy for each service, as a number or a percentage. 0 turns this rule " +
-      "off. 'auto' means one host, unless the service has only one host or the batch covers all targets.",
+      "How many of each service's hosts must stay healthy, as a number or a percentage. 0 turns this rule " +
+      "off. 'auto' requires one healthy host, but sets no minimum if the service has only one host or the " +
+      "batch covers all targets.",
   },
   wait: {
     setting: "waitMs",
@@ -121,8 +122,8 @@ export const ROLLOUT_OPTIONS = {
     kind: "flag",
     since: Capability.releases,
     isForwardOnly: true,
-    about: "Reuse the files from the targets' current good version, except for those that you replace with " +
-      "-file.",
+    about: "Reuse the files from the targets' good version, which is normally the last one that they " +
+      "deployed successfully. Use -file to replace individual files.",
   },
   retain: {
     setting: "retain",
@@ -146,8 +147,8 @@ export const ROLLOUT_OPTIONS = {
     since: Capability.rollbacks,
     isForwardOnly: true,
     about:
-      "If failures stop the rollout, roll it back immediately, as 'serf rollback' does. The exit code is " +
-      "still 1.",
+      "If the rollout stops because of failures, roll it back immediately, as 'serf rollback' does. The " +
+      "exit code is still 1.",
   },
 } as const satisfies Readonly<Record<string, Option>>;
 

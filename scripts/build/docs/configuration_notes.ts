@@ -32,17 +32,19 @@ The [access guide](access.md#tokens) explains what each kind of token allows, an
  */
 export const OPTION_TEXTS: Readonly<Record<string, string>> = {
   cluster:
-    "The cluster's name, for a host that belongs to [several clusters](several-clusters.md). `serf init " +
-    "-cluster` sets it. When it is set, handlers and health checks receive the `SERF_CLUSTER` and " +
-    "`SERF_RPC_ADDR` environment variables. If you pass `-cluster` without `-config-file` or " +
-    "`-config-dir`, the agent reads its configuration from `/etc/serf@NAME`. The name is not sent to " +
-    "other members, so it is the encryption keys that keep clusters apart.",
-  tags: "Tags that describe this node to all members, such as its role or datacenter. `serf members` and " +
-    "`serf query` can select nodes by tag. A node's tags are limited to 512 bytes in total.",
+    "The name of this agent's cluster. Set it if the host belongs to " +
+    "[several clusters](several-clusters.md). `serf init -cluster` does this for you. Handlers and " +
+    "health checks then receive the `SERF_CLUSTER` and `SERF_RPC_ADDR` environment variables. If " +
+    "you pass `-cluster` without `-config-file` or `-config-dir`, the agent reads its configuration from " +
+    "`/etc/serf@NAME`. The name is not sent to other members. Clusters are kept apart by their encryption " +
+    "keys.",
+  tags: "Tags that describe this node, for example its role or datacenter. They are visible to all " +
+    "members, and `serf members` and `serf query` can select nodes by tag. A node's tags are limited to " +
+    "512 bytes in total.",
   advertise:
     "The address that other members use to reach this node, such as `10.0.0.5` or `10.0.0.5:7946`. Set it " +
-    "if they can't reach the default address, for example behind NAT. If you omit the port, the agent " +
-    "uses the `bind` port for an address that belongs to this host, and 7946 for any other address.",
+    "if they can't reach the default address, for example because this node is behind NAT. If you omit the " +
+    "port, it defaults to the `bind` port when the address belongs to this host, and to 7946 otherwise.",
   httpAddr:
     "The address of the HTTP server, which serves the API, Prometheus metrics and health checks. By " +
     "default, there is no HTTP server. If you omit the host, as in `:7380`, the agent listens on the " +
@@ -51,9 +53,8 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
   tokenDir:
     "A directory where the agent writes new tokens each time it starts. One token is for root and the " +
     "agent's own user, and the other is for a group that is allowed to deploy. All other users have " +
-    "read-only access. Commands look for the tokens in `/run/serf`, or in the directory that " +
-    "`SERF_TOKEN_DIR` names. `serf init -access=group` sets this option. On Windows, the agent rejects " +
-    "it.",
+    "read-only access. Commands look for the tokens in `/run/serf`, or in the directory specified by " +
+    "`SERF_TOKEN_DIR`. `serf init -access=group` sets this option. On Windows, the agent rejects the option.",
   encryptKey:
     "The key that encrypts traffic between agents: 16, 24 or 32 bytes, encoded in base64. All members " +
     "need the same key, which you can generate with `serf keygen`. Avoid the `-encrypt` flag, because " +
@@ -64,23 +65,23 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
     "or `web1.example.com:7946`. If the agent can't join any of them, it exits.",
   retryIntervalMs: "The time between `retry_join` attempts. The minimum is 1s.",
   retryMaxAttempts:
-    "The maximum number of times to retry `retry_join`. If every attempt fails, the agent exits. 0 means " +
-    "no limit.",
+    "The maximum number of times to retry joining the addresses in `retry_join`. If every attempt fails, " +
+    "the agent exits. 0 means no limit.",
   broadcastTimeoutMs:
-    "How long the agent waits, at most, for a change to be sent to other members. This applies when the " +
-    "agent leaves, and to `serf force-leave` and `serf tags`. The minimum is 1s.",
+    "How long the agent waits, at most, for a change to be sent to other members. The timeout applies when " +
+    "the agent leaves the cluster, and when you run `serf force-leave` or `serf tags`. The minimum is 1s.",
   snapshotPath:
     "A file where the agent records the live members and the time of the latest events. After a restart, " +
-    "the agent uses it to rejoin those members, and to avoid running handlers again for old events. It " +
-    "doesn't rejoin if it left the cluster before stopping, unless you set `rejoin_after_leave`.",
-  eventHandlers: "The commands to run when events arrive. Write each as `[FILTERS=]COMMAND`, such as " +
-    "`user:deploy=/opt/deploy.sh`. The filters are a comma-separated list of `member-join`, " +
-    "`member-leave`, `member-failed`, `member-update`, `member-reap`, `user`, `user:NAME`, `query`, " +
-    "`query:NAME` or `*`. A command without filters runs for every event. `member-reap` means that a " +
-    "member was removed from the member list, and `user` matches events sent with `serf event`.",
+    "the agent uses the file to rejoin those members, and to avoid running handlers again for old events. " +
+    "If the agent left the cluster before stopping, it rejoins only if you set `rejoin_after_leave`.",
+  eventHandlers: "The commands to run when events arrive. Write each as `[FILTERS=]COMMAND`, for example " +
+    "`user:deploy=/opt/deploy.sh`. `FILTERS` is a comma-separated list of `member-join`, `member-leave`, " +
+    "`member-failed`, `member-update`, `member-reap`, `user`, `user:NAME`, `query`, `query:NAME` or `*`. A " +
+    "command without filters runs for every event. `member-reap` means that a member was removed from the " +
+    "member list, and `user` matches events sent with `serf event`.",
   dnsAddr:
-    "The address of the DNS server, which listens on both UDP and TCP. It answers queries for names such " +
-    "as `web.service.serf` from the agent's member list. By default, there is no DNS server. If you omit " +
+    "The address of the DNS server, which listens on both UDP and TCP. It uses the agent's member list to " +
+    "answer queries for names such as `web.service.serf`. By default, there is no DNS server. If you omit " +
     "the host, as in `:8600`, the agent listens on the loopback address. DNS doesn't use tokens, so any " +
     "host in `allowed_networks` that can reach this address can look up members and tags.",
 } satisfies Partial<Record<OptionField, string>>;
@@ -90,8 +91,8 @@ const ENCRYPTION_STEPS =
 
 /** The note for options with a file that must not be in the directory of `-config-dir`. */
 const NOT_IN_CONFIG_DIR =
-  "If you keep the file in the `-config-dir` directory, its name must not end in `.json` or `.serf`, or " +
-  "the agent will read it as a config file.";
+  "If you keep this file in the `-config-dir` directory, don't give it a `.json` or `.serf` extension. " +
+  "Otherwise, the agent will read it as a config file.";
 
 const GIB = 1024 ** 3;
 
@@ -99,27 +100,30 @@ const GIB = 1024 ** 3;
 export const OPTION_NOTES: Readonly<Record<string, string>> = {
   tags: "On the command line, write `-tag role=web -tag datacenter=east`. In a config file, write " +
     '`"tags": { "role": "web", "datacenter": "east" }`.',
-  tagsFile: "It also cannot be combined with `tags` or `role` in a config file. " + NOT_IN_CONFIG_DIR,
+  tagsFile: "You also can't combine this option with `tags` or `role` in a config file. " + NOT_IN_CONFIG_DIR,
   advertise:
     "The default is the `bind` address. If that is `0.0.0.0`, the agent chooses one of this host's " +
     "private addresses, preferring the interface that has the default route. If the host later loses that " +
     "address, the agent chooses another.",
   allowedNetworks:
-    "List every network that members send from. If a reload removes a network that running members are " +
-    "on, those members are reported as failed. They come back once you reload with the correct list.",
+    "List every network that members send traffic from. If you remove a network from the list and reload, " +
+    "any running members on that network are reported as failed. They come back once you reload with the " +
+    "correct list.",
   probeTimeoutMs:
     "If you shorten `probe_interval` without setting this option, the default timeout shrinks in " +
     "proportion.",
   encryptVerifyIncoming: ENCRYPTION_STEPS,
   encryptVerifyOutgoing: ENCRYPTION_STEPS,
   keyringFile:
-    "It also cannot be combined with `encrypt_key`, `encrypt_key_file` or the `encrypt_key` systemd " +
-    "credential. [`serf init`](access.md#encryption) creates the file for you. The agent's user needs " +
-    "write access to it, so with the systemd service, use `/var/lib/serf/keyring.json`. " + NOT_IN_CONFIG_DIR,
+    "You also can't combine this option with `encrypt_key`, `encrypt_key_file` or the `encrypt_key` " +
+    "systemd credential. [`serf init`](access.md#encryption) creates the keyring file for you. The agent's " +
+    "user needs write access to the file, so if you run the systemd service, use " +
+    "`/var/lib/serf/keyring.json`. " + NOT_IN_CONFIG_DIR,
   keepJoining:
-    "To find members, the agent resolves the DNS names in `retry_join` and runs `join_command` once a " +
-    "minute. Agents that have the same names and command share this work. For its first 15 minutes, the " +
-    "agent also retries any IP addresses in `retry_join` that have never answered.",
+    "Once a minute, the agent looks for members by resolving the DNS names in `retry_join` and running " +
+    "`join_command`. Agents that are configured with the same DNS names and command share this work. For " +
+    "the first 15 minutes after startup, the agent also retries any IP addresses in `retry_join` that have " +
+    "never answered.",
   eventHandlers:
     "The command reads [the event's data](handlers.md#what-a-handler-receives) from standard input. For a " +
     "query (see `serf query`), the command's output is sent as the response.",
