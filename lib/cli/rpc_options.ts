@@ -46,8 +46,8 @@ export const NOT_CONNECTED = "Error connecting to Serf agent";
 /** The flags `-cluster`, `-rpc-addr` and `-rpc-auth`, which all commands that connect to an agent have. */
 export const RPC_FLAGS: readonly FlagSpec[] = [
   clusterFlag(
-    "Which cluster to use, if this host belongs to several. 'default' selects the cluster that the plain " +
-      "'serf' systemd service runs. Overrides SERF_CLUSTER and SERF_RPC_ADDR.",
+    "Which cluster to use, if this host belongs to several. 'default' selects the cluster run by the plain " +
+      "'serf' systemd service. Overrides SERF_CLUSTER and SERF_RPC_ADDR.",
   ),
   flag(
     "rpc-addr",
@@ -60,10 +60,11 @@ export const RPC_FLAGS: readonly FlagSpec[] = [
       "rpc-auth",
       "text",
       '=""',
-      "The token to send if the agent uses tokens, for example the value of 'rpc_auth'. Every user on the " +
-        "host can see this flag's value. It is safer to put the token in the SERF_RPC_AUTH environment " +
-        "variable, or to set SERF_RPC_AUTH_FILE to the path of a file that contains the token. If you use " +
-        "none of these three methods, the command looks for a token in SERF_TOKEN_DIR or /run/serf.",
+      "The token to send if the agent uses tokens. For example, pass the value of 'rpc_auth'. Every user " +
+        "on the host can see this flag's value. It is safer to put the token in the SERF_RPC_AUTH " +
+        "environment variable, or to set SERF_RPC_AUTH_FILE to the path of a file that contains the token. " +
+        "If you use none of these three methods, the command looks for a token in SERF_TOKEN_DIR or " +
+        "/run/serf.",
     ),
     isSecret: true,
   },

@@ -110,7 +110,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
     type: "string",
     about:
       "A shell command, such as 'journalctl -u web -n 20', that shows why the service is failing. The " +
-      "agent runs it periodically while the check is failing.",
+      "agent runs the command periodically while the check is failing.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", 'a string such as "journalctl -u web -n 20"');
       return { explain: value };
@@ -134,13 +134,13 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   timeout: {
     type: "duration",
-    about: "How long a run may take before it counts as failed, from 10ms to 5m. The default is 2s.",
+    about: "The time limit for each run, from 10ms to 5m. A run that exceeds it fails. The default is 2s.",
     read: (value) => ({ timeoutMs: durationOf(value, "10ms", "5m") }),
   },
   threshold: {
     type: "integer",
-    about: "How many consecutive passes or failures it takes to change the check's state, from 1 to " +
-      `${THRESHOLD_MAX}. The default is 2.`,
+    about: "How many consecutive passes or failures it takes to change the check's state. The range " +
+      `is 1 to ${THRESHOLD_MAX}. The default is 2.`,
     read: (value) => ({ threshold: countOf(value, THRESHOLD_MAX) }),
   },
   weight: {
@@ -161,7 +161,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
     type: "object of strings",
     about:
       "Headers to send with the HTTP request, such as 'Host' or 'Authorization'. All header values are " +
-      "treated as secrets, except those of 'Host' and 'X-Forwarded-Proto'.",
+      "treated as secrets, except for 'Host' and 'X-Forwarded-Proto'.",
     read(value) {
       check(isObject(value), 'an object of strings, such as {"Host": "shop.example.com"}');
       for (const [name, text] of Object.entries(value)) {

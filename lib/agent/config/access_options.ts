@@ -11,9 +11,10 @@ export const ACCESS = {
       values: "directory",
       since: false,
     },
-    "A directory into which the agent writes new tokens at each start: one for its own user and root, and one for a " +
-      "group that may deploy. Other users can then only read. Commands find the tokens in /run/serf, or in " +
-      "SERF_TOKEN_DIR. 'serf init -access=group' sets this option. It is refused on Windows.",
+    "A directory where the agent writes new tokens each time it starts. One token is for root and the " +
+      "agent's own user, and the other is for a group that may deploy. All other users have read-only " +
+      "access. Commands look for the tokens in /run/serf or SERF_TOKEN_DIR. 'serf init -access=group' sets " +
+      "this option. On Windows, the agent rejects the option.",
   ),
   rpcAuthFile: option(
     { key: "rpc_auth_file", type: "text", reload: true, since: false },
@@ -36,7 +37,7 @@ export const ACCESS = {
   rpcSocketMode: option(
     { key: "rpc_socket_mode", type: "text", default: "0660", since: false },
     "The file permissions of the socket, if 'rpc_addr' is a Unix socket. Users need write permission to " +
-      "connect. The socket belongs to the agent's group, or to its directory's group if that directory has " +
-      "the setgid bit set.",
+      "connect. The socket belongs to the agent's group, unless it inherits the group of a setgid parent " +
+      "directory.",
   ),
 };

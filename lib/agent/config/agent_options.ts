@@ -59,10 +59,11 @@ const NETWORK = {
   ),
   advertise: option(
     { key: "advertise", flag: "advertise", hint: "=0.0.0.0", type: "text" },
-    "The address at which other members reach this node, such as 10.0.0.5 or 10.0.0.5:7946. Set it if " +
-      "they cannot reach the default, for example behind NAT. The default is the address of -bind. If that is " +
-      "0.0.0.0, the agent chooses a private address of this host, and prefers the interface with the default route. " +
-      "If the host loses that address, the agent chooses again. An address without a port gets the port of -bind if it belongs to this host, and 7946 otherwise.",
+    "The address that other members use to reach this node, such as 10.0.0.5 or 10.0.0.5:7946. Set it if " +
+      "they can't reach the default address, for example because of NAT. The default is the -bind address. " +
+      "If that address is 0.0.0.0, the agent chooses one of this host's private addresses, preferring the " +
+      "interface with the default route. If the host loses the chosen address, the agent picks another. " +
+      "The port defaults to the -bind port if the address belongs to this host, and to 7946 otherwise.",
   ),
   rpcAddr: option(
     { key: "rpc_addr", flag: "rpc-addr", hint: "=127.0.0.1:7373", type: "text", default: "127.0.0.1:7373" },
@@ -92,10 +93,10 @@ const NETWORK = {
   ),
   httpAddr: option(
     { key: "http_addr", flag: "http-addr", hint: "=127.0.0.1:7380", type: "text", since: false },
-    "The address to listen on for HTTP: the API, metrics for Prometheus, and health checks. By default there " +
-      "is no HTTP server. Without a host (':7380') it is the loopback address, which only this host can reach. " +
-      "If the agent has tokens, clients of the API and of the metrics must send one: 'Authorization: Bearer " +
-      "TOKEN'.",
+    "The address of the HTTP server, which serves the API, Prometheus metrics and health checks. The " +
+      "server is off by default. If you omit the host, as in ':7380', the agent listens on the loopback " +
+      "address, which only this host can reach. If the agent uses tokens, API and metrics requests need an " +
+      "'Authorization: Bearer TOKEN' header.",
   ),
   profile: option(
     {
@@ -129,11 +130,11 @@ const NETWORK = {
   ),
   disableDeathWatch: option(
     { key: "disable_death_watch", type: "bool", since: false },
-    "Don't keep idle TCP connections to other members. These connections normally reveal within three " +
-      "seconds that an agent's process has exited. However, if all of an agent's traffic passes through a " +
-      "sidecar or proxy, the connections also close whenever the proxy restarts. Set this option on agents " +
-      "behind such a proxy. If one of those agents fails, probes still detect the failure, but it takes a " +
-      "few seconds longer.",
+    "Don't keep idle TCP connections to other members. Normally, these connections let members detect " +
+      "within three seconds that an agent's process has exited. However, if all of an agent's traffic " +
+      "passes through a sidecar or proxy, the connections also close whenever the proxy restarts. Set this " +
+      "option on agents behind such a proxy. If one of those agents fails, probes still detect the " +
+      "failure, but a few seconds later.",
   ),
   disableCompression: option(
     { flag: "disable-compression", type: "bool" },
@@ -150,8 +151,8 @@ const TIMINGS = {
   ),
   probeTimeoutMs: option(
     { key: "probe_timeout", type: "duration", range: ["10ms", "30s"], reload: true, since: false },
-    "How long the agent waits for a member to answer a probe before asking other members to probe that " +
-      "member too. The timeout must be shorter than 'probe_interval'. If it is shorter than the network's " +
+    "How long the agent waits for a reply to a probe before it asks other members to probe the same " +
+      "member. The timeout must be shorter than 'probe_interval'. If it is shorter than the network's " +
       "round-trip time, each probe uses extra packets.",
   ),
   suspicionMult: option(
@@ -175,9 +176,9 @@ const TIMINGS = {
 const ENCRYPTION = {
   encryptKey: option(
     { key: "encrypt_key", flag: "encrypt", hint: "=foo", type: "text", secret: true },
-    "The key that encrypts the traffic between agents: 16, 24 or 32 bytes in base64. All members need the same " +
-      "key. 'serf keygen' generates one. Every user of the host can see the value of -encrypt. It is safer to use " +
-      "-keyring-file, or 'encrypt_key' in a configuration file.",
+    "The key that encrypts traffic between agents: 16, 24 or 32 bytes, encoded in base64. All members need " +
+      "the same key, which you can generate with 'serf keygen'. Every user on the host can see this flag's " +
+      "value. It is safer to use -keyring-file, or to set 'encrypt_key' in a config file.",
   ),
   encryptKeyFile: option(
     { key: "encrypt_key_file", type: "text", since: false },
@@ -192,13 +193,13 @@ const ENCRYPTION = {
   ),
   encryptVerifyIncoming: option(
     { key: "encrypt_verify_incoming", type: "bool", default: true, reload: true, since: false },
-    "If false, the agent accepts unencrypted messages even though it has a key. Turn this off only while " +
-      "you switch a running cluster to encryption.",
+    "If false, the agent accepts unencrypted messages even though it has a key. Set this to false only " +
+      "while enabling encryption on a running cluster.",
   ),
   encryptVerifyOutgoing: option(
     { key: "encrypt_verify_outgoing", type: "bool", default: true, reload: true, since: false },
-    "If false, the agent sends unencrypted messages even though it has a key. Turn this off only while " +
-      "you switch a running cluster to encryption.",
+    "If false, the agent sends unencrypted messages even though it has a key. Set this to false only while " +
+      "enabling encryption on a running cluster.",
   ),
 };
 
@@ -234,8 +235,8 @@ const MEMBERS = {
 const JOINING = {
   startJoin: option(
     { key: "start_join", flag: "join", hint: "=addr", type: "list" },
-    "The address of an agent to join at start: an IP address or a DNS name, such as 10.0.0.1 or web1.example.com:7946. If " +
-      "all joins fail, the agent exits.",
+    "The IP address or DNS name of a member to join at startup, such as 10.0.0.1 or web1.example.com:7946. " +
+      "If the agent can't join any member, it exits.",
   ),
   replayOnJoin: option(
     { key: "replay_on_join", flag: "replay", type: "bool" },
@@ -252,8 +253,8 @@ const JOINING = {
     { key: "join_command", type: "text", since: false },
     "A command that prints addresses to join. The agent treats them like the addresses in 'retry_join'. " +
       "The command can separate the addresses with newlines, spaces or commas, or print them as a JSON " +
-      "array. It runs again for each join attempt, with a time limit of 30 seconds. The agent uses at most " +
-      "256 of the addresses.",
+      "array. The agent reruns the command for each join attempt, with a time limit of 30 seconds. The " +
+      "agent uses at most 256 of the addresses.",
   ),
   keepJoining: option(
     { key: "keep_joining", type: "bool", default: true, since: false },
@@ -267,14 +268,14 @@ const JOINING = {
     hint: "=30s",
     type: "duration",
     default: 30_000,
-  }, "The time between two attempts of -retry-join. At least 1s."),
+  }, "The time between -retry-join attempts. The minimum is 1s."),
   retryMaxAttempts: option({
     key: "retry_max_attempts",
     flag: "retry-max",
     hint: "=0",
     type: "int",
     unit: "retries",
-  }, "The maximum number of retries of -retry-join. If all fail, the agent exits. 0 means no limit."),
+  }, "The retry limit for -retry-join. If every attempt fails, the agent exits. 0 means no limit."),
   preferFamily: option(
     { key: "prefer_family", type: "text", since: false },
     "The preferred address family for joining: 'ipv4' or 'ipv6'. If a DNS name has addresses in this " +
@@ -322,14 +323,14 @@ const LEAVING = {
       default: SERF_DEFAULTS.broadcastTimeoutMs,
       reload: true,
     },
-    "The maximum time to wait until the agent has sent a change to other members: when it leaves, and for 'serf " +
-      "force-leave' and 'serf tags'. At least 1s.",
+    "The maximum time to wait for a change to be sent to other members. The timeout applies when the agent " +
+      "leaves, and when you run 'serf force-leave' or 'serf tags'. The minimum is 1s.",
   ),
   snapshotPath: option(
     { key: "snapshot_path", flag: "snapshot", hint: "=path/to/file", type: "text", values: "file" },
-    "A file that stores the live members and the time of the last events. After a restart the agent rejoins these " +
-      "members, unless it left the cluster before it stopped (see -rejoin). It does not run event handlers again " +
-      "for old events.",
+    "A file where the agent records the live members and the time of the latest events. After a restart, " +
+      "the agent rejoins those members, unless it had left the cluster (see -rejoin). The file also keeps " +
+      "handlers from running again for old events.",
   ),
   historyPath: option(
     {
@@ -345,7 +346,8 @@ const LEAVING = {
   ),
   rejoinAfterLeave: option(
     { key: "rejoin_after_leave", flag: "rejoin", type: "bool" },
-    "Rejoin the members in the snapshot even if this node left the cluster. Requires -snapshot.",
+    "At startup, rejoin the members listed in the snapshot, even if this node had left the cluster. " +
+      "Requires -snapshot.",
   ),
 };
 

@@ -4,9 +4,10 @@ import { option } from "./agent_option.ts";
 export const DNS = {
   dnsAddr: option(
     { key: "dns_addr", flag: "dns-addr", hint: "=127.0.0.1:8600", type: "text", since: false },
-    "The address to listen on for DNS, over UDP and TCP. The agent answers names such as 'web.service.serf' from its " +
-      "member list. By default there is no DNS server. Without a host (':8600') it is the loopback address. DNS has no " +
-      "tokens: every host that reaches the address and is in 'allowed_networks' can look up members and tags.",
+    "The UDP and TCP address of the DNS server, which uses the member list to resolve names such as " +
+      "'web.service.serf'. The server is off by default. If you omit the host, as in ':8600', the agent " +
+      "listens on the loopback address. DNS doesn't use tokens, so any host in 'allowed_networks' that can " +
+      "reach the server can look up members and tags.",
   ),
   dnsDomain: option(
     { key: "dns_domain", type: "text", default: "serf", reload: true, since: false },
@@ -20,8 +21,8 @@ export const DNS = {
   ),
   dnsFallback: option(
     { key: "dns_fallback", type: "bool", reload: true, since: false },
-    "If no copy (instance) of a service passes its health check, answer with the failing copies instead. A " +
-      "copy is still left out if it is drained, if it has no check result yet, or if its check sets " +
+    "If no copy (instance) of a service passes its health check, return the failing copies in DNS answers. " +
+      "A copy is still left out if it is drained, if it has no check result yet, or if its check sets " +
       "'may_fail'.",
   ),
 };

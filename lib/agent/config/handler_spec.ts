@@ -69,8 +69,8 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   parallel: {
     type: "integer",
     about:
-      `How many instances of the command can run at the same time, from 1 to ${PARALLEL_MAX}. Additional ` +
-      "events wait in a queue. The default is 1, which handles events in order.",
+      `How many instances of the command can run at once. The range is 1 to ${PARALLEL_MAX}. Additional ` +
+      "events wait in a queue. The default is 1, so events are handled in order.",
     read: (value) => ({ parallel: countOf(value, PARALLEL_MAX) }),
   },
   once: {
@@ -99,8 +99,8 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
     type: "boolean",
     about:
       "If true, the command receives the files sent with 'serf rollout -file', and doesn't run without " +
-      "them. The SERF_FILES environment variable points to their directory. Requires 'snapshot_path', and " +
-      "the entries in 'events' must have the form 'user:NAME'.",
+      "them. The SERF_FILES environment variable points to their directory. Requires 'snapshot_path'. Each " +
+      "entry in 'events' must have the form 'user:NAME'.",
     read: (value) => ({ files: booleanOf(value) }),
   },
   restarts: {
@@ -117,15 +117,16 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   drain: {
     type: "duration",
     about:
-      "How long to drain the host's services (take them out of DNS) before the command runs in a rollout or " +
-      "catch-up, from 0s to 1h. The services stay drained until their health checks pass again. By default, " +
-      "nothing is drained.",
+      "How long to drain the host's services (take them out of DNS) before the command runs in a rollout " +
+      "or catch-up. The range is 0s to 1h. The services stay drained until their health checks pass again. " +
+      "By default, nothing is drained.",
     read: (value) => ({ drainMs: boundedDurationOf(value, "0s", "1h") }),
   },
   check_timeout: {
     type: "duration",
-    about: "How long to wait for the health checks to pass after the command finishes, from 1s to 1h. This " +
-      "applies to catch-ups, and to rollouts that don't set -check-timeout. The default is 1m.",
+    about: "How long to wait for the health checks to pass after the command finishes. The range is 1s to " +
+      "1h. This timeout applies to catch-ups, and to rollouts that don't set -check-timeout. The default " +
+      "is 1m.",
     read: (value) => ({ checkMs: boundedDurationOf(value, "1s", "1h") }),
   },
   only_if: {
@@ -152,8 +153,8 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   },
   services: {
     type: "array of strings",
-    about: "The services that this handler affects. Only these are drained, and only these must pass their " +
-      "health checks. The default is all services. If the command prints the line 'serf: restarted " +
+    about: "The services that this handler affects. Only these services are drained, and only their health " +
+      "checks must pass. The default is all services. If the command prints the line 'serf: restarted " +
       "SERVICE', that service can return to DNS before the command exits.",
     read(value) {
       const isValid = Array.isArray(value) && value.every((name) => typeof name === "string" && name !== "");

@@ -16,7 +16,7 @@ export default defineCommand({
   args: "[options] [name]",
   about: [
     "Shows which version each host runs. For each event name, the command lists the payload and result of " +
-    "the host's last handler run. That run may have been triggered by a rollout, a plain event, or a " +
+    "each host's last handler run. That run may have been triggered by a rollout, a plain event, or a " +
     "catch-up (in which a host handles a retained event that it missed).",
     "The command queries every member, and reports any member that doesn't answer or whose agent is too old.",
   ],
@@ -32,7 +32,7 @@ export default defineCommand({
       "log",
       "text",
       "=MEMBER",
-      "Print the output of this member's last run for the event name. If a failed run was rolled back, " +
+      "Print the output of this member's last run for the named event. If a failed run was rolled back, " +
         "also print that run's output. Requires the 'write' role.",
     ),
     FORMAT_FLAG,

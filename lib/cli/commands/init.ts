@@ -72,7 +72,7 @@ export default defineCommand<Platform>({
       "text",
       "=DIR",
       "Keep all files in this directory. Use this flag if you run the agent without the systemd service. " +
-        "You don't need to be root.",
+        "You then don't need to be root.",
       "directory",
     ),
     flag(
@@ -87,7 +87,7 @@ export default defineCommand<Platform>({
       "bool",
       "",
       "Print the join secret without changing anything. The secret contains the running agent's current " +
-        "key and the members that it knows about. If the agent is stopped, the command reads this " +
+        "key and the members known to that agent. If the agent is stopped, the command reads this " +
         "information from the agent's files.",
     ),
     FORMAT_FLAG,

@@ -20,27 +20,27 @@ export default defineCommand({
       "name",
       "text",
       "=<regexp>",
-      "List only members whose name matches. The expression must match the whole name.",
+      "List only members whose entire name matches this regular expression.",
     ),
     flag(
       "role",
       "text",
       "=<regexp>",
-      "List only members whose role matches. Deprecated: use '-tag role=<regexp>'.",
+      "List only members whose role matches this regular expression. Deprecated: use '-tag role=<regexp>'.",
     ),
     flag(
       "status",
       "text",
       "=<regexp>",
-      "List only members whose status matches. The possible statuses are alive, leaving, left and failed. " +
-        "The expression must match the whole status.",
+      "List only members whose entire status matches this regular expression. The possible statuses are " +
+        "alive, leaving, left and failed.",
     ),
     flag(
       "tag",
       "list",
       " <key>=<regexp>",
-      "List only members whose tag matches. The expression must match the whole value. May be repeated, in " +
-        "which case all the tags must match.",
+      "List only members whose entire tag value matches this regular expression. May be repeated, in which " +
+        "case all the tags must match.",
     ),
     ...RPC_FLAGS,
   ],

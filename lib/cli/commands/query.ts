@@ -35,8 +35,8 @@ export default defineCommand({
       "tag",
       "list",
       " key=regexp",
-      "Query only members whose tag matches. The expression may match any part of the value. May be " +
-        "repeated, in which case all the tags must match.",
+      "Query only members whose tag value contains a match for this regular expression. May be repeated, " +
+        "in which case all the tags must match.",
     ),
     flag(
       "timeout",
@@ -49,14 +49,14 @@ export default defineCommand({
       "min",
       "int",
       "=N",
-      "End the query after N responses. If fewer members respond, it ends as usual, with exit code 0.",
+      "End the query after N responses. If fewer members respond, the query ends as usual, with exit code 0.",
     ),
     flag(
       "all",
       "bool",
       "",
       "Require a response from every queried member. If any members don't respond, print their names and " +
-        "exit with code 1. This includes members that have no handler for the query.",
+        "exit with code 1. A member with no matching handler counts as not responding.",
     ),
     flag(
       "no-ack",

@@ -14,7 +14,7 @@ export default defineCommand({
   about: [
     "Lists the retained values. A retained value is the latest payload sent with 'serf event -retain' or " +
     "'serf rollout -retain'. The cluster keeps it so that new and returning hosts can catch up. If you " +
-    "give an event name, the command prints only that event's full payload.",
+    "give an event name, the command prints just that event's payload, in full.",
   ],
   flags: [
     flag(

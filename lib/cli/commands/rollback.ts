@@ -10,7 +10,7 @@ export default defineCommand({
     "Rolls back the last release that was deployed under the given event name. The rollback covers the " +
     "hosts that started deploying that release. Each host returns to its last good version. To choose the " +
     "version yourself, give its payload or the ID of its files.",
-    "The command first stops any rollouts with that name on those hosts, and then works like 'serf " +
+    "The command first stops any rollouts of that event on the affected hosts, and then works like 'serf " +
     "rollout'. Hosts that were already failing don't count toward -max-failures. If either the bad version " +
     "or the good one is retained (kept for new and returning hosts), the cluster retains the good version " +
     "from then on.",

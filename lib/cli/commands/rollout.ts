@@ -16,15 +16,15 @@ export default defineCommand({
   args: "[options] name payload",
   about: [
     "Deploys a version host by host, and stops if a handler or a health check fails. The targets are the " +
-    "members that have a handler for 'user:NAME'. Each target passes the payload, usually a version label, " +
-    "to its handlers. A host succeeds if its handlers exit with code 0 and the host is then confirmed " +
-    "healthy.",
+    "members that have a handler for the 'user:NAME' event. Each target passes the payload, usually a " +
+    "version label, to its handlers. A host succeeds if its handlers exit with code 0 and the host is then " +
+    "confirmed healthy.",
     "To keep your services up, a host starts deploying only if enough other hosts are healthy (see " +
-    "-min-healthy). At first, only one batch of hosts starts. The remaining hosts wait until one host has " +
+    "-min-healthy). The rollout begins with a single batch. The remaining hosts wait until one host has " +
     "stayed healthy on the new version (see -observe). Use 'serf rollback' to return to an earlier version.",
-    "The exit code is 1 if a target failed or was never started. It is 2 if all targets succeeded, but " +
-    "some selected members are down, don't answer, or run an agent that is too old. If you press Ctrl-C, " +
-    "no more hosts start, and the command waits for the hosts that are still deploying.",
+    "The exit code is 1 if deployment failed or never began on a target. It is 2 if all targets succeeded, " +
+    "but some selected members were down, didn't answer, or had an agent that was too old. If you press " +
+    "Ctrl-C, the command starts no more deployments and waits for those in progress.",
   ],
   flags: [
     ...START_FLAGS,
@@ -32,8 +32,8 @@ export default defineCommand({
       "watch",
       "bool",
       "",
-      "Follow the running rollout with this name, or show the last one if none is running. The command " +
-        "exits with that rollout's exit code.",
+      "Follow the rollout with this name. If none is running, show the most recent one. The command exits " +
+        "with that rollout's exit code.",
     ),
     flag("stop", "bool", "", "Stop all rollouts with this name, no matter which member started them."),
     flag(

@@ -54,7 +54,8 @@ const FLAGS: readonly FlagSpec[] = [
     "text",
     "=0",
     "The number of members that pause repeatedly. By default, each one alternates between pausing for 4 " +
-      "seconds and running for 1 second. With '8:2s:3s', 8 members pause for 2 seconds and run for 3.",
+      "seconds and running for 1 second. For example, '8:2s:3s' makes 8 members pause for 2 seconds and " +
+      "run for 3 seconds.",
   ),
   flag(
     "kill",

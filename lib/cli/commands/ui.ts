@@ -40,7 +40,7 @@ export default defineCommand<Platform>(
       "Ctrl-C.",
       "If the agent uses tokens, the dashboard asks visitors for one. Any of the agent's tokens grants " +
       "read access. To do more, a visitor must enter the token that you passed to this command. If the " +
-      "command found its token in a file automatically, it prints a random token for you to enter instead.",
+      "command found a token file on its own, it prints a random token for you to enter instead.",
     ],
     flags: [
       flag(

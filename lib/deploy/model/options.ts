@@ -53,7 +53,7 @@ export const ROLLOUT_OPTIONS = {
     default: "0",
     what: "the allowed failures",
     since: Capability.rollouts,
-    about: "How many hosts may fail, as a number or a percentage. If more fail, no new hosts start.",
+    about: "How many hosts may fail, as a number or a percentage. If more fail, no more deployments start.",
   },
   checkTimeout: {
     setting: "checkMs",
@@ -75,8 +75,8 @@ export const ROLLOUT_OPTIONS = {
     what: "to observe",
     since: Capability.records,
     about:
-      "How long a host must stay healthy after deploying. For each service, only one batch of hosts can " +
-      "start until one host has stayed healthy for this long.",
+      "How long a host must stay healthy after deploying. For each service, the rollout is limited to one " +
+      "batch until a host has stayed healthy for this long.",
   },
   minHealthy: {
     setting: "minHealthy",
@@ -85,9 +85,9 @@ export const ROLLOUT_OPTIONS = {
     what: "the healthy hosts",
     since: Capability.records,
     about:
-      "How many of each service's hosts must stay healthy, as a number or a percentage. 0 turns this rule " +
-      "off. 'auto' requires one healthy host, but sets no minimum if the service has only one host or the " +
-      "batch covers all targets.",
+      "The number or percentage of hosts that must stay healthy for each service. Use 0 for no minimum. " +
+      "'auto' requires one healthy host, but sets no minimum if the service has only one host or the batch " +
+      "covers all targets.",
   },
   wait: {
     setting: "waitMs",
@@ -122,8 +122,8 @@ export const ROLLOUT_OPTIONS = {
     kind: "flag",
     since: Capability.releases,
     isForwardOnly: true,
-    about: "Reuse the files from the targets' good version, which is normally the last one that they " +
-      "deployed successfully. Use -file to replace individual files.",
+    about: "Reuse the files from the targets' good version (normally the last version they deployed " +
+      "successfully). Use -file to replace individual files.",
   },
   retain: {
     setting: "retain",
@@ -131,8 +131,8 @@ export const ROLLOUT_OPTIONS = {
     since: Capability.rollouts,
     isForwardOnly: true,
     about:
-      "If all targets succeed, keep the event in the cluster, so that new and returning hosts catch up to " +
-      "this version.",
+      "If all targets succeed, retain this version (store it in the cluster), so that new and returning " +
+      "hosts catch up to it.",
   },
   retainMinority: {
     setting: "retainMinority",

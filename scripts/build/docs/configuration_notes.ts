@@ -27,8 +27,8 @@ The [access guide](access.md#tokens) explains what each kind of token allows, an
 };
 
 /**
- * Descriptions that replace an option's help text on the page, by the field name of the option. The output of
- * `serf agent -h` keeps its released wording, which is too terse for these options.
+ * Descriptions that replace an option's help text on the page, by the field name of the option. These options
+ * need more explanation than fits into `serf agent -h`.
  */
 export const OPTION_TEXTS: Readonly<Record<string, string>> = {
   cluster:
@@ -68,8 +68,8 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
     "The maximum number of times to retry joining the addresses in `retry_join`. If every attempt fails, " +
     "the agent exits. 0 means no limit.",
   broadcastTimeoutMs:
-    "How long the agent waits, at most, for a change to be sent to other members. The timeout applies when " +
-    "the agent leaves the cluster, and when you run `serf force-leave` or `serf tags`. The minimum is 1s.",
+    "The maximum time to wait for a change to be sent to other members. The timeout applies when the agent " +
+    "leaves the cluster, and when you run `serf force-leave` or `serf tags`. The minimum is 1s.",
   snapshotPath:
     "A file where the agent records the live members and the time of the latest events. After a restart, " +
     "the agent uses the file to rejoin those members, and to avoid running handlers again for old events. " +
@@ -80,10 +80,10 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
     "command without filters runs for every event. `member-reap` means that a member was removed from the " +
     "member list, and `user` matches events sent with `serf event`.",
   dnsAddr:
-    "The address of the DNS server, which listens on both UDP and TCP. It uses the agent's member list to " +
-    "answer queries for names such as `web.service.serf`. By default, there is no DNS server. If you omit " +
-    "the host, as in `:8600`, the agent listens on the loopback address. DNS doesn't use tokens, so any " +
-    "host in `allowed_networks` that can reach this address can look up members and tags.",
+    "The address of the DNS server, which listens on both UDP and TCP. The server uses the agent's member " +
+    "list to answer queries for names such as `web.service.serf`. By default, there is no DNS server. If " +
+    "you omit the host, as in `:8600`, the agent listens on the loopback address. DNS doesn't use tokens, " +
+    "so any host in `allowed_networks` that can reach this address can look up members and tags.",
 } satisfies Partial<Record<OptionField, string>>;
 
 const ENCRYPTION_STEPS =
@@ -102,7 +102,7 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
     '`"tags": { "role": "web", "datacenter": "east" }`.',
   tagsFile: "You also can't combine this option with `tags` or `role` in a config file. " + NOT_IN_CONFIG_DIR,
   advertise:
-    "The default is the `bind` address. If that is `0.0.0.0`, the agent chooses one of this host's " +
+    "The default is the `bind` address. If that address is `0.0.0.0`, the agent chooses one of this host's " +
     "private addresses, preferring the interface that has the default route. If the host later loses that " +
     "address, the agent chooses another.",
   allowedNetworks:

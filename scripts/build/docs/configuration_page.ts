@@ -59,8 +59,8 @@ const INTRODUCTION = `# Configuration
 
 <!-- ${GENERATED} -->
 
-This page describes every option of the agent. You set an option with a key in a JSON config file or with a flag of
-\`serf agent\`. Some options are available in only one of the two forms.
+This page describes every agent option. You can set an option with a key in a JSON config file or with a
+\`serf agent\` flag. Some options are available in only one of the two forms.
 
 ## Files
 
@@ -91,9 +91,9 @@ These rules apply to all options:
   appears twice in an object, such as the \`role\` tag, the later value wins.
 - **Booleans** are \`false\` unless this page gives a different default.
 - **Empty values** (\`""\`, \`0\`, \`false\`) don't override earlier values. For example, if one file sets
-  \`rejoin_after_leave\` to \`true\`, neither a later file nor \`-rejoin=false\` can turn it off. Only options that default
-  to \`true\` can be turned off. If an encryption key or token is empty, the agent runs without it and prints a warning
-  at startup.
+  \`rejoin_after_leave\` to \`true\`, neither a later file nor \`-rejoin=false\` can turn it off. A value of
+  \`false\` takes effect only for options that default to \`true\`. If an encryption key or token is empty,
+  the agent runs without it and prints a warning at startup.
 - **Unknown options** prevent the agent from starting. Option names are not case-sensitive.
 - **\`.serf\` files** also contain JSON, but HashiCorp's agent doesn't read them. Use them only for options that
   HashiCorp's agent doesn't support, and never for an encryption key or a token.
