@@ -128,8 +128,8 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   interval: {
     type: "duration",
     about:
-      "How often the check runs, from 100ms to 24h. The interval is measured from the start of each run. " +
-      "The default is 5s.",
+      "How often the check runs, from 100ms to 24h. The interval is measured from the start of one run to " +
+      "the start of the next. The default is 5s.",
     read: (value) => ({ intervalMs: durationOf(value, "100ms", "24h") }),
   },
   timeout: {
@@ -146,15 +146,15 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   weight: {
     type: "integer",
     about:
-      `The weight in DNS SRV records, from 1 to ${WEIGHT_MAX}. It determines the share of requests that ` +
-      "this copy (instance) of the service receives. The default is 100.",
+      `The weight in DNS SRV records, from 1 to ${WEIGHT_MAX}. It determines what share of requests goes ` +
+      "to this copy (instance) of the service. The default is 100.",
     read: (value) => ({ weight: countOf(value, WEIGHT_MAX) }),
   },
   may_fail: {
     type: "boolean",
     about:
-      'If true, a failure is considered normal and causes no warning. Use this for a check such as "is this ' +
-      'host the primary?", which only some hosts should pass.',
+      "If true, a failure is considered normal and causes no warning. Use this for checks that should pass " +
+      'on only some hosts, such as "is this host the primary?"',
     read: (value) => ({ mayFail: booleanOf(value) }),
   },
   headers: {

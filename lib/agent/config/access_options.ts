@@ -11,8 +11,8 @@ export const ACCESS = {
       values: "directory",
       since: false,
     },
-    "A directory where the agent writes new tokens each time it starts. One token is for root and the " +
-      "agent's own user, and the other is for a group that may deploy. All other users have read-only " +
+    "A directory where the agent writes new tokens each time it starts. There are two tokens: one for root " +
+      "and the agent's own user, and one for a group that may deploy. All other users have read-only " +
       "access. Commands look for the tokens in /run/serf or SERF_TOKEN_DIR. 'serf init -access=group' sets " +
       "this option. On Windows, the agent rejects the option.",
   ),
@@ -37,7 +37,7 @@ export const ACCESS = {
   rpcSocketMode: option(
     { key: "rpc_socket_mode", type: "text", default: "0660", since: false },
     "The file permissions of the socket, if 'rpc_addr' is a Unix socket. Users need write permission to " +
-      "connect. The socket belongs to the agent's group, unless it inherits the group of a setgid parent " +
-      "directory.",
+      "connect. The socket belongs to the agent's group, or to the parent directory's group if that " +
+      "directory is setgid.",
   ),
 };

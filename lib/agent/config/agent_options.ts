@@ -19,7 +19,7 @@ const NODE = {
   cluster: option(
     { key: "cluster", flag: "cluster", hint: "=name", type: "text", values: "cluster", since: false },
     "The name of this agent's cluster. Set it if the host belongs to several clusters ('serf init " +
-      "-cluster' does this for you). Handlers and health checks then receive SERF_CLUSTER and " +
+      "-cluster' does this for you). When it is set, handlers and health checks receive SERF_CLUSTER and " +
       "SERF_RPC_ADDR. Unless you pass -config-file or -config-dir, the configuration is read from " +
       "/etc/serf@NAME. The name is not sent to other members. Clusters are kept apart by their encryption " +
       "keys.",
@@ -68,15 +68,15 @@ const NETWORK = {
   rpcAddr: option(
     { key: "rpc_addr", flag: "rpc-addr", hint: "=127.0.0.1:7373", type: "text", default: "127.0.0.1:7373" },
     "The address where the agent listens for commands such as 'serf members'. Write 'host:port', or " +
-      "'unix:/path/to/socket' for a Unix socket. If you change the address, pass it to those commands with " +
-      "-rpc-addr or SERF_RPC_ADDR. 'serf agent' itself ignores SERF_RPC_ADDR.",
+      "'unix:/path/to/socket' for a Unix socket. If you change the address, use -rpc-addr or SERF_RPC_ADDR " +
+      "to pass it to those commands. 'serf agent' itself ignores SERF_RPC_ADDR.",
   ),
   rpcAuth: option(
     { key: "rpc_auth", type: "text", reload: true, secret: true },
     "The token that clients must send. It grants access to every command. If you set neither a token nor " +
       "'token_dir', any client that can reach 'rpc_addr' can run every command. The token is sent " +
-      "unencrypted over TCP, so keep 'rpc_addr' on a loopback address or a Unix socket, and use SSH to " +
-      "connect from other hosts.",
+      "unencrypted over TCP, so set 'rpc_addr' to a loopback address or a Unix socket. To connect from " +
+      "other hosts, use SSH.",
   ),
   allowedNetworks: option(
     { key: "allowed_networks", type: "list", reload: true, since: false },
@@ -107,8 +107,9 @@ const NETWORK = {
       default: "lan",
       values: ["lan", "wan", "local"],
     },
-    "How often members exchange messages (gossip), and how fast they detect failures. Use 'lan' on a local " +
-      "network, 'wan' over the Internet, and 'local' for tests on one machine. The default is 'lan'.",
+    "Controls how often members exchange messages (gossip) and how quickly they detect failures. Use 'lan' " +
+      "on a local network, 'wan' over the Internet, and 'local' for tests on one machine. The default is " +
+      "'lan'.",
   ),
   protocol: option(
     { key: "protocol", flag: "protocol", hint: "=n", type: "positive", default: 5 },
@@ -130,11 +131,11 @@ const NETWORK = {
   ),
   disableDeathWatch: option(
     { key: "disable_death_watch", type: "bool", since: false },
-    "Don't keep idle TCP connections to other members. Normally, these connections let members detect " +
-      "within three seconds that an agent's process has exited. However, if all of an agent's traffic " +
-      "passes through a sidecar or proxy, the connections also close whenever the proxy restarts. Set this " +
-      "option on agents behind such a proxy. If one of those agents fails, probes still detect the " +
-      "failure, but a few seconds later.",
+    "Don't keep idle TCP connections to other members. Normally, these connections close when an agent's " +
+      "process exits, so members notice within three seconds. However, if all of an agent's traffic passes " +
+      "through a sidecar or proxy, the connections also close whenever the proxy restarts. Set this option " +
+      "on agents behind such a proxy. Probes still detect when those agents fail, but detection takes a " +
+      "few seconds longer.",
   ),
   disableCompression: option(
     { flag: "disable-compression", type: "bool" },
@@ -151,25 +152,25 @@ const TIMINGS = {
   ),
   probeTimeoutMs: option(
     { key: "probe_timeout", type: "duration", range: ["10ms", "30s"], reload: true, since: false },
-    "How long the agent waits for a reply to a probe before it asks other members to probe the same " +
-      "member. The timeout must be shorter than 'probe_interval'. If it is shorter than the network's " +
-      "round-trip time, each probe uses extra packets.",
+    "How long the agent waits for a member to answer a probe. After that, the agent asks other members to " +
+      "try. The timeout must be shorter than 'probe_interval'. A timeout below the network's round-trip " +
+      "time causes extra packets for every probe.",
   ),
   suspicionMult: option(
     { key: "suspicion_mult", type: "positive", range: [2, 20], reload: true, since: false },
-    "The minimum time, in probe intervals, that an unresponsive member remains a suspect before it is " +
-      "declared failed. This period is longer in clusters of more than 10 members. A higher value prevents " +
-      "false alarms caused by overloaded hosts, but also delays the detection of real failures.",
+    "The minimum number of probe intervals to wait before a suspect (unresponsive) member is declared " +
+      "failed. The wait is longer in clusters of more than 10 members. A higher value prevents false " +
+      "alarms caused by overloaded hosts, but also delays the detection of real failures.",
   ),
   gossipIntervalMs: option(
     { key: "gossip_interval", type: "duration", range: ["20ms", "5s"], reload: true, since: false },
-    "The time between gossip rounds while the agent has something to send. A shorter interval spreads " +
-      "messages faster when packets get lost, but sends more packets per second.",
+    "How often the agent gossips when it has something to send. With a shorter interval, messages spread " +
+      "faster on a lossy network, but the agent sends more packets per second.",
   ),
   gossipNodes: option(
     { key: "gossip_nodes", type: "positive", range: [1, 16], reload: true, since: false },
-    "The number of members that the agent gossips to in each round. A higher value spreads messages " +
-      "faster, but sends proportionally more packets.",
+    "The number of members that the agent gossips to in each round. With a higher value, messages spread " +
+      "faster, but the agent sends proportionally more packets.",
   ),
 };
 
@@ -227,8 +228,8 @@ const MEMBERS = {
   ),
   disableNameResolution: option(
     { key: "disable_name_resolution", type: "bool", reload: true },
-    "Keep running if another node has the same name. By default, the members vote on which of the two " +
-      "nodes must shut down. Despite its name, this option has nothing to do with DNS.",
+    "Keep this agent running even if another node has the same name. By default, the members vote on which " +
+      "of the two nodes must shut down. Despite its name, this option has nothing to do with DNS.",
   ),
 };
 
@@ -244,10 +245,10 @@ const JOINING = {
   ),
   retryJoin: option(
     { key: "retry_join", flag: "retry-join", hint: "=addr", type: "list" },
-    "Like -join, but the agent keeps running and retries until a join succeeds. Use this option if all " +
-      "your hosts might boot at the same time. An address can be a DNS name, including an SRV name such as " +
-      "'_serf._tcp.example.com'. On each attempt, the agent resolves the name again and contacts all the " +
-      "resulting addresses.",
+    "Works like -join, except that the agent keeps running and retries until it has joined. Use this " +
+      "option if all your hosts might boot at the same time. An address can be a DNS name, including an " +
+      "SRV name such as '_serf._tcp.example.com'. On each attempt, the agent resolves the name again and " +
+      "contacts all the resulting addresses.",
   ),
   joinCommand: option(
     { key: "join_command", type: "text", since: false },
@@ -258,8 +259,8 @@ const JOINING = {
   ),
   keepJoining: option(
     { key: "keep_joining", type: "bool", default: true, since: false },
-    "If true, the agent keeps looking for unknown members after it has joined, so that it can merge " +
-      "clusters that formed separately. If false, the agent tries to join again only when it has no live " +
+    "If true, the agent keeps looking for new members even after it has joined a cluster. This lets " +
+      "separately formed clusters merge. If false, the agent tries to join again only when it has no live " +
       "peers.",
   ),
   retryIntervalMs: option({
@@ -328,9 +329,9 @@ const LEAVING = {
   ),
   snapshotPath: option(
     { key: "snapshot_path", flag: "snapshot", hint: "=path/to/file", type: "text", values: "file" },
-    "A file where the agent records the live members and the time of the latest events. After a restart, " +
-      "the agent rejoins those members, unless it had left the cluster (see -rejoin). The file also keeps " +
-      "handlers from running again for old events.",
+    "A file where the agent records which members are alive and when the latest events occurred. After a " +
+      "restart, the agent rejoins those members, unless it had left the cluster (see -rejoin). The file " +
+      "also keeps handlers from running again for old events.",
   ),
   historyPath: option(
     {
@@ -358,9 +359,9 @@ const EVENTS = {
       "'user:deploy=/opt/deploy.sh'. FILTERS is a comma-separated list of 'member-join', 'member-leave', " +
       "'member-failed', 'member-update', 'member-reap', 'user', 'user:NAME', 'query', 'query:NAME' or '*'. " +
       "A command without filters runs for every event. 'member-reap' means that a member was removed from " +
-      "the member list, and 'user' matches events sent with 'serf event'. The command reads the event's " +
-      "data from standard input. For a query (see 'serf query'), the command's output is sent as the " +
-      "response.",
+      "the member list. The 'user' filter matches events sent with 'serf event'. The command reads the " +
+      "event's data from standard input. For a query (see 'serf query'), the command's output is sent as " +
+      "the response.",
   ),
   userEventSizeLimit: option(
     {
@@ -405,8 +406,8 @@ const EVENTS = {
       reload: true,
     },
     "The maximum size of a query response that this agent sends over UDP. Larger responses, up to 60 KiB, " +
-      "are sent over TCP, but HashiCorp's agents cannot receive them that way. Raise the limit if " +
-      "HashiCorp's agents need to receive larger responses.",
+      "are sent over TCP. HashiCorp's agents can't receive responses over TCP, so raise the limit if they " +
+      "need larger responses.",
   ),
 };
 

@@ -22,7 +22,7 @@ export const DNS = {
   dnsFallback: option(
     { key: "dns_fallback", type: "bool", reload: true, since: false },
     "If no copy (instance) of a service passes its health check, return the failing copies in DNS answers. " +
-      "A copy is still left out if it is drained, if it has no check result yet, or if its check sets " +
-      "'may_fail'.",
+      "Even with this option, a copy is omitted if it is drained, if it has no check result yet, or if its " +
+      "check sets 'may_fail'.",
   ),
 };

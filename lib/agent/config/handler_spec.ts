@@ -76,9 +76,9 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   once: {
     type: "boolean",
     about:
-      "If true, only one member runs the command for each event. That member is chosen from the live " +
-      "members that match 'tags', so all of them must have this handler. If members fail around the time " +
-      "of the event, the command may run twice or not at all.",
+      "If true, only one member runs the command for each event. Any live member that matches 'tags' can " +
+      "be chosen, so each of those members must have this handler. If members fail around the time of the " +
+      "event, the command may run twice or not at all.",
     read: (value) => ({ once: booleanOf(value) }),
   },
   retained: {
@@ -98,9 +98,9 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   files: {
     type: "boolean",
     about:
-      "If true, the command receives the files sent with 'serf rollout -file', and doesn't run without " +
-      "them. The SERF_FILES environment variable points to their directory. Requires 'snapshot_path'. Each " +
-      "entry in 'events' must have the form 'user:NAME'.",
+      "If true, the command receives the files sent with 'serf rollout -file'. It runs only if there are " +
+      "files. The SERF_FILES environment variable points to the directory that contains them. Requires " +
+      "'snapshot_path'. Each entry in 'events' must have the form 'user:NAME'.",
     read: (value) => ({ files: booleanOf(value) }),
   },
   restarts: {
@@ -117,9 +117,9 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   drain: {
     type: "duration",
     about:
-      "How long to drain the host's services (take them out of DNS) before the command runs in a rollout " +
-      "or catch-up. The range is 0s to 1h. The services stay drained until their health checks pass again. " +
-      "By default, nothing is drained.",
+      "How long to drain the host's services (take them out of DNS) before the command runs. This applies " +
+      "to rollouts and catch-ups. The range is 0s to 1h. The services stay drained until their health " +
+      "checks pass again. By default, nothing is drained.",
     read: (value) => ({ drainMs: boundedDurationOf(value, "0s", "1h") }),
   },
   check_timeout: {

@@ -35,7 +35,7 @@ export const OBSERVING = {
   diagnosisIntervalMs: option(
     { key: "diagnosis_interval", type: "duration", range: ["10s", "1h"], since: false },
     "How often the agent automatically runs the 'serf doctor' diagnosis. Give a duration such as '5m'. The " +
-      "findings appear in the agent's metrics and history. Automatic diagnosis is off by default. Each run " +
-      "involves up to 32 other members, so set this option on only two or three agents.",
+      "findings appear in the agent's metrics and history. Automatic diagnosis is off by default. Each " +
+      "diagnosis involves up to 32 other members, so set this option on only two or three agents.",
   ),
 };

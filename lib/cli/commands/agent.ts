@@ -64,8 +64,8 @@ export default defineCommand<Platform>(
     // A configuration file can contain a key. The agent has no flag -rpc-auth, but users know it from other commands.
     protectingFlags: ["encrypt", "keyring-file", "config-file", "config-dir", "rpc-auth"],
     about: [
-      "Runs an agent, which makes this host a member of a cluster. An interrupt (Ctrl-C) makes the agent leave the " +
-      "cluster and exit.",
+      "Runs an agent, the process that makes this host a member of a cluster. An interrupt (Ctrl-C) makes " +
+      "the agent leave the cluster and exit.",
     ],
     flags: [...CONFIG_FLAGS, ...Object.values(AGENT_OPTIONS).flatMap(flagOf)],
   },

@@ -15,10 +15,10 @@ export default defineCommand({
   name: "deployed",
   args: "[options] [name]",
   about: [
-    "Shows which version each host runs. For each event name, the command lists the payload and result of " +
-    "each host's last handler run. That run may have been triggered by a rollout, a plain event, or a " +
-    "catch-up (in which a host handles a retained event that it missed).",
-    "The command queries every member, and reports any member that doesn't answer or whose agent is too old.",
+    "Shows which version each host runs. For each event name and host, the command lists the payload and " +
+    "result from the last time a handler ran. A handler can be triggered by a rollout, a plain event or a " +
+    "catch-up. In a catch-up, a host handles a retained event that it missed.",
+    "The command queries every member, and reports those that don't answer or whose agents are too old.",
   ],
   flags: [
     flag(

@@ -33,8 +33,8 @@ export default defineCommand({
     "Diagnoses problems in the cluster, such as blocked ports, incorrect addresses or keys, paused agents " +
     "and failing event handlers. As part of the diagnosis, members test their network connections to each " +
     "other. The command prints its findings within 10 seconds, and suggests a fix for each problem.",
-    "The exit code is 0 if there are no problems, 1 for warnings, and 2 for errors. It is 3 if the " +
-    "diagnosis could not run, or was cut short before it found anything.",
+    "The exit code is 0 if there are no problems, 1 if there are warnings, and 2 if there are errors. Code " +
+    "3 means that the diagnosis could not run, or was cut short before it found anything.",
   ],
   flags: [
     flag(

@@ -14,9 +14,8 @@ export default defineCommand({
   args: "[options] [service ...]",
   about: [
     "Takes this host's services out of DNS, for example before maintenance. The command removes the tags " +
-    "that are controlled by health checks, so other members no longer find the services. The agent stays " +
-    "in the cluster and keeps its other tags. The command returns once the change has been sent to other " +
-    "members.",
+    "controlled by health checks, so other members can no longer find the services. The agent stays in the " +
+    "cluster and keeps its other tags. The command returns once the change has been sent to other members.",
     "To drain only one service, give its name, such as 'web'. To drain only one copy (instance) of a " +
     "service, add its port, as in 'web=5001'.",
     "If the agent has a snapshot file, the drain survives a restart. If the agent uses tokens, you need " +

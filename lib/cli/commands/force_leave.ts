@@ -9,7 +9,7 @@ export default defineCommand({
   args: "[options] name",
   about: [
     'Moves a failed member to the "left" state, so that agents stop trying to reconnect to it. If the ' +
-    'member is actually still running, it returns to the "alive" state.',
+    'member is actually still running, its state changes back to "alive".',
   ],
   flags: [
     ...RPC_FLAGS,

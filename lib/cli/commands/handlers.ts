@@ -37,10 +37,10 @@ const test = defineCommand<Platform>({
   name: "handlers",
   args: "test [options] event [payload]",
   about: [
-    "Shows which event handlers this member would run for an event, along with their environment variables " +
-    "and standard input. Write the event as 'user:NAME', 'query:NAME' or a member event such as " +
-    "'member-join'. For a member event, the command pretends that this node is the one joining, leaving or " +
-    "failing.",
+    "Shows which event handlers this member would run for an event. It also shows each handler's " +
+    "environment variables and standard input. Write the event as 'user:NAME', 'query:NAME' or a member " +
+    "event such as 'member-join'. For a member event, the command pretends that this node is the one " +
+    "joining, leaving or failing.",
     "Pass the same -cluster, -config-file, -config-dir, -event-handler, -node, -tag and -tags-file flags " +
     "that you pass to 'serf agent'. The command doesn't need a running agent, and assumes that all health " +
     "checks pass. It runs the handlers only if you add -run.",

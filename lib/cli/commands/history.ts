@@ -16,7 +16,7 @@ export default defineCommand({
     "Shows what happened in the cluster: network partitions, paused agents, reloads, failed handlers and " +
     "user events. It also shows when members failed, restarted, left or changed their address.",
     "The command queries up to 16 members, because any single member may have been cut off from the rest. " +
-    "If only a few members saw an incident, the output names them.",
+    "If only a few members saw an incident, the output names those members.",
     "To keep an agent's history across restarts, start the agent with -history.",
   ],
   flags: [

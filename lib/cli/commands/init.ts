@@ -56,14 +56,14 @@ export default defineCommand<Platform>({
   about: [
     "Prepares this host for an encrypted cluster. The command writes /etc/serf/cluster.json and " +
     "/var/lib/serf/keyring.json, which you can edit afterwards. It never overwrites a file, and it doesn't " +
-    "start the agent. If the host already has the cluster's key, the command changes nothing, except that " +
-    "-access=group still adds /etc/serf/access.json.",
+    "start the agent. If the host already has the cluster's key, the command changes nothing. The one " +
+    "exception is -access=group, which adds /etc/serf/access.json.",
     "On the first host, the command generates an encryption key and prints a join secret. On each of the " +
     "other hosts, run 'serf init -join=-' and paste that secret. The secret contains the cluster's key and " +
     "does not expire.",
-    "Use -cluster=NAME to add this host to another cluster. That cluster runs as the 'serf@NAME' " +
-    "systemd service, uses its own ports, and keeps its files in /etc/serf@NAME and /var/lib/serf@NAME. " +
-    "Its join secret includes the cluster's name.",
+    "Use -cluster=NAME to add this host to another cluster. The agent for that cluster runs as the " +
+    "'serf@NAME' systemd service. It uses its own ports, and keeps its files in /etc/serf@NAME and " +
+    "/var/lib/serf@NAME. The cluster's name is included in the join secret.",
   ],
   flags: [
     ...SET_UP_FLAGS,

@@ -9,8 +9,8 @@ export default defineCommand({
   name: "join",
   args: "[options] address ...",
   about: [
-    "Makes a running agent join a cluster. You only need the address of one member. The port defaults to " +
-    "the agent's own gossip port.",
+    "Makes a running agent join a cluster. You only need the address of one member. If you omit the port, " +
+    "the agent uses its own gossip port number.",
   ],
   flags: [
     flag(

@@ -24,9 +24,9 @@ export default defineCommand({
     "responses. A member responds if it has a handler that matches the query's name. For example, the " +
     "handler 'query:load=uptime' answers a query named 'load'. The payload is optional text that the " +
     "handlers read from standard input.",
-    "The query ends when it times out, or as soon as every member has either responded or reported that it " +
-    "has no matching handler. Members that run HashiCorp's original Serf never send that report, so if one " +
-    "of them has no handler, the query lasts until the timeout.",
+    "The query ends once the agent has heard from every member, or when the timeout expires. A member " +
+    "without a matching handler reports that it has none. HashiCorp's original Serf stays silent instead, " +
+    "in which case the query lasts until the timeout.",
   ],
   flags: [
     FORMAT_FLAG,

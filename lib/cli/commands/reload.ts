@@ -12,7 +12,7 @@ export default defineCommand({
     "rejects the new configuration, it keeps the old one. The command then prints the errors and exits " +
     "with code 1.",
     "If you changed options that require a restart, the command lists them on standard error. If the " +
-    "agent uses tokens, you need an 'admin' token that was valid before the reload.",
+    "agent uses tokens, you need an 'admin' token that is valid under the old configuration.",
   ],
   flags: RPC_FLAGS,
 }, (context) =>

@@ -7,13 +7,13 @@ export default defineCommand({
   name: "rollback",
   args: "[options] name [version]",
   about: [
-    "Rolls back the last release that was deployed under the given event name. The rollback covers the " +
-    "hosts that started deploying that release. Each host returns to its last good version. To choose the " +
-    "version yourself, give its payload or the ID of its files.",
+    "Rolls back the last release that was deployed under the given event name. The rollback applies to " +
+    "every host that began deploying the release. Each host returns to its last good version. To choose " +
+    "the version yourself, pass its payload or the ID of its files as an argument.",
     "The command first stops any rollouts of that event on the affected hosts, and then works like 'serf " +
-    "rollout'. Hosts that were already failing don't count toward -max-failures. If either the bad version " +
-    "or the good one is retained (kept for new and returning hosts), the cluster retains the good version " +
-    "from then on.",
+    "rollout'. Hosts that were already failing don't count toward -max-failures. The cluster may have " +
+    "retained the bad version or the good one for new and returning hosts. In either case, it retains the " +
+    "good version from then on.",
     "Running the command twice does not undo the rollback. The second run finishes any remaining work, or " +
     "reports that there is nothing left to do. The exit codes are the same as for 'serf rollout'.",
   ],

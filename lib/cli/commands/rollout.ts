@@ -17,14 +17,16 @@ export default defineCommand({
   about: [
     "Deploys a version host by host, and stops if a handler or a health check fails. The targets are the " +
     "members that have a handler for the 'user:NAME' event. Each target passes the payload, usually a " +
-    "version label, to its handlers. A host succeeds if its handlers exit with code 0 and the host is then " +
-    "confirmed healthy.",
-    "To keep your services up, a host starts deploying only if enough other hosts are healthy (see " +
-    "-min-healthy). The rollout begins with a single batch. The remaining hosts wait until one host has " +
-    "stayed healthy on the new version (see -observe). Use 'serf rollback' to return to an earlier version.",
-    "The exit code is 1 if deployment failed or never began on a target. It is 2 if all targets succeeded, " +
-    "but some selected members were down, didn't answer, or had an agent that was too old. If you press " +
-    "Ctrl-C, the command starts no more deployments and waits for those in progress.",
+    "version label, to its handlers. Deployment to a host succeeds if the handlers exit with code 0 and " +
+    "the host then proves healthy.",
+    "To keep your services up, the rollout deploys to a host only if enough other hosts are healthy (see " +
+    "-min-healthy). The rollout begins with a single batch. Later batches wait until the new version has " +
+    "proved healthy on at least one host (see -observe). Use 'serf rollback' to return to an earlier " +
+    "version.",
+    "The exit code is 1 if any target failed or never began deploying. It is 2 if all targets succeeded " +
+    "but some selected members could not take part. This happens when a member is down, doesn't answer, or " +
+    "runs an agent that is too old. If you press Ctrl-C, the command starts no more deployments and waits " +
+    "for those in progress.",
   ],
   flags: [
     ...START_FLAGS,

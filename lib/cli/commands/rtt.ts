@@ -12,7 +12,7 @@ export default defineCommand({
   about: [
     "Estimates the round-trip time between two nodes. Agents continuously measure round-trip times, and " +
     "use them to give each node a position on a virtual map. The estimate is the distance between the two " +
-    "nodes' positions, so the command doesn't send any packets between them.",
+    "nodes on that map. The command doesn't send any packets between the nodes.",
     "Use the node names that 'serf members' shows. If you omit node2, it defaults to the agent's own node.",
   ],
   flags: RPC_FLAGS,

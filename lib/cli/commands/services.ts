@@ -16,9 +16,9 @@ export default defineCommand({
   args: "[options] [service]",
   about: [
     "Lists the cluster's services, and shows how many copies (instances) of each are passing their health " +
-    "checks. A service is a tag that is controlled by a health check.",
-    "If you give a service name, the command lists each copy with its member, address and state. For " +
-    "failing copies, it also fetches the reason from up to 32 members.",
+    "checks. A service is a tag controlled by a health check.",
+    "If you give a service name, the command lists each copy with its member, address and state. It also " +
+    "asks up to 32 members why their copies are failing.",
   ],
   flags: [FORMAT_FLAG, ...RPC_FLAGS],
 }, (context) => {

@@ -39,8 +39,9 @@ export default defineCommand<Platform>(
       "running agent sees them. The command prints the dashboard's address, and runs until you press " +
       "Ctrl-C.",
       "If the agent uses tokens, the dashboard asks visitors for one. Any of the agent's tokens grants " +
-      "read access. To do more, a visitor must enter the token that you passed to this command. If the " +
-      "command found a token file on its own, it prints a random token for you to enter instead.",
+      "read access. For more than read access, a visitor must enter the token that you passed to 'serf " +
+      "ui'. If 'serf ui' picked up its token from a file automatically, it prints a random token to enter " +
+      "instead.",
     ],
     flags: [
       flag(

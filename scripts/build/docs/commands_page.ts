@@ -15,7 +15,7 @@ Flags start with one or two dashes. Give a flag's value after an equals sign or 
 \`500ms\`, \`10s\` or \`1h30m\`. The [interface reference](reference/interfaces.md) describes the exit codes and output formats.`;
 
 const AGENT_FLAGS =
-  "[Configuration](configuration.md) describes all the `serf agent` flags and config file options.";
+  "For all the `serf agent` flags and config file options, see [Configuration](configuration.md).";
 
 /** @returns the text of docs/commands.md. */
 export function commandsPage(commands: readonly CommandDoc[]): string {

@@ -33,28 +33,29 @@ The [access guide](access.md#tokens) explains what each kind of token allows, an
 export const OPTION_TEXTS: Readonly<Record<string, string>> = {
   cluster:
     "The name of this agent's cluster. Set it if the host belongs to " +
-    "[several clusters](several-clusters.md). `serf init -cluster` does this for you. Handlers and " +
-    "health checks then receive the `SERF_CLUSTER` and `SERF_RPC_ADDR` environment variables. If " +
-    "you pass `-cluster` without `-config-file` or `-config-dir`, the agent reads its configuration from " +
-    "`/etc/serf@NAME`. The name is not sent to other members. Clusters are kept apart by their encryption " +
-    "keys.",
+    "[several clusters](several-clusters.md). `serf init -cluster` does this for you. When the option is " +
+    "set, handlers and health checks receive the `SERF_CLUSTER` and `SERF_RPC_ADDR` environment variables. " +
+    "If you pass `-cluster` without `-config-file` or `-config-dir`, the agent reads its configuration " +
+    "from `/etc/serf@NAME`. The name is not sent to other members. Clusters are kept apart by their " +
+    "encryption keys.",
   tags: "Tags that describe this node, for example its role or datacenter. They are visible to all " +
     "members, and `serf members` and `serf query` can select nodes by tag. A node's tags are limited to " +
     "512 bytes in total.",
   advertise:
     "The address that other members use to reach this node, such as `10.0.0.5` or `10.0.0.5:7946`. Set it " +
-    "if they can't reach the default address, for example because this node is behind NAT. If you omit the " +
-    "port, it defaults to the `bind` port when the address belongs to this host, and to 7946 otherwise.",
+    "if they can't reach the default address, for example because this node is behind NAT. The port is " +
+    "optional. It defaults to the `bind` port if the address belongs to this host, and to 7946 otherwise.",
   httpAddr:
     "The address of the HTTP server, which serves the API, Prometheus metrics and health checks. By " +
     "default, there is no HTTP server. If you omit the host, as in `:7380`, the agent listens on the " +
     "loopback address, which only this host can reach. If the agent uses tokens, requests for the API and " +
     "the metrics must include one in an `Authorization: Bearer TOKEN` header.",
   tokenDir:
-    "A directory where the agent writes new tokens each time it starts. One token is for root and the " +
-    "agent's own user, and the other is for a group that is allowed to deploy. All other users have " +
+    "A directory where the agent writes new tokens each time it starts. There are two tokens: one for root " +
+    "and the agent's own user, and one for a group that is allowed to deploy. All other users have " +
     "read-only access. Commands look for the tokens in `/run/serf`, or in the directory specified by " +
-    "`SERF_TOKEN_DIR`. `serf init -access=group` sets this option. On Windows, the agent rejects the option.",
+    "`SERF_TOKEN_DIR`. `serf init -access=group` sets this option. On Windows, the agent rejects the " +
+    "option.",
   encryptKey:
     "The key that encrypts traffic between agents: 16, 24 or 32 bytes, encoded in base64. All members " +
     "need the same key, which you can generate with `serf keygen`. Avoid the `-encrypt` flag, because " +
@@ -65,25 +66,27 @@ export const OPTION_TEXTS: Readonly<Record<string, string>> = {
     "or `web1.example.com:7946`. If the agent can't join any of them, it exits.",
   retryIntervalMs: "The time between `retry_join` attempts. The minimum is 1s.",
   retryMaxAttempts:
-    "The maximum number of times to retry joining the addresses in `retry_join`. If every attempt fails, " +
-    "the agent exits. 0 means no limit.",
+    "The maximum number of retries for `retry_join`. If every attempt fails, the agent exits. 0 means no " +
+    "limit.",
   broadcastTimeoutMs:
     "The maximum time to wait for a change to be sent to other members. The timeout applies when the agent " +
     "leaves the cluster, and when you run `serf force-leave` or `serf tags`. The minimum is 1s.",
   snapshotPath:
-    "A file where the agent records the live members and the time of the latest events. After a restart, " +
-    "the agent uses the file to rejoin those members, and to avoid running handlers again for old events. " +
-    "If the agent left the cluster before stopping, it rejoins only if you set `rejoin_after_leave`.",
+    "A file where the agent records which members are alive and when the latest events occurred. After a " +
+    "restart, the agent uses the file to rejoin those members, and to avoid running handlers again for old " +
+    "events. If the agent left the cluster before stopping, it rejoins only if you set " +
+    "`rejoin_after_leave`.",
   eventHandlers: "The commands to run when events arrive. Write each as `[FILTERS=]COMMAND`, for example " +
     "`user:deploy=/opt/deploy.sh`. `FILTERS` is a comma-separated list of `member-join`, `member-leave`, " +
     "`member-failed`, `member-update`, `member-reap`, `user`, `user:NAME`, `query`, `query:NAME` or `*`. A " +
     "command without filters runs for every event. `member-reap` means that a member was removed from the " +
-    "member list, and `user` matches events sent with `serf event`.",
+    "member list. The `user` filter matches events sent with `serf event`.",
   dnsAddr:
     "The address of the DNS server, which listens on both UDP and TCP. The server uses the agent's member " +
     "list to answer queries for names such as `web.service.serf`. By default, there is no DNS server. If " +
     "you omit the host, as in `:8600`, the agent listens on the loopback address. DNS doesn't use tokens, " +
-    "so any host in `allowed_networks` that can reach this address can look up members and tags.",
+    "so any host that can reach this address can look up members and tags, as long as `allowed_networks` " +
+    "permits that host.",
 } satisfies Partial<Record<OptionField, string>>;
 
 const ENCRYPTION_STEPS =
@@ -103,12 +106,12 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
   tagsFile: "You also can't combine this option with `tags` or `role` in a config file. " + NOT_IN_CONFIG_DIR,
   advertise:
     "The default is the `bind` address. If that address is `0.0.0.0`, the agent chooses one of this host's " +
-    "private addresses, preferring the interface that has the default route. If the host later loses that " +
-    "address, the agent chooses another.",
+    "private addresses. It prefers an address on the interface with the default route. If the host later " +
+    "loses the chosen address, the agent chooses another.",
   allowedNetworks:
-    "List every network that members send traffic from. If you remove a network from the list and reload, " +
-    "any running members on that network are reported as failed. They come back once you reload with the " +
-    "correct list.",
+    "The list must include every network from which members send traffic. If you remove a network from the " +
+    "list and reload, any running members on that network are reported as failed. They come back once you " +
+    "reload with the correct list.",
   probeTimeoutMs:
     "If you shorten `probe_interval` without setting this option, the default timeout shrinks in " +
     "proportion.",
@@ -117,13 +120,13 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
   keyringFile:
     "You also can't combine this option with `encrypt_key`, `encrypt_key_file` or the `encrypt_key` " +
     "systemd credential. [`serf init`](access.md#encryption) creates the keyring file for you. The agent's " +
-    "user needs write access to the file, so if you run the systemd service, use " +
+    "user needs write access to the file. If you run the systemd service, use " +
     "`/var/lib/serf/keyring.json`. " + NOT_IN_CONFIG_DIR,
   keepJoining:
     "Once a minute, the agent looks for members by resolving the DNS names in `retry_join` and running " +
-    "`join_command`. Agents that are configured with the same DNS names and command share this work. For " +
-    "the first 15 minutes after startup, the agent also retries any IP addresses in `retry_join` that have " +
-    "never answered.",
+    "`join_command`. If several agents have the same DNS names and the same command, they share this work. " +
+    "For the first 15 minutes after startup, the agent also retries any IP addresses in `retry_join` that " +
+    "have never answered.",
   eventHandlers:
     "The command reads [the event's data](handlers.md#what-a-handler-receives) from standard input. For a " +
     "query (see `serf query`), the command's output is sent as the response.",

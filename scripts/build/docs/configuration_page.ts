@@ -59,8 +59,8 @@ const INTRODUCTION = `# Configuration
 
 <!-- ${GENERATED} -->
 
-This page describes every agent option. You can set an option with a key in a JSON config file or with a
-\`serf agent\` flag. Some options are available in only one of the two forms.
+This page describes every agent option. You can set options in a JSON config file or pass them as flags to
+\`serf agent\`. Some options are available in only one of the two forms.
 
 ## Files
 
@@ -87,13 +87,13 @@ ${JSON.stringify(EXAMPLE, null, 2)}
 These rules apply to all options:
 
 - **Precedence.** Flags override files, and later files override earlier ones.
-- **Arrays and objects** are merged, with the entries from files first and the entries from flags last. If the same key
-  appears twice in an object, such as the \`role\` tag, the later value wins.
+- **Arrays and objects** are merged. Entries from files come first, followed by entries from flags. If an
+  object key (such as the \`role\` tag) is set twice, the later value wins.
 - **Booleans** are \`false\` unless this page gives a different default.
 - **Empty values** (\`""\`, \`0\`, \`false\`) don't override earlier values. For example, if one file sets
-  \`rejoin_after_leave\` to \`true\`, neither a later file nor \`-rejoin=false\` can turn it off. A value of
-  \`false\` takes effect only for options that default to \`true\`. If an encryption key or token is empty,
-  the agent runs without it and prints a warning at startup.
+  \`rejoin_after_leave\` to \`true\`, neither a later file nor \`-rejoin=false\` can turn it off. Setting
+  an option to \`false\` has an effect only if its default is \`true\`. If an encryption key or token is
+  empty, the agent prints a warning at startup and runs without that key or token.
 - **Unknown options** prevent the agent from starting. Option names are not case-sensitive.
 - **\`.serf\` files** also contain JSON, but HashiCorp's agent doesn't read them. Use them only for options that
   HashiCorp's agent doesn't support, and never for an encryption key or a token.
@@ -102,9 +102,9 @@ These rules apply to all options:
 - **Reloading.** The agent rereads its files when you run \`serf reload\` or \`systemctl reload serf\`, or send it SIGHUP.
   A reload applies the options marked "Reload: yes". All others require a restart. If the new configuration contains an
   error, the reload [changes nothing](reference/interfaces.md#212-reload).
-- **HashiCorp's Serf** 0.9.4 and later accepts every option except those marked "HashiCorp's Serf: no". An option
-  marked "HashiCorp's Serf: since VERSION" requires at least that version. Certain values can also
-  [make HashiCorp's agent fail](compatibility.md#what-can-break-your-setup).
+- **HashiCorp's Serf** (version 0.9.4 or later) accepts every option except those marked
+  "HashiCorp's Serf: no". An option marked "HashiCorp's Serf: since VERSION" requires at least that version.
+  Certain values can also [make HashiCorp's agent fail](compatibility.md#what-can-break-your-setup).
 `;
 
 /** @returns the text of docs/configuration.md. */
