@@ -6,7 +6,7 @@ import { capabilityOf } from "../../deploy/model/capability.ts";
 import { absentTexts, hasNothingToDo, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
-import { type CommandContext, CommandFailure, orFail, UsageFailure } from "../command.ts";
+import { type CommandContext, CommandFailure, UsageFailure } from "../command.ts";
 import { nameAndPayload } from "../name_and_payload.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
@@ -25,7 +25,7 @@ type Request = SentRequest & {
 };
 
 export async function leadRollout(context: CommandContext): Promise<number> {
-  const { flags, platform: { ui } } = context;
+  const { flags } = context;
   readFormat(flags);
   const request = { ...await nameAndPayload(context, "event"), ...readRequest(context) };
   checkPayload(flags, request.payload, request.retain);
@@ -39,13 +39,7 @@ export async function leadRollout(context: CommandContext): Promise<number> {
     checkOptions(request, capabilityOf(plan));
     checkPlan(context, request, plan);
     if (request.dryRun) return printPlan(context, plan);
-    const values = await orFail("Error planning the roll-out", client.retained());
-    const other = values.find(({ name, payload }) =>
-      name === request.name && payload !== encodeBase64(request.payload)
-    );
-    const { exitCode, isTakenBack } = await run(context, client, request, plan);
-    if (!request.retain && other !== undefined && !isTakenBack) ui.err(`${stillRetainedText(other)}\n`);
-    return exitCode;
+    return await run(context, client, request, plan);
   });
 }
 
@@ -62,7 +56,7 @@ export async function leadRollback(context: CommandContext): Promise<number> {
     const plan = await orFailIfOlder("Error planning the rollback", client.ask("rollback", request));
     checkPlan(context, request, plan);
     const isDone = hasNothingToDo(plan);
-    if (!isDone && !request.dryRun) return (await run(context, client, request, plan)).exitCode;
+    if (!isDone && !request.dryRun) return await run(context, client, request, plan);
     if (isText) ui.out(`${isDone ? nothingLeftText(plan) : takingBackText(plan.wayBack!)}\n`);
     return isDone && isText ? planExitCode(plan) : printPlan(context, plan);
   });
@@ -89,13 +83,13 @@ function printPlan({ flags, platform: { ui } }: CommandContext, plan: RolloutPla
   return planExitCode(plan);
 }
 
-/** Follows the roll-out to its end, and then the rollback that `-auto-rollback` has started. */
+/** Follows the rollout to its end, and then the rollback that `-auto-rollback` has started. @returns the exit code. */
 async function run(
   context: CommandContext,
   client: RpcClient,
   request: Request,
   plan: RolloutPlan,
-): Promise<{ exitCode: number; isTakenBack: boolean }> {
+): Promise<number> {
   const { flags, platform: { ui } } = context;
   const follower = new RolloutFollower(context, client);
   try {
@@ -103,34 +97,38 @@ async function run(
     const id = first.end?.rollbackId;
     const exitCode = await report(context, request, first, follower);
     const back = id === undefined ? undefined : await follower.follow({ ...first.plan, id });
-    if (back !== undefined) {
-      const hasFailed = await report(context, { ...request, retain: false }, back, follower) === 1;
-      if (!hasFailed) await warnOfOtherValue(context, request, back.plan, follower);
-    }
+    const backExitCode = back && await report(context, { ...request, retain: false }, back, follower);
+    // After a failed rollback, the advice to finish it must remain the last line.
+    if (backExitCode !== 1) await warnOfOtherValue(context, request, back?.plan, follower);
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }
-    return { exitCode, isTakenBack: back !== undefined };
+    return exitCode;
   } finally {
     follower.close();
   }
 }
 
 /**
- * Warns if the value that is retained after a rollback is none of its destinations. A plan omits a long payload, so a
- * rollback to one gives no warning.
+ * Warns if the value that is retained at the end of a rollout is not what the command has left on the hosts.
+ * @param back the plan of its automatic rollback, if it had one.
  */
 async function warnOfOtherValue(
   { platform: { ui } }: CommandContext,
-  { name }: Request,
-  { wayBack }: RolloutPlan,
+  { name, payload, retain }: Request,
+  back: RolloutPlan | undefined,
   follower: RolloutFollower,
 ): Promise<void> {
+  const wayBack = back?.wayBack;
+  // The summary of `serf rollback`, and of a rollout with -retain, already says what became of the value.
+  if (payload === undefined || retain && wayBack === undefined) return;
+  const installed = wayBack === undefined
+    ? [encodeBase64(payload)]
+    : [wayBack.to, ...wayBack.others ?? []].map((version) => version.payload);
   const value = await follower.retainedValue(name);
-  if (value === undefined || wayBack === undefined) return;
-  const destinations = [wayBack.to, ...wayBack.others ?? []];
-  const isOther = destinations.every(({ payload }) => payload !== undefined && payload !== value.payload);
-  if (isOther) ui.err(`${stillRetainedText(value)}\n`);
+  // A plan omits a long payload, which may well be the retained one.
+  if (value === undefined || installed.includes(undefined) || installed.includes(value.payload)) return;
+  ui.err(`${stillRetainedText(value)}\n`);
 }
 
 /** Prints the summary, and what to do next. @returns the exit code. */
