@@ -64,11 +64,16 @@ export class RollbackRules {
     this.#expect(command, "never-worked", hasWorked || wasRetained, `${sends}, which has never worked`);
   }
 
-  /** Version 1.5.0 finishes the rollback before it, also if the operator has named a bad version there. */
+  /**
+   * Version 1.5.0 finishes an unfinished rollback directly before it, even if the operator named a bad version there.
+   * Its own failed attempts may come in between.
+   */
   #continuesNamed(command: Command, payload: string): boolean {
+    const isAttempt = (each: Command) =>
+      each.isOld && each.isRollback && each.payload === "" && !each.hasSucceeded;
     const named = this.#commands.slice(0, this.#commands.indexOf(command))
-      .findLast((each) => !each.isRefused && (!each.isRollback || each.payload !== ""));
-    return named !== undefined && named.isRollback && named.payload === payload;
+      .findLast((each) => !each.isRefused && !isAttempt(each));
+    return named !== undefined && named.isRollback && named.payload === payload && named.exitCode !== 0;
   }
 
   /** It stops the open roll-outs with a common target, and no others. */
