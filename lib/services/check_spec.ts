@@ -108,8 +108,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
   },
   explain: {
     type: "string",
-    about:
-      "A shell command, such as 'journalctl -u web -n 20', that shows why the service is failing. The " +
+    about: "A shell command, such as 'journalctl -u web -n 20', that shows why the service is failing. The " +
       "agent runs the command periodically while the check is failing.",
     read(value) {
       check(typeof value === "string" && value.trim() !== "", 'a string such as "journalctl -u web -n 20"');

@@ -11,7 +11,7 @@
  * operations, and the third random ones of up to eight. Both print the shortest `--examples` of each kind of violation.
  *
  * `--save FILE` adds each verdict to the file, and plays no sequence that the file has. So a run can be continued.
- * `--summary` only reads that file. `--family` chooses `plain`, `retained`, `files` or `retained-files`. With
+ * `--summary` only reads that file. `--family` chooses `plain`, `retained`, `files`, `retained-files` or `groups`. With
  * `--shard 1/2` and `--shard 2/2`, two processes share the work of `--all`.
  *
  * The exit code is 1 after a violation, or if too many rollbacks refuse.
@@ -26,6 +26,7 @@ import {
   REFUSED_SHARE_MAX,
   Tally,
   type Try,
+  withAdvice,
 } from "../../tests/lab/rollouts/sequences/search.ts";
 import { runTrial, type Verdict } from "../../tests/lab/rollouts/sequences/trial.ts";
 
@@ -79,7 +80,9 @@ async function* verdicts(): AsyncGenerator<Verdict> {
   if (values.summary) return yield* readSaved(values.save!).values();
   const attempt = values.save === undefined ? runTrial : savingIn(values.save);
   const from = parseSeed(values.from);
-  for (let i = 0; i < Number(values.random ?? 0); i++) yield attempt(randomSequence(from + i), {});
+  for (let i = 0; i < Number(values.random ?? 0); i++) {
+    yield* await withAdvice(randomSequence(from + i), attempt);
+  }
   if (values.all === undefined) return;
   const [number = 1, count = 1] = values.shard.split("/").map(Number);
   for (const family of FAMILIES.filter(({ name }) => values.family?.includes(name) ?? true)) {

@@ -106,7 +106,10 @@ export async function failureText(
   }
   if (plan.wayBack !== undefined) {
     const version = typed.version === undefined ? "" : ` ${shellWord(typed.version) ?? typed.version}`;
-    const advice = `Repair ${hosts}. To finish the rollback, run: `;
+    const passing = plan.wayBack.broken && notStarted.length > 0
+      ? "If the version is not at fault, -max-failures goes on past a broken host. "
+      : "";
+    const advice = `Repair ${hosts}. ${passing}To finish the rollback, run: `;
     return printableLine([...rest, advice + rollbackCommand(typed.name, typed.flags) + version].join(". "));
   }
   const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(

@@ -101,6 +101,8 @@ export class HostHistory {
     const {
       targets: _targets,
       namedFiles: _namedFiles,
+      retains: _retains,
+      away: _away,
       isTarget: _isTarget,
       hasSucceeded: _hasSucceeded,
       ...release

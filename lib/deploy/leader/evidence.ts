@@ -50,6 +50,8 @@ export interface TargetProgress {
   readonly isUnaffected?: boolean;
   readonly wasFailing?: boolean;
   readonly wasRunning?: boolean;
+  /** True if it was failing only since an earlier attempt of this rollback, whose version has yet to work anywhere. */
+  readonly wasBrokenByRollback?: boolean;
   /** In a rollback: true if it has no version to go to, and its version if that is not the one of the settings. */
   readonly isStranded?: boolean;
   readonly destination?: VersionIdentity & { readonly payload: string };

@@ -41,6 +41,10 @@ export async function askHistory(
     const hasRecords = told === undefined || told.isTarget && capabilityOf(told) >= Capability.records;
     return isCallable(member) && hasRecords && !answers.has(member.name);
   };
+  const awayAmong = (some: readonly MemberRecord[]) =>
+    some.map((member) => member.name).filter((member) =>
+      !answers.has(member) && facts.get(member)?.isTarget !== false
+    );
   const entry = retained.table.valueOf(name);
   const version = entry && versionIn(entry).version;
   const withFiles = facts.values().map((each) => each.retained).find((each) =>
@@ -52,9 +56,8 @@ export async function askHistory(
       members.targets.flatMap((member) => answers.has(member) ? [[member, answers.get(member)!]] : []),
     ),
     unanswered: members.selected.filter(isSilent).map((member) => member.name),
-    absent: members.selected.map((member) => member.name).filter((member) =>
-      !answers.has(member) && facts.get(member)?.isTarget !== false
-    ),
+    absent: awayAmong(members.selected),
+    away: awayAmong(members.all),
     others: [...answers].filter(([member]) => !targets.has(member)).map(([, answer]) => answer),
     selected: hasSelection(settings) ? new Set(members.selected.map((member) => member.name)) : undefined,
     hasOtherTargets: members.outside.length > 0,

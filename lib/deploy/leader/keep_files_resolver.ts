@@ -19,6 +19,9 @@ import {
   otherFilesWarning,
   type PayloadFiles,
   payloadFilesOf,
+  type UnfinishedChange,
+  unfinishedChange,
+  unfinishedChangeText,
 } from "./payload_files.ts";
 
 /** An error lists at most this many versions. */
@@ -30,6 +33,8 @@ interface BaseOptions {
   readonly own: PayloadFiles;
   /** See {@linkcode leftOutBy}. */
   leftOutBy(base: Base): string[];
+  /** See {@linkcode unfinishedChange}. */
+  changeUndoneBy(base: Base): UnfinishedChange | undefined;
 }
 
 export class KeepFilesResolver {
@@ -98,6 +103,7 @@ export class KeepFilesResolver {
       candidates: await this.#candidates(fleet, settings.name, members.targets),
       own: payloadFilesOf(history, earlier, settings.version, settings.namedFiles),
       leftOutBy: (base) => leftOutBy(history, earlier, base),
+      changeUndoneBy: (base) => unfinishedChange(history, earlier, base, settings.namedFiles),
     };
   }
 
@@ -165,10 +171,13 @@ function chooseBase({ version }: Settings, options: BaseOptions): Base | undefin
     throw new Error(missingFilesText(version, missing));
   }
   const base = onlyBase(candidates);
-  const leftOut = base === undefined ? [] : options.leftOutBy(base);
+  if (base === undefined) return undefined;
+  const change = options.changeUndoneBy(base);
+  if (change !== undefined) throw new Error(unfinishedChangeText(change, base));
+  const leftOut = options.leftOutBy(base);
   if (leftOut.length === 0) return base;
   throw new Error(
-    `${quoted(base!)} has not gone to ${listNames(leftOut)}, so it is not clear whose files to keep. ` +
+    `${quoted(base)} has not gone to ${listNames(leftOut)}, so it is not clear whose files to keep. ` +
       "Select hosts with one version, or name all files without -keep-files",
   );
 }

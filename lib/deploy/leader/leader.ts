@@ -175,7 +175,9 @@ export class Leader {
 
   /** Reports a roll-out that the previous process has led, and that this one does not resume. */
   #onCut({ id, name, version, by, isRollback, release }: LedRollout): void {
-    if (release !== undefined) this.#context.records.releases.end(name, release, "cut");
+    if (release !== undefined) {
+      this.#context.records.releases.cut(name, release, this.#context.cluster.roster.localMember().name);
+    }
     this.#led.delete(id);
     this.#log(`The restart of this agent has cut the roll-out of ${deploymentText(name, version)}`);
     const entry = [

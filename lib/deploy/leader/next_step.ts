@@ -111,9 +111,14 @@ function isFailing({ failure, wasFailing }: Target): boolean {
   return failure !== "" || wasFailing === true;
 }
 
-/** True if the host counts towards `-max-failures`. In a rollback, one that was failing before does not. */
-function isCountedFailure({ phase, wasFailing }: Target): boolean {
-  return (phase === "failed" || phase === "unknown") && !wasFailing;
+/** True if a rollback tolerates the failure of this host, because something else had broken it before. */
+function isExcused({ wasFailing, wasBrokenByRollback }: Target): boolean {
+  return wasFailing === true && !wasBrokenByRollback;
+}
+
+/** True if the host counts towards `-max-failures`. */
+function isCountedFailure(target: Target): boolean {
+  return (target.phase === "failed" || target.phase === "unknown") && !isExcused(target);
 }
 
 interface HostChoice {
@@ -126,7 +131,7 @@ interface HostChoice {
 function choose(fleet: FleetEvidence): HostChoice {
   // A host with an unknown result may still be at work, so it still counts towards the batch.
   const inBatch = fleet.targets.filter((target) =>
-    isAtWork(target.phase) || target.phase === "unknown" && !target.wasFailing
+    isAtWork(target.phase) || target.phase === "unknown" && !isExcused(target)
   );
   const proven = provenServices(fleet);
   const spare = spareHosts(fleet, proven);

@@ -1,13 +1,14 @@
 /**
- * Keeps `-keep-files` from putting the files of one payload under another. Each release records which files `-file` has
- * named, and these belong to its payload. The functions are pure.
+ * Keeps `-keep-files` from putting the files of one payload under another, and from undoing a newer change. Each release
+ * records which files `-file` has named, and these belong to its payload. The functions are pure.
  */
 import { isFileName } from "../../files/file_set.ts";
 import { listNames } from "../../health/text.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base } from "../files/command_upload.ts";
-import { belongsTo, type KnownRelease } from "../model/release.ts";
-import { identityOf, isSameIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, quoted, wasTarget } from "../rollback/history.ts";
+import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
+import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../model/version_identity.ts";
+import { type ClusterHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
 
 /** What the earlier releases of a payload mean for a command with `-keep-files`. */
 export interface PayloadFiles {
@@ -33,11 +34,6 @@ export function payloadFilesOf(
   const reached = (release: KnownRelease) =>
     hosts.filter(([member, host]) => release.isSelection === false || wasTarget(member, host, release))
       .length;
-  const unnamed = (some: readonly KnownRelease[]) =>
-    [...new Set(some.flatMap(({ namedFiles = [] }) => namedFiles))].filter((name) =>
-      isFileName(name) && !named.includes(name)
-    )
-      .sort();
   const own = releases.filter((release) => release.version === version);
   const last = releases.findLast((release) => reached(release) > 0);
   const isForAll = last?.version === version && last.files !== undefined && reached(last) === hosts.length;
@@ -45,8 +41,8 @@ export function payloadFilesOf(
     ? hosts.find(([, { runs }]) => runs.some((run) => belongsTo(run, last)))
     : undefined;
   return {
-    missing: unnamed(own.filter((release) => reached(release) > 0)),
-    missingElsewhere: unnamed(own.filter((release) => reached(release) === 0)),
+    missing: unnamedFiles(own.filter((release) => reached(release) > 0), named),
+    missingElsewhere: unnamedFiles(own.filter((release) => reached(release) === 0), named),
     ownSet: holder && { ...identityOf(last!), holder: holder[0] },
   };
 }
@@ -68,6 +64,69 @@ export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelea
     : [];
 }
 
+/** A change of files that hosts have begun, but that is not part of the base. */
+export interface UnfinishedChange {
+  readonly release: KnownRelease;
+  readonly members: readonly string[];
+  /** The files that the release named, and that the command does not name. */
+  readonly files: readonly string[];
+  /** True if a rollback of the release has yet to succeed on one of these hosts. */
+  readonly isTakenBack: boolean;
+}
+
+/**
+ * The newest change that keeping the files of this base would undo. It can be a release that failed, was stopped or has
+ * reached only a canary, or one whose rollback is unfinished.
+ * @param named the files that the command names.
+ */
+export function unfinishedChange(
+  { hosts }: ClusterHistory,
+  releases: readonly KnownRelease[],
+  base: Base,
+  named: readonly string[],
+): UnfinishedChange | undefined {
+  const isBase = (each: Versioned) => isCompatible(identityOf(each), base);
+  const baseRelease = releases.findLast(isBase);
+  const changes = [...hosts].filter(([, { takesFiles }]) => takesFiles).flatMap(([member, { runs }]) => {
+    const [lastGood, lastBase] = [
+      runs.findLastIndex(isGoodRun),
+      runs.findLastIndex((run) => isGoodRun(run) && isBase(run)),
+    ];
+    return runs.flatMap((run, index) => {
+      const release = releaseOf(run, releases);
+      const isUndone = run.intent === "rollback" || run.isTakenBack && index < lastGood;
+      if (release === undefined || index <= lastBase || isUndone || isBase(run)) return [];
+      // A host that has never had the base may simply be behind.
+      const isBehind = lastBase < 0 && baseRelease !== undefined &&
+        isNewer(baseRelease.revision, release.revision);
+      return isBehind || unnamedFiles([release], named).length === 0 ? [] : { member, release, run };
+    });
+  });
+  const release = changes.map((change) => change.release).sort(byRevision).at(-1);
+  const own = changes.filter((change) => change.release === release);
+  return release && {
+    release,
+    members: [...new Set(own.map(({ member }) => member))],
+    files: unnamedFiles([release], named),
+    isTakenBack: own.some(({ run }) => run.isTakenBack),
+  };
+}
+
+export function unfinishedChangeText(
+  { release, members, files, isTakenBack }: UnfinishedChange,
+  base: Base,
+): string {
+  const [version, hosts, what] = [quoted(identityOf(release)), listNames(members), filesText(files)];
+  const flags = files.map((name) => `-file=${name}`).join(" ");
+  return isTakenBack
+    ? `The rollback of ${version}, which was sent with the ${what}, is unfinished on ${hosts}, so it is not clear ` +
+      `what to keep. Add ${flags}, or finish the rollback first`
+    : `${version} brought its own ${what} to ${hosts}, and keeping the files of ${
+      quoted(base)
+    } could undo that change. ` +
+      `Add ${flags}, or first finish that deployment or roll it back`;
+}
+
 export function missingFilesText(version: string, missing: readonly string[]): string {
   const [payload, files] = [quoted({ version, files: "" }), filesText(missing)];
   const flags = missing.map((name) => `-file=${name}`).join(" ");
@@ -79,6 +138,12 @@ export function otherFilesWarning(version: string, missing: readonly string[], b
   return `${payload} was sent to other hosts with its own ${files}. These targets keep their files from ${
     quoted(base)
   }`;
+}
+
+/** The files that these releases named, and that the command does not name. */
+function unnamedFiles(releases: readonly KnownRelease[], named: readonly string[]): string[] {
+  const names = new Set(releases.flatMap(({ namedFiles = [] }) => namedFiles));
+  return [...names].filter((name) => isFileName(name) && !named.includes(name)).sort();
 }
 
 /** Such as `files app and env`. */

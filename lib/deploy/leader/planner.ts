@@ -72,7 +72,8 @@ export function retainsWith(settings: Pick<Settings, "retain">, { wayBack }: Rol
 
 /** @returns a function that tells what the plan of a rollback says of a host. */
 export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: string) => RollbackRole {
-  const [unaffected, wereFailing, running, stranded] = [current, failing, wayBack?.running, wayBack?.stranded]
+  const [unaffected, wereFailing] = [new Set(current), new Set(failing)];
+  const [running, stranded, broken] = [wayBack?.running, wayBack?.stranded, wayBack?.broken]
     .map((names) => new Set(names));
   const destinations = new Map(
     wayBack?.others?.flatMap(({ version, files, payload, members }) =>
@@ -81,8 +82,9 @@ export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: st
   );
   return (member) =>
     wayBack === undefined ? {} : {
-      isUnaffected: unaffected!.has(member),
-      wasFailing: wereFailing!.has(member),
+      isUnaffected: unaffected.has(member),
+      wasFailing: wereFailing.has(member),
+      wasBrokenByRollback: broken!.has(member),
       wasRunning: running!.has(member),
       isStranded: stranded!.has(member),
       ...destinations.has(member) && { destination: destinations.get(member)! },

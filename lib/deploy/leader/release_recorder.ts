@@ -44,7 +44,11 @@ export async function isRelease(
   settings: Settings,
   members: SelectedMembers,
 ): Promise<boolean> {
-  return await changesTarget(leader, fleet, settings, members.targets) ||
+  // A host that could not catch up with the retained version still works with an older one, which -auto-rollback must restore.
+  const hasOther = (member: string) =>
+    (fleet.facts.get(member)!.current ?? settings.version) !== settings.version;
+  return settings.autoRollback && members.targets.some(hasOther) ||
+    await changesTarget(leader, fleet, settings, members.targets) ||
     await bringsFirstFiles(leader, fleet, settings, members);
 }
 
@@ -165,9 +169,10 @@ export class ReleaseRecorder {
    * Tells all members of a release, once. While it waits, a repair can become one, and its files can change. So call it
    * again at its turn.
    */
-  record({ isRepair, targets }: RolloutPlan): void {
+  record({ isRepair, targets, down, silent, left }: RolloutPlan): void {
+    const away = [...down, ...silent, ...left];
     const { roster } = this.#leader.cluster;
-    const { version, files, namedFiles, by } = this.#settings;
+    const { version, files, namedFiles, retain, by } = this.#settings;
     const isAmended = this.#release !== undefined && identityOf(this.#release).files !== files;
     const isNew = this.#release === undefined && !isRepair;
     if (this.#requested === undefined || !isNew && !isAmended) return;
@@ -177,9 +182,11 @@ export class ReleaseRecorder {
       version,
       ...files && { files },
       namedFiles,
+      retains: retain,
       by,
       from,
       ...areFew(targets) && { targets },
+      ...areFew(away) && { away },
       isSelection: hasSelection(this.#settings),
       ...isAmended && { isAmended },
     };
@@ -234,7 +241,11 @@ export class ReleaseRecorder {
    * Tells all members how a roll-out has ended. A repair cannot be taken back, so only its success counts.
    * @param isFailure true if failures have stopped it.
    */
-  async recordEnd(plan: RolloutPlan, { exitCode, results }: Outcome, isFailure: boolean): Promise<void> {
+  async recordEnd(
+    plan: RolloutPlan,
+    { exitCode, results, notStarted }: Outcome,
+    isFailure: boolean,
+  ): Promise<void> {
     const revision = this.#release?.revision ?? this.#requested ?? this.#restoredTurn;
     if (revision === undefined || isRollback(this.#settings) || this.#release?.isWithdrawn) return;
     const mark = markOfRollout(identityOf(this.#settings), revision);
@@ -243,9 +254,16 @@ export class ReleaseRecorder {
     if (results.every(({ hasNotBegun }) => hasNotBegun)) {
       return await this.#tellOutcome(plan, { kind: "not-begun", mark });
     }
-    if (!isFailure || plan.isRepeat) return;
-    const failedHosts = results.filter(({ status }) => status !== "ok").map(({ member }) => member);
-    await this.#tellOutcome(plan, { kind: "failed", mark, ...areFew(failedHosts) && { failedHosts } });
+    if (plan.isRepeat || !isFailure && notStarted.length === 0) return;
+    const failedHosts = isFailure
+      ? results.filter(({ status }) => status !== "ok").map(({ member }) => member)
+      : notStarted;
+    await this.#tellOutcome(plan, {
+      kind: "failed",
+      mark,
+      ...areFew(failedHosts) && { failedHosts },
+      ...!isFailure && { wasStopped: true },
+    });
   }
 
   /** What a host records with its run. */

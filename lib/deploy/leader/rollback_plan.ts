@@ -19,7 +19,7 @@ import { presentVersions } from "../rollback/alternatives.ts";
 import { checkDestinations, givenUpWarning } from "../rollback/guard.ts";
 import { type ClusterHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
 import { decideRetention } from "../rollback/retention.ts";
-import { fallbacksOf, routesOf } from "../rollback/routes.ts";
+import { brokenByRollback, fallbacksOf, routesOf } from "../rollback/routes.ts";
 import { knownVersions, takeBackOwn } from "../rollback/take_back.ts";
 import { changedFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
@@ -78,7 +78,7 @@ export async function planWayBack(
   const history = await askHistory(leader, fleet, settings, members);
   const mark = markOf(settings, until);
   const routes = routesOf(history, mark);
-  if (!settings.hasNamedVersion && !settings.isAutomatic) checkDestinations(history, mark, routes);
+  checkDestinations(history, mark, routes, settings.isAutomatic ?? false);
   const main = identityOf(settings);
   const targets = [...history.hosts.keys()];
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
@@ -94,6 +94,7 @@ export async function planWayBack(
   const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
   const changed = await changedFiles(leader.cluster, settings.name, routes.destinations, fleet.facts);
+  const broken = brokenByRollback(history, mark, routes);
   const wayBack: WayBack = {
     ...await describeRoutes(leader, history, settings, mark, routes.destinations),
     retains,
@@ -101,6 +102,7 @@ export async function planWayBack(
     running: [...routes.destinations.keys()].filter((name) => lastState(name) === "running"),
     ...running.size === 0 && { present: presentVersions(history) },
     ...routes.stranded.length > 0 && { stranded: routes.stranded },
+    ...broken.length > 0 && { broken },
     ...routes.value === "taken-back" && !retains && !history.hasOtherTargets && { keepsBadValue: true },
   };
   return {

@@ -14,8 +14,14 @@ import {
 } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import { presentText } from "../model/run_text.ts";
-import { identityOf, labelOf, type VersionIdentity } from "../model/version_identity.ts";
-import { earlierVersions, presentVersions } from "../rollback/alternatives.ts";
+import { identityOf, labelOf, meantBy, type VersionIdentity } from "../model/version_identity.ts";
+import {
+  earlierVersions,
+  movesBystander,
+  presentVersions,
+  suitsAllHosts,
+  whereWorkedText,
+} from "../rollback/alternatives.ts";
 import { checkRoutes } from "../rollback/guard.ts";
 import { type ClusterHistory, quoted, Refusal, releasesOf } from "../rollback/history.ts";
 import { routesOf } from "../rollback/routes.ts";
@@ -26,8 +32,9 @@ import { askHistory, payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
 
-/** A refusal tries at most this many earlier versions for its advice. */
-const TRIED_MAX = 4;
+/** For its advice, a refusal asks the members about at most this many earlier versions. */
+const ASKED_MAX = 4;
+const LISTED_MAX = 8;
 
 /**
  * Stops the roll-outs of the name that have one of these targets; undefined stands for all.
@@ -51,7 +58,9 @@ export async function planRequestedRollback<Planned>(
     return await plan(await rollbackSettings(leader, settings, history, mark));
   } catch (cause) {
     const stopped = hasStopped ? ["The running roll-out is stopped"] : [];
-    const advice = cause instanceof Refusal ? [await adviceAfterRefusal(leader, settings, history)] : [];
+    const advice = cause instanceof Refusal
+      ? [await adviceAfterRefusal(leader, settings, history, request.version)]
+      : [];
     throw new Error([errorText(cause), ...stopped, ...advice].join(". "), { cause });
   }
 }
@@ -115,33 +124,58 @@ function keepingHosts(settings: Settings, members: Iterable<string>): Settings {
   return Object.keys(settings.filterTags).length === 0 ? settings : { ...settings, alsoNodes: [...members] };
 }
 
-/** The sentences that end a refusal: what runs now, and one command to paste. */
+/**
+ * The sentences that end a refusal: what runs now, and one command to paste if there is a safe one.
+ * @param named the version that the user has typed.
+ */
 async function adviceAfterRefusal(
   leader: LeaderContext,
   settings: Settings,
   history: ClusterHistory,
+  named?: string,
 ): Promise<string> {
   const state = presentText(presentVersions(history));
+  const earlier = earlierVersions(history);
+  const meant = earlier.filter((each) => each.version === named || meantBy(named ?? "", [each]).length > 0);
+  const tried = meant.length > 0 ? meant : earlier;
+  const command = await wayOut(leader, settings, history, tried, meant.length > 0);
   if (history.unanswered.length > 0) {
     const unknown = `What runs on ${listNames(history.unanswered)} is unknown without an answer`;
-    return `${state}. ${unknown}. ${await wayOut(leader, settings, history) ?? "Repeat the rollback later"}`;
+    return `${state}. ${unknown}. ${command ?? "Repeat the rollback later"}`;
   }
-  const none = "No earlier version is known to work. Roll out one with 'serf rollout'";
-  return `${state}. ${await wayOut(leader, settings, history) ?? none}`;
+  if (command !== undefined) return `${state}. ${command}`;
+  if (tried.length === 0) {
+    return `${state}. No earlier version is known to work. Roll out one with 'serf rollout'`;
+  }
+  return `${state}. Earlier versions: ${whereWorkedText(history, tried.slice(0, LISTED_MAX))}. ` +
+    "Serf cannot suggest one for all these hosts, so choose the hosts and the version yourself";
 }
 
-/** Names the newest earlier version for which a rollback would be accepted. */
+/**
+ * Names the first of these versions for which a rollback would be accepted. People paste a suggestion without a second
+ * thought, so it must be as safe as a rollback without a version.
+ * @param isNamed true if the user has asked for them.
+ */
 async function wayOut(
   leader: LeaderContext,
   settings: Settings,
   history: ClusterHistory,
+  versions: readonly VersionIdentity[],
+  isNamed: boolean,
 ): Promise<string | undefined> {
   const known = knownVersions(history, releasesOf(history));
   // The tags of a command can have changed since it has selected its hosts.
   const selection = settings.alsoNodes ? { filterNodes: settings.alsoNodes, filterTags: {} } : settings;
-  for (const version of earlierVersions(history).slice(0, TRIED_MAX)) {
+  const suitable = versions.values().flatMap((version) => {
     const word = labelOf(version, known);
-    if (!await isAccepted(leader, settings, history, version, word)) continue;
+    const mark = attempt(() => takeBackTo(history, word));
+    const routes = mark && attempt(() => routesOf(history, mark));
+    return routes && suitsAllHosts(history, routes) ? [{ word, mark, routes }] : [];
+  });
+  for (const { word, mark, routes } of suitable.take(ASKED_MAX)) {
+    if (!await isAccepted(leader, settings, history, mark)) continue;
+    // An even older version is no way around that, because it would pass over a good one.
+    if (!isNamed && movesBystander(history, routes)) return undefined;
     return `To go to ${quoted({ version: word, files: "" })}, run: ${
       rollbackToCommand(settings.name, selection, word)
     }`;
@@ -153,11 +187,10 @@ async function isAccepted(
   leader: LeaderContext,
   settings: Settings,
   history: ClusterHistory,
-  version: VersionIdentity,
-  word: string,
+  mark: TakeBack,
 ): Promise<boolean> {
-  const mark = attempt(() => takeBackTo(history, word));
-  const back = mark && await rollbackSettings(leader, settings, history, mark).catch(() => undefined);
+  const back = await rollbackSettings(leader, settings, history, mark).catch(() => undefined);
+  const version = mark.to!;
   return back !== undefined &&
     (version.files === "" || await hasWholeSet(leader.files.search, settings.name, version));
 }

@@ -40,7 +40,7 @@ export interface TrackedRollout extends RolloutStatus {
 /** What the plan of a rollback says of a host. */
 export type RollbackRole = Pick<
   TargetProgress,
-  "isUnaffected" | "wasFailing" | "wasRunning" | "isStranded" | "destination"
+  "isUnaffected" | "wasFailing" | "wasBrokenByRollback" | "wasRunning" | "isStranded" | "destination"
 >;
 
 export class TargetTracker {

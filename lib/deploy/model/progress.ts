@@ -39,13 +39,15 @@ const WAY_BACK = objectOf({
   others: listOf(objectOf({ version: TEXT, files: TEXT, payload: TEXT, label: TEXT, members: NAMES })),
   /** The targets that have no version to go to, and therefore fail. */
   stranded: NAMES,
+  /** The failing targets that still count against `-max-failures`, because this rollback has broken them. */
+  broken: NAMES,
   /** True if it covers all targets, but cannot replace a retained value that it takes back. */
   keepsBadValue: FLAG,
   /** The names of the files that change, as far as the hosts know that. */
   changedFiles: NAMES,
   /** What the targets have. Only if none of them must run. */
   present: listOf(PRESENT_VERSION),
-}, ["others", "stranded", "keepsBadValue", "changedFiles", "present"]);
+}, ["others", "stranded", "broken", "keepsBadValue", "changedFiles", "present"]);
 export type WayBack = Of<typeof WAY_BACK>;
 
 /** The files that `-keep-files` has kept, and their version. That is "" if there was none with files. */

@@ -39,6 +39,10 @@ export const RELEASE_FIELDS = {
   isWithdrawn: FLAG,
   /** The files that `-file` has named. Missing for an event, and if a leader before version 1.7.0 has led it. */
   namedFiles: listOf(TEXT),
+  /** True if its rollout had `-retain`. Missing for an event, and if a leader before version 1.8.0 led it. */
+  retains: FLAG,
+  /** The selected members that were down, had left or did not answer. Missing in those cases too, and if they are many. */
+  away: listOf(TEXT),
 };
 export const OPTIONAL_RELEASE_FIELDS = [
   "files",
@@ -47,6 +51,8 @@ export const OPTIONAL_RELEASE_FIELDS = [
   "isAmended",
   "isWithdrawn",
   "namedFiles",
+  "retains",
+  "away",
 ] as const;
 
 export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
@@ -111,8 +117,8 @@ export function areFew(members: readonly string[]): boolean {
 
 /** True if a release or a turn from another member is within the limits of what a member stores. */
 export function isValidRelease(release: Release): boolean {
-  const { revision, version, files = "", by, from, targets = [], namedFiles = [] } = release;
-  return isValidRevision(revision) && areFew(targets) &&
+  const { revision, version, files = "", by, from, targets = [], away = [], namedFiles = [] } = release;
+  return isValidRevision(revision) && areFew(targets) && areFew(away) &&
     namedFiles.length <= FILES_MAX && namedFiles.every(isFileName) &&
     [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
@@ -185,15 +191,23 @@ export function changesGoodVersion(
 
 /**
  * The most exact of the records that members have of one release. A host that takes no files knows none for an event,
- * and a member of version 1.6.0 does not record the named files.
+ * and members of earlier versions do not record the newer fields.
  */
-export function bestRecord<T extends Pick<Release, "files" | "isAmended" | "namedFiles">>(
+export function bestRecord<
+  T extends Pick<Release, "files" | "isAmended" | "namedFiles" | "retains" | "away">,
+>(
   records: readonly T[],
 ): T {
   const best = records.find(({ isAmended }) => isAmended) ?? records.find(({ files }) => files) ??
     records[0]!;
   const namedFiles = records.find((each) => each.namedFiles)?.namedFiles;
-  return { ...best, ...namedFiles && { namedFiles } };
+  const { retains, away } = records.find((each) => each.retains !== undefined) ?? {};
+  return {
+    ...best,
+    ...namedFiles && { namedFiles },
+    ...retains !== undefined && { retains },
+    ...away && { away },
+  };
 }
 
 /** Sorts the oldest first. */

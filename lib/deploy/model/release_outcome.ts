@@ -2,14 +2,14 @@
  * What has become of a roll-out, and what a rollback has taken back. The leader tells all members, because a host that
  * was away at that time has no record of it. rollback/outcomes.ts reads these records.
  */
-import { listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
+import { FLAG, listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { areFew, isValidMark, TAKE_BACK, type TakeBack } from "./release.ts";
 import type { Revision } from "./revision.ts";
 import type { VersionIdentity } from "./version_identity.ts";
 
 /**
- * `failed`: failures have stopped a release that a host had begun, which gives its version up. `not-begun`: a release has
- * ended without any host beginning it. Any other end without a success says nothing, and is not recorded.
+ * `failed`: a release was stopped after a host had begun it, which marks its version bad. `not-begun`: a release ended
+ * before any host had begun it. Any other end without a success says nothing, and is not recorded.
  */
 const KINDS = ["succeeded", "failed", "rollback", "auto-rollback", "not-begun"] as const;
 
@@ -22,9 +22,11 @@ export const RELEASE_OUTCOME = objectOf({
    * away.
    */
   hosts: listOf(TEXT),
-  /** The hosts on which a release has failed. Missing if they are many. */
+  /** The hosts on which a release failed, or which a stopped release did not reach. Missing if they are many. */
   failedHosts: listOf(TEXT),
-}, ["hosts", "failedHosts"]);
+  /** True if something other than failures stopped the release. Version 1.7.0 would reject a new `kind` for this. */
+  wasStopped: FLAG,
+}, ["hosts", "failedHosts", "wasStopped"]);
 export type ReleaseOutcome = Of<typeof RELEASE_OUTCOME>;
 
 /** The field `mark` for a roll-out. */

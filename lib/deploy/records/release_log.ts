@@ -19,8 +19,14 @@ import {
   TAKE_BACK,
   type TakeBack,
 } from "../model/release.ts";
-import { RELEASE_OUTCOME, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
+import {
+  markOfRollout,
+  RELEASE_OUTCOME,
+  type ReleaseOutcome,
+  revisionOfOutcome,
+} from "../model/release_outcome.ts";
 import { isSameRevision, type Revision } from "../model/revision.ts";
+import { identityOf, isSameIdentity } from "../model/version_identity.ts";
 import type { Turn } from "../peers/calls.ts";
 import { newestOf } from "./handler_cursors.ts";
 
@@ -126,6 +132,27 @@ export class ReleaseLog {
       isSameRevision(each.revision, revision) ? { ...each, end } : each
     );
     if (releases.length > 0) this.#set(name, { ...log, releases });
+  }
+
+  /**
+   * Records that a restart of this member has stopped a release that it led. That gives the version up, unless it has
+   * succeeded before. Only this member knows, because it has no contact to the others yet.
+   * @param self the name of this member.
+   */
+  cut(name: string, revision: Revision, self: string): void {
+    this.end(name, revision, "cut");
+    const { releases } = this.of(name);
+    const release = releases.find((each) => isSameRevision(each.revision, revision));
+    if (release === undefined || release.isWithdrawn) return;
+    const version = identityOf(release);
+    if (releases.some((each) => each.hasSucceeded && isSameIdentity(identityOf(each), version))) return;
+    const hosts = release.isSelection && release.targets;
+    this.addOutcome(name, {
+      kind: "failed",
+      mark: markOfRollout(version, revision),
+      wasStopped: true,
+      ...hosts && { hosts },
+    }, self);
   }
 
   /**

@@ -1,17 +1,30 @@
 /** Finds what a refusal tells the user: the versions that run now, and the earlier ones that a rollback can name. */
+import { listNames } from "../../health/text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { PresentVersion } from "../model/progress.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease, type PastRun } from "../model/release.ts";
 import type { Revision } from "../model/revision.ts";
 import {
   distinct,
+  identityKey,
   identityOf,
   isCompatible,
   labelOf,
+  type Versioned,
   type VersionIdentity,
 } from "../model/version_identity.ts";
-import { type ClusterHistory, concerning, lastRunOf, releaseOf, releasesOf } from "./history.ts";
-import { hasEndedWell, reasonsToAvoid } from "./outcomes.ts";
+import {
+  type ClusterHistory,
+  concerning,
+  hasTargetIn,
+  lastRunOf,
+  quoted,
+  releaseOf,
+  releasesOf,
+} from "./history.ts";
+
+import { hasEndedWell, hasNotBegun, reasonsToAvoid } from "./outcomes.ts";
+import type { Routes } from "./routes.ts";
 import { knownVersions } from "./take_back.ts";
 
 /** A version, and the revision of its release. */
@@ -52,13 +65,57 @@ export function earlierVersions(history: ClusterHistory): VersionIdentity[] {
     .filter((version) => reasonsToAvoid(history, version, [...history.hosts.keys()]).length === 0);
 }
 
+/** True if the version of these routes is meant for every host that would get it, and is known to work. */
+export function suitsAllHosts(history: ClusterHistory, routes: Routes): boolean {
+  return routes.leftOut.length === 0 && isProven(history, routes);
+}
+
+/** A release whose leader has died for good has no outcome. Its version is offered only to the hosts on which it has worked. */
+function isProven(history: ClusterHistory, { main, destinations, value }: Routes): boolean {
+  const isMain = (each: Versioned) => isCompatible(identityOf(each), main);
+  const releases = releasesOf(history).filter(isMain);
+  if (releases.length === 0 || releases.some(hasEndedWell)) return true;
+  const hasWorkedOn = (member: string) =>
+    history.hosts.get(member)?.runs.some((run) => isMain(run) && run.state === "ok");
+  return [...destinations.keys(), ...value === "taken-back" ? history.absent : []].every(hasWorkedOn);
+}
+
+/** True if a host would leave a version that works there, and is neither the last release nor given up. */
+export function movesBystander(history: ClusterHistory, { destinations }: Routes): boolean {
+  const last = concerning(history, releasesOf(history)).findLast((release) => !hasNotBegun(history, release));
+  if (last === undefined) return false;
+  const others = [...destinations.keys()].flatMap((member) => {
+    const run = lastRunOf(history.hosts.get(member)!);
+    const isOther = run !== undefined && isGoodRun(run) && !isCompatible(identityOf(run), identityOf(last));
+    return isOther ? { member, version: identityOf(run) } : [];
+  });
+  return Map.groupBy(others, ({ version }) => identityKey(version)).values().some((same) => {
+    const members = same.map(({ member }) => member);
+    const reasons = reasonsToAvoid(history, same[0]!.version, members);
+    return !members.every((member) => reasons.some(({ hasSelected }) => hasSelected(member)));
+  });
+}
+
+/** Such as `v1 on web1 and web2; v0 on web3`: the hosts on which these versions have worked. */
+export function whereWorkedText(history: ClusterHistory, versions: readonly VersionIdentity[]): string {
+  const known = knownVersions(history, releasesOf(history));
+  return versions.map((version) => {
+    const hasWorked = (run: PastRun) => run.state === "ok" && isCompatible(identityOf(run), version);
+    const members = [...history.hosts].filter(([, { runs }]) => runs.some(hasWorked)).map(([member]) =>
+      member
+    );
+    const label = quoted({ version: labelOf(version, known), files: "" });
+    return `${label} on ${members.length === 0 ? "other hosts" : listNames(members)}`;
+  }).join("; ");
+}
+
 /** The successful releases of which no host has a run any more, as after a rebuild of all hosts. */
 function withoutRecords(
   history: ClusterHistory,
   releases: readonly KnownRelease[],
   runs: readonly PastRun[],
 ): Released[] {
-  return concerning(history, releases)
+  return releases.filter((release) => hasTargetIn(history.selected, release))
     .filter((release) => hasEndedWell(release) && !runs.some((run) => belongsTo(run, release)))
     .map((release) => ({ ...identityOf(release), revision: release.revision }));
 }

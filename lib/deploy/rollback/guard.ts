@@ -4,6 +4,7 @@ import type { KnownRelease, TakeBack } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, isRunning, quoted, Refusal, takenBackBy } from "./history.ts";
+
 import { getsNoOutcome, hasNotBegun, type KnownOutcome, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
 import { hasVersion, type Routes } from "./routes.ts";
 
@@ -18,30 +19,24 @@ export function checkRoutes(
   routes: Routes,
   isAutomatic: boolean,
 ): void {
-  if (mark.to !== undefined) return refuseIf(whyNobodyGets(history, mark, routes));
-  refuseIf(whyAllStay(history, mark, routes));
-  if (isAutomatic) return;
-  refuseIf(whyNoHostHasIt(history, mark, routes));
-  checkDestinations(history, mark, routes);
+  refuseIf(mark.to === undefined ? whyAllStay(history, mark, routes) : whyNobodyGets(history, mark, routes));
+  if (mark.to === undefined && !isAutomatic) refuseIf(whyNoHostHasIt(history, mark, routes));
+  checkDestinations(history, mark, routes, isAutomatic);
 }
 
 /**
- * Checks each plan of `serf rollback` without a version, because further hosts can have begun the release meanwhile.
- * @throws {Refusal} if a host would get a version that is given up.
+ * Checks every plan of a rollback, because more hosts can have begun the release since the first one.
+ * @throws {Refusal} if a host would get a version that is not meant for it.
  */
-export function checkDestinations(history: ClusterHistory, mark: TakeBack, { destinations }: Routes): void {
-  const isOwn = (outcome: KnownOutcome) =>
-    outcome.kind === "rollback" && isSameRevision(outcome.mark.since, mark.since);
-  for (const same of Map.groupBy(destinations, ([, version]) => identityKey(version)).values()) {
-    const version = same[0]![1];
-    const members = same.map(([member]) => member);
-    const reasons = reasonsToAvoid(history, version, members).filter((outcome) => !isOwn(outcome));
-    if (reasons.length === 0) continue;
-    const why = reasons.some(({ kind }) => kind === "rollback")
-      ? "was taken back"
-      : "has failed in its roll-out";
-    throw new Refusal(`${listNames(members)} would go back to ${quoted(version)}, which ${why}`);
-  }
+export function checkDestinations(
+  history: ClusterHistory,
+  mark: TakeBack,
+  routes: Routes,
+  isAutomatic: boolean,
+): void {
+  const isPlain = mark.to === undefined && !isAutomatic;
+  if (isPlain) refuseIf(whyGivenUp(history, mark, routes));
+  refuseIf(whyLeftOut(history, routes, isPlain));
 }
 
 /** The warning for a rollback that names a version which was given up; undefined for none. */
@@ -53,18 +48,55 @@ export function givenUpWarning(
   if (to === undefined) return undefined;
   const members = [...routes.destinations.keys()];
   const reasons = reasonsToAvoid(history, to, members);
+  if (reasons.length === 0) return undefined;
   const takenBack = members.filter((member) =>
     reasons.some(({ kind, hasSelected }) => kind === "rollback" && hasSelected(member))
   );
-  return reasons.length === 0 ? undefined : releasedAgainText(to, takenBack);
+  return takenBack.length > 0
+    ? releasedAgainText(to, takenBack)
+    : `${quoted(to)} ${failureText(reasons)}, and is released again`;
 }
 
-/** @param takenBack the hosts on which the version was taken back; none if its roll-out has failed. */
+/** @param takenBack the hosts on which the version was taken back. */
 export function releasedAgainText(version: VersionIdentity, takenBack: readonly string[]): string {
-  const what = takenBack.length > 0
-    ? `was taken back on ${listNames(takenBack)}`
+  return `${quoted(version)} was taken back on ${listNames(takenBack)}, and is released again`;
+}
+
+function failureText(reasons: readonly KnownOutcome[]): string {
+  return reasons.every(({ wasStopped }) => wasStopped)
+    ? "was stopped before it had finished"
     : "has failed in its roll-out";
-  return `${quoted(version)} ${what}, and is released again`;
+}
+
+function whyGivenUp(history: ClusterHistory, mark: TakeBack, { destinations }: Routes): string | undefined {
+  const isOwn = (outcome: KnownOutcome) =>
+    outcome.kind === "rollback" && isSameRevision(outcome.mark.since, mark.since);
+  for (const same of Map.groupBy(destinations, ([, version]) => identityKey(version)).values()) {
+    const version = same[0]![1];
+    const members = same.map(([member]) => member);
+    const reasons = reasonsToAvoid(history, version, members).filter((outcome) => !isOwn(outcome));
+    if (reasons.length === 0) continue;
+    const why = reasons.some(({ kind }) => kind === "rollback") ? "was taken back" : failureText(reasons);
+    return `${listNames(members)} would go back to ${quoted(version)}, which ${why}`;
+  }
+  return undefined;
+}
+
+/** The user may name a canary's version, but no rollback spreads its files, which can hold another group's secrets. */
+function whyLeftOut(history: ClusterHistory, routes: Routes, isPlain: boolean): string | undefined {
+  for (const { version, members } of routes.leftOut) {
+    const takers = members.filter((member) =>
+      version.files && history.hosts.get(member)?.takesFiles !== false
+    );
+    if (takers.length > 0) {
+      return `${listNames(takers)} would get the files of ${
+        quoted(version)
+      }, which went only to other hosts. ` +
+        "Only 'serf rollout' can promote such a version";
+    }
+    if (isPlain) return `${listNames(members)} would get ${quoted(version)}, which went only to other hosts`;
+  }
+  return undefined;
 }
 
 function refuseIf(reason: string | undefined): void {
@@ -106,7 +138,7 @@ function whyNoHostHasIt(history: ClusterHistory, mark: TakeBack, routes: Routes)
     return `No host has begun the last release, ${version}`;
   }
   const mayHaveIt = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
-    routes.value === "taken-back" || history.absent.length > 0;
+    routes.value === "taken-back" && !history.hasOtherTargets || history.absent.length > 0;
   return mayHaveIt || wasTakenBack(history, last, "auto-rollback")
     ? undefined
     : `No host has the last release, ${version}`;

@@ -59,6 +59,8 @@ export interface ClusterHistory {
   readonly unanswered: readonly string[];
   /** The selected members that may have a handler, and are down, have left, or have told no records. */
   readonly absent: readonly string[];
+  /** The same for the whole cluster, whether selected or not. */
+  readonly away: readonly string[];
   /** The other members that have answered. */
   readonly others: readonly MemberHistory[];
   /** The names of all selected members, also of those that are down. Undefined without a selection. */
@@ -135,15 +137,25 @@ export function withLateCatchUps(history: ClusterHistory): ClusterHistory {
   return { ...history, hosts: new Map(Array.from(history.hosts, ([name, host]) => [name, corrected(host)])) };
 }
 
-/** The releases that concern the selected hosts, the oldest first. */
+/** The releases that concern the selected hosts, the oldest first. That includes those which a host has missed. */
 export function concerning(history: ClusterHistory, releases: readonly KnownRelease[]): KnownRelease[] {
   const { hosts, selected } = history;
   if (selected === undefined) return [...releases];
   const runs = [...hosts.values()].flatMap((host) => host.runs).filter(({ intent }) => intent !== "rollback");
   const reached = new Set(runs.map((run) => releaseOf(run, releases)));
   return releases.filter((release) =>
-    release.isTarget || reached.has(release) || release.targets?.some((member) => selected.has(member))
+    reached.has(release) || hasTargetIn(selected, release) || release.isSelection === false ||
+    release.retains ||
+    release.away?.some((member) => selected.has(member))
   );
+}
+
+/** True if one of the selected members was a target of the release. */
+export function hasTargetIn(
+  selected: ClusterHistory["selected"],
+  { isTarget, targets = [] }: KnownRelease,
+): boolean {
+  return selected === undefined || isTarget || targets.some((member) => selected.has(member));
 }
 
 /** The releases that a mark takes back on the selected hosts, the oldest first. */

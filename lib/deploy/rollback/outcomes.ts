@@ -1,6 +1,6 @@
 /**
- * Reads the recorded outcomes of roll-outs and rollbacks. A version is _given up_ for the selected hosts once failures
- * have stopped its release, or the user has taken it back.
+ * Reads the recorded outcomes of rollouts and rollbacks. A version is _given up_ ("marked bad" in the manual) for the
+ * selected hosts once its release has been stopped halfway or by failures, or the user has rolled it back.
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";

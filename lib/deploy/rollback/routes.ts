@@ -3,7 +3,13 @@ import { listNames } from "../../health/text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
-import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import {
+  distinct,
+  identityKey,
+  identityOf,
+  isCompatible,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
 import {
   type ClusterHistory,
   knows,
@@ -15,6 +21,7 @@ import {
   releasesOf,
   takenBackBy,
 } from "./history.ts";
+import { type LeftOut, leftOutHosts, leftOutTest } from "./left_out.ts";
 import { type KnownOutcome, outcomesOf, rollbacksOf } from "./outcomes.ts";
 
 export interface Routes {
@@ -24,6 +31,8 @@ export interface Routes {
   readonly concerned: ReadonlyMap<string, VersionIdentity>;
   /** The hosts that must go back, but have no version to go to. */
   readonly stranded: readonly string[];
+  /** The hosts that would get a version which was released only to other hosts. */
+  readonly leftOut: readonly LeftOut[];
   /** The targets of the release that no longer know what they have run. */
   readonly forgotten: readonly string[];
   /** The version that most of the hosts go to, or have gone to. */
@@ -52,18 +61,16 @@ interface MarkedHost {
 
 /** @throws {Refusal} if no host has a way back, or if the retained value must be replaced and the hosts would differ. */
 export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
-  const hosts = markHosts(history, mark);
-  const common = agreed(hosts.flatMap(({ good }) => good ?? []));
+  const hosts = withFollowers(history, markHosts(history, mark));
   const returning = hosts.filter(({ mustReturn }) => mustReturn);
-  const stranded = returning.filter(({ good }) => (good ?? common) === undefined);
+  const stranded = returning.filter(({ good }) => good === undefined);
   const concerned = hosts.filter((host) => host.isConcerned || host.mustReturn);
-  const ends = endsOf(concerned.length > 0 ? concerned : hosts, common);
-  if (ends.size === 0) throw noWayBack(history, mark, endsOf(hosts, undefined));
+  const ends = endsOf(concerned.length > 0 ? concerned : hosts);
+  if (ends.size === 0) throw noWayBack(history, mark, endsOf(hosts));
 
   const all = agreed([...ends.values()]);
   const destinations = endsOf(
     returning.filter((host) => !hasVersion(host.history, ends.get(host.member))),
-    common,
   );
   const main = all ?? byFrequency([...(destinations.size > 0 ? destinations : ends).values()])[0]!;
   const value = judgeValue(history, mark, hosts, main, all !== undefined);
@@ -74,13 +81,40 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
   }
   return {
     destinations,
-    concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned), common),
+    concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned)),
     stranded: stranded.map(({ member }) => member),
+    leftOut: leftOutHosts(history, destinations, value === "taken-back" ? all : undefined),
     forgotten: forgottenHosts(history, takenBackBy(history, mark)),
     main,
     isAgreed: all !== undefined,
     value,
   };
+}
+
+/**
+ * The hosts on which an earlier attempt of this rollback failed, if their version has not worked on any host since.
+ * The version itself may be broken then, so a repeated rollback must not try it on the healthy hosts as well.
+ */
+export function brokenByRollback(
+  history: ClusterHistory,
+  mark: TakeBack,
+  { destinations }: Routes,
+): string[] {
+  const last = takenBackBy(history, mark).at(-1);
+  const isAttempt = ({ intent, revision }: PastRun) =>
+    intent === "rollback" && !(revision && last && isNewer(last.revision, revision));
+  // The last run can also be the user's attempt to repair the host.
+  const attempts = [...history.hosts].flatMap(([member, host]) =>
+    host.runs.some(isAttempt) ? { member, run: lastRunOf(host)! } : []
+  );
+  const working = distinct(
+    attempts.filter(({ run }) => run.state === "ok").map(({ run }) => identityOf(run)),
+  );
+  return attempts.filter(({ member, run }) => {
+    const version = destinations.get(member);
+    return run.state !== "ok" && version !== undefined && isCompatible(identityOf(run), version) &&
+      !working.some((each) => isCompatible(each, version));
+  }).map(({ member }) => member);
 }
 
 /** Where the hosts would go if a release failed on all of them, the most common version first. */
@@ -165,12 +199,25 @@ function markedRuns(runs: readonly PastRun[], mark: TakeBack): Set<PastRun> {
   );
 }
 
-/** The version at which each of these hosts ends. One without a success follows the others. */
-function endsOf(
-  hosts: readonly MarkedHost[],
-  common: VersionIdentity | undefined,
-): Map<string, VersionIdentity> {
-  return new Map(hosts.flatMap(({ member, good = common }) => good ? [[member, good] as const] : []));
+/**
+ * A host without a success follows the others, if they agree. It does not follow them to files that were meant only for
+ * them, and that must not keep them from going back. If nobody else goes back, guard.ts refuses instead.
+ */
+function withFollowers(history: ClusterHistory, hosts: readonly MarkedHost[]): readonly MarkedHost[] {
+  const common = agreed(hosts.flatMap(({ good }) => good ?? []));
+  if (common === undefined) return hosts;
+  const hasOthers = hosts.some(({ good, mustReturn }) => good !== undefined && mustReturn);
+  const isLeftOut = common.files !== "" && hasOthers ? leftOutTest(history, common) : () => false;
+  return hosts.map((host) =>
+    host.good !== undefined || host.history.takesFiles && isLeftOut(host.member)
+      ? host
+      : { ...host, good: common }
+  );
+}
+
+/** The version at which each of these hosts ends. */
+function endsOf(hosts: readonly MarkedHost[]): Map<string, VersionIdentity> {
+  return new Map(hosts.flatMap(({ member, good }) => good ? [[member, good] as const] : []));
 }
 
 /** True if the host needs no run to have this version. */

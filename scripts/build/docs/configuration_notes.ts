@@ -31,8 +31,7 @@ The [access guide](access.md#tokens) explains what each kind of token allows, an
  * need more explanation than fits into `serf agent -h`.
  */
 export const OPTION_TEXTS: Readonly<Record<string, string>> = {
-  cluster:
-    "The name of this agent's cluster. Set it if the host belongs to " +
+  cluster: "The name of this agent's cluster. Set it if the host belongs to " +
     "[several clusters](several-clusters.md). `serf init -cluster` does this for you. When the option is " +
     "set, handlers and health checks receive the `SERF_CLUSTER` and `SERF_RPC_ADDR` environment variables. " +
     "If you pass `-cluster` without `-config-file` or `-config-dir`, the agent reads its configuration " +

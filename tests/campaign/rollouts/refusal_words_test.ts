@@ -78,3 +78,37 @@ releaseScenario(
     match(output, /To finish the rollback, run: serf rollback -node=w1 -node=w2 -node=w3 deploy$/);
   },
 );
+
+releaseScenario(
+  "A refusal lists where the versions ran if no rollback is safe for all hosts",
+  withFiles(webHosts(2)),
+  async (fleet) => {
+    await fleet.rollOut("v1", fleet.file("production"), "-node=w1");
+    await fleet.rollOut("v1", fleet.file("staging"), "-node=w2");
+    await fleet.rollOut("v2", fleet.file("both"));
+    const { output } = await fleet.rollBackTo("v1");
+    match(
+      output,
+      /Earlier versions: 'v1@\w+' on w2; 'v1@\w+' on w1\. Serf cannot suggest one for all these hosts/,
+    );
+    ok(!/run:|known to work/.test(output), output);
+  },
+);
+
+releaseScenario(
+  "A release whose leader has lost power is not a rollback target",
+  webHosts(2),
+  async (fleet, w1) => {
+    await fleet.rollOut("v1");
+    fleet.world.type(fleet.lb, "rollout -observe=5m deploy bad");
+    await fleet.world.reach(() => w1.payloads.includes("bad"));
+    await fleet.world.pass(5_000);
+    fleet.lb.cutPower();
+    await fleet.start(fleet.lb);
+    await fleet.rollOut("v2");
+    match(
+      (await fleet.rollBack()).output,
+      /w1 would go back to bad, which was stopped before it had finished\. .* run: serf rollback deploy v1$/,
+    );
+  },
+);

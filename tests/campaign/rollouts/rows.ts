@@ -83,6 +83,47 @@ a b | v1 R; v2 R A fail=a; v2 @a; rb v2 | v2 v1, retained v1, exit 1
 a b | v1; v2 tag=v1 A fail=a | v1 v1, nothing retained, exit 1
 a b | v1 R; v2 tag=v1 A fail=b | v1 v1, retained v1, exit 1
 a b s | v1; v2 @a,b; v2 @s fail=s; v3 @a,b; rb @a,b | v2 v2 v2, nothing retained, exit 0
+a b | v1 @b app=1 env=stage; v1 @a app=1 env=prod; v2 K app=2 @b; v2 K app=2 @a; rb v1 | v2(2,prod) v2(2,stage), nothing retained, exit 1
+a b | v1 @b app=1 env=stage; v1 @a app=1 env=prod; v2 K app=2 @b; v2 K app=2 @a; rb v1 @a; paste | v1(1,prod) v2(2,stage), nothing retained, exit 0
+a b | v1 @a app=1 env=prod; v2 @b app=2 env=stage; v3 K app=3 @a; rb v2 @a | v3(3,prod) v2(2,stage), nothing retained, exit 1
+a b | v1 @a app=1 env=prod; v2 @b app=2 env=stage; v3 K app=3 @a; rb v2 | v3(3,prod) v2(2,stage), nothing retained, exit 1
+a b | v1 @a app=1 env=prod; v2 @b app=2 env=stage; v3 K app=3 @a; v2 app=2 env=stage @a | v2(2,stage) v2(2,stage), nothing retained, exit 0
+a b | v1 @a app=1 env=stage; v2 app=2 env=prod A fail=b | v1(1,stage) v2(2,prod), nothing retained, exit 1
+a b | v1 @b app=1 env=stage; v1 @a app=1 env=prod; lose a; v2 @a app=2 env=prod; rb | v2(2,prod) v1(1,stage), nothing retained, exit 1
+a | v1 R; join b; trial @a; v2 R; lose b; rb | v2 v2, retained v2, exit 1
+a b c | v1 R; trial @a,b; v2 R; down c; rb @a; rb @b; up c | trial v2 v2, retained v2
+a b c | v0 R; down c; v1 @a,b,c; v1 R S; v2 R; rb | v1 v1, retained v1, exit 0
+a b | v0 app=0 env=e0; down b; v1 K app=1 @a,b; up b; v2 app=2 env=e0; rb v1 | v1(1,e0) v1(1,e0), nothing retained, exit 0
+a b | v1 R; v2 R; break v1; rb; v1 @a; rb | v1 v2, retained v2, exit 1
+a b c | v1 R; v2 R; sick a; rb @a; rb max=1 | v1 v1 v1, retained v2, exit 1
+a b | v1 R; t1 @a; t2 @a; t3 @a; t4 @a; v2 R; rb; paste | v1 v1, retained v1, exit 0
+a b | v1 R; trial @a; v2 R; rb; paste | v1 v1, retained v1, exit 0
+a b | v1 R; trial @a; v2 R; lose b; rb | v2 v2, retained v2, exit 1
+a b | v1 R; trial @a; v2 R; lose b; rb; paste | v1 v1, retained v1, exit 0
+a b | v1 R; trial @a; v2 R; down b; rb; paste; up b | v1 v1, retained v1
+a b | v1 R; trial @a; v2 R; down b; rb @a; up b | v2 v2, retained v2
+a b | v1 R app=1 env=e1; trial K env=stage @a; v2 R app=2 env=e1; down b; rb trial; up b | v2(2,e1) v2(2,e1), retained v2
+a b | v0 R; down b; v1 R @a; v2 R @a; rb; up b | v1 v1, retained v1
+a b | v1 @a,b; join c; v2 @a,b,c; rb | v1 v1 v1, nothing retained, exit 0
+a b | v1 R; bad R stop=1; v2 R; rb; paste | v1 v1, retained v1, exit 0
+a b | v1; v2 stop=1; v2 @b; v3; rb | v2 v2, nothing retained, exit 0
+a b | v1 R app=1 env=e1; v1 R K env=e2; v2 R K app=2; v3 R K app=3; rb v1; paste | v1(1,e2) v1(1,e2), retained v1, exit 0
+a b | v1 R; v2 R; break v1; rb; paste | v1 v2, retained v2, exit 1
+a b | v1; v2; break v1; rb @b; rb | v2 v1, nothing retained, exit 1
+a b c | v1; v2; rb; v3 @a,b; break v1; rb; paste | v1 v3 v1, nothing retained, exit 1
+a b | v1 R; v2 R; rb fail=a; paste | v1 v1, retained v1, exit 0
+a b | v0 R; v1 R; down b; v2 R; nobuild b; up b; fix b; rb @b | v2 v1, retained v2
+a b | v0 R @a,b; v1 R @a,b; down b; v2 R @a,b; nobuild b; up b; fix b; rb @b | v2 v1, retained v2
+a b | v1 R; down b; v2 R; nobuild b; up b; fix b; v2 R S A fail=b | v2 v1, retained v2, exit 1
+a b | v0; v1; down b; v2; up b; rb @b | v2 v1, nothing retained, exit 1
+a b | main R app=1 env=e1; main R K app=2 fail=b; main R K env=e2 | main(2,e1) main(2,e1), retained main, exit 1
+a b | v1 R app=1 env=old; v1 R K env=new fail=a; v2 R K app=2 | v1(1,new) v1(1,old), retained v1, exit 1
+a b | v1 R app=1 env=old; v1 R K env=new fail=a; v2 R K app=2 env=new | v2(2,new) v2(2,new), retained v2, exit 0
+a b | v1 R app=1 env=old; v1 R K env=new fail=a; rb; v2 R K app=2 | v2(2,old) v2(2,old), retained v2, exit 0
+a b | v1 R app=1 env=old; v1 R K env=new stop=1; v2 R K app=2 | v1(1,new) v1(1,old), retained v1, exit 1
+a b | v1 R app=1 env=old; v2 R K app=2; v2 R K env=new; break v1; rb v1; paste; v3 R K app=3 | v1(1,old) v2(2,new), retained v2, exit 1
+a b | v1 R app=1 env=old; v2 R K app=2; v2 R K env=new; break v1; rb v1; v3 R K app=3 | v1(1,old) v2(2,new), retained v2, exit 1
+a | v1 app=1 env=old; v2 K env=new; break v1; rb; v3 K app=3 | v1(1,old), nothing retained, exit 1
 `.trim().split("\n");
 
 /** Longer than a host needs to begin a catch-up. */

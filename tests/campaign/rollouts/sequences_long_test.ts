@@ -4,8 +4,8 @@ import {
   randomSequence,
   REFUSED_SHARE_MAX,
   Tally,
+  withAdvice,
 } from "../../lab/rollouts/sequences/search.ts";
-import { runTrial } from "../../lab/rollouts/sequences/trial.ts";
 import { deepEqual, ok } from "../../support/assert.ts";
 import { TEST_SEED } from "../../support/property.ts";
 
@@ -28,6 +28,8 @@ Deno.test("No sequence of two operations violates an invariant, and few rollback
 
 Deno.test("No random sequence of up to eight operations violates an invariant", async () => {
   const tally = new Tally();
-  for (let i = 0; i < 100; i++) tally.add(await runTrial(randomSequence(TEST_SEED + i)));
+  for (let i = 0; i < 100; i++) {
+    for (const verdict of await withAdvice(randomSequence(TEST_SEED + i))) tally.add(verdict);
+  }
   assertNoViolation(tally);
 });

@@ -79,6 +79,7 @@ export function historyOf(
     others: [leader],
     unanswered: [],
     absent: [],
+    away: more.absent ?? [],
     selected: selected && new Set(selected),
     hasOtherTargets,
     value: value && runsOf(value)[0],

@@ -31,6 +31,8 @@ export interface Act {
   /** For `paste`, this is the pasted command. */
   readonly step: Step;
   readonly isPasted: boolean;
+  /** The payload that the user has named in this rollback, or in the one that suggested it. */
+  readonly named: string | undefined;
   /** The hosts that the command has selected, also those that are down. */
   readonly selected: readonly string[];
   /** Undefined if the step is no command, or is still open. */
@@ -53,6 +55,10 @@ export interface Act {
 export function isRefused({ exitCode, runs, hasPrepared, output }: Act): boolean {
   const hasFailedHosts = output.some((line) => /^(?:Failed|Stopped): .* [1-9]\d* failed/.test(line));
   return exitCode === 1 && runs.length === 0 && !hasPrepared && !hasFailedHosts;
+}
+
+export function hasFiles({ app, env }: Version): boolean {
+  return (app ?? env) !== undefined;
 }
 
 export function liveHosts(state: FleetState): [string, HostState][] {
@@ -78,9 +84,9 @@ export function leftBy({ runs, before }: Act): Version[] {
   });
 }
 
-/** The words after `serf rollback`, if the last line of the output ends with such a command. */
+/** The words after `serf rollback`, if the output suggests such a command. */
 export function adviceOf({ output }: Act): string[] | undefined {
-  const words = /run: serf rollback (.*)$/.exec(output.at(-1) ?? "")?.[1];
+  const words = output.flatMap((line) => /run: serf rollback (.*)$/.exec(line)?.[1] ?? []).at(-1);
   return words?.split(" ").map((word) => word.replaceAll("'", ""));
 }
 

@@ -32,7 +32,8 @@ export function specsFor(names: readonly string[], steps: readonly Step[]): Host
     check_timeout: "2s",
     files: takesFiles(steps),
     ...steps.some(({ kind }) => kind === "only") && { only_if: CONDITION },
-    ...steps.filter(isOrder).some(({ cannotBuild }) => cannotBuild) && { prepare: PREPARATION },
+    ...steps.some((step) => isOrder(step) ? step.cannotBuild : step.kind === "nobuild") &&
+      { prepare: PREPARATION },
   };
   const hosts = [...names, ...late].map((name) => ({
     name,

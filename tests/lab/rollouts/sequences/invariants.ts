@@ -5,6 +5,7 @@
 import {
   type Act,
   adviceOf,
+  hasFiles,
   type HostState,
   isRefused,
   leftBy,
@@ -18,8 +19,9 @@ import { hasSelection, Past } from "./past.ts";
 type Findings = Generator<string, void>;
 type Invariant = (act: Act, order: Order, past: Past) => Findings;
 
-/** A refusal says this in place of a command. */
+/** A refusal says one of these in place of a command. */
 export const NO_EARLIER_VERSION = /No earlier version is known to work/;
+const NO_SAFE_CHOICE = /Earlier versions: .+ on .+\. Serf cannot suggest one/;
 
 export interface Violation {
   /** The name of the invariant. */
@@ -39,6 +41,7 @@ export class Judge {
         [...find(act, step, past)].map((text) => ({ kind, text }))
       )
       : [...catchesUpWithTakenBack(act, past)].map((text) => ({ kind: "1 catch-up", text }));
+    for (const text of spreadsOthersVersion(act, past)) violations.push({ kind: "10 left-out", text });
     past.add(act);
     return violations;
   }
@@ -54,8 +57,10 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
   "5 no-change": succeedsWithoutChange,
   "6 other-code": runsOtherCode,
   "7 secret": bringsWrongSecret,
+  "7 reverted": revertsNewerFile,
   "8 refused": refusesTheUsual,
   "9 named": missesNamedVersion,
+  "11 repeat": breaksAnotherHost,
   "advice": advisesBadly,
 };
 
@@ -63,9 +68,14 @@ function isPlainRollback({ step }: Act): boolean {
   return step.kind === "rollback" && step.payload === undefined;
 }
 
-/** 1. A rollback without a version installs no given-up version. */
+/** True if the program has chosen the rollback's version. Pasting a suggestion does not make it the user's choice. */
+function isUnasked({ step, named }: Act): boolean {
+  return step.kind === "rollback" && (step.payload === undefined || step.payload.split("@")[0] !== named);
+}
+
+/** 1. A rollback without a version installs no given-up version, and neither does a suggested one. */
 function* installsGivenUp(act: Act, _order: Order, past: Past): Findings {
-  if (!isPlainRollback(act)) return;
+  if (!isPlainRollback(act) && !act.isPasted) return;
   for (const { host, version } of act.runs) {
     if (past.givenUp.has(version.text, host)) yield `${host} gets the given-up ${version.text}`;
   }
@@ -90,27 +100,44 @@ function* catchesUpWithTakenBack({ runs }: Act, past: Past): Findings {
   }
 }
 
-/** 2. It passes over no version that has worked and is not given up. */
+/**
+ * 2. It passes over no version that has worked and is not given up. A suggestion names one version for all hosts, so it
+ * may pass over one that is wrong for any of them, and over those that the user did not ask for.
+ */
 function* passesOver(act: Act, _order: Order, past: Past): Findings {
-  if (!isPlainRollback(act)) return;
+  if (!isPlainRollback(act) && !act.isPasted) return;
   for (const { host, version } of act.runs) {
-    const worked = past.workedOn(host).map(({ text }) => text);
+    const worked = past.workedOn(host).filter(({ payload }) => isUnasked(act) || payload === act.named)
+      .map(({ text }) => text);
     const isOut = (text: string) =>
-      text === past.lastChange?.text || text === act.before.get(host)!.version?.text ||
-      [past.givenUp, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
-    const passed = worked.slice(worked.lastIndexOf(version.text) + 1).findLast((text) => !isOut(text));
+      text === past.lastChange(act.selected)?.text || text === act.before.get(host)!.version?.text ||
+      (isPlainRollback(act) ? [host] : act.selected).some((each) => isWrongFor(text, each, past));
+    const isEarlier = (text: string) =>
+      past.rankOf(past.versions.find((each) => each.text === text)!) < past.rankOf(version);
+    // It can also get a newer version that has not worked here yet.
+    const later = !worked.includes(version.text)
+      ? worked.filter((text) => !isEarlier(text))
+      : worked.slice(worked.lastIndexOf(version.text) + 1);
+    const passed = later.findLast((text) => !isOut(text));
     if (passed !== undefined) yield `${host} goes to ${version.text}, past ${passed}`;
   }
 }
 
 /** 3. It moves no working host that lacks the last change, unless it finishes an earlier rollback. */
 function* movesBystander(act: Act, _order: Order, past: Past): Findings {
-  if (!isPlainRollback(act) || act.metOpenRollout) return;
+  if (!isUnasked(act) || act.metOpenRollout) return;
   for (const { host, version } of act.runs) {
     const { isWorking, version: had } = act.before.get(host)!;
-    if (!isWorking || had?.text === version.text || had?.text === past.lastChange?.text) continue;
-    if (had !== undefined && past.takenBack.has(had.text, host)) continue;
-    yield `${host} goes from ${had?.text} to ${version.text}, but the last change is ${past.lastChange?.text}`;
+    if (!isWorking || had?.text === version.text || had?.text === past.lastChange(act.selected)?.text) {
+      continue;
+    }
+    // A suggestion may also take a host off a version that has failed elsewhere.
+    if (had !== undefined && (isPlainRollback(act) ? past.takenBack : past.givenUp).has(had.text, host)) {
+      continue;
+    }
+    yield `${host} goes from ${had?.text} to ${version.text}, but the last change is ${
+      past.lastChange(act.selected)?.text
+    }`;
   }
 }
 
@@ -140,6 +167,7 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
     const allowed = [
       past.workedOn(host).at(-1)?.text,
       past.lastGoodOn(host)?.text,
+      past.workedOn(host).findLast((each) => !past.takenOff.has(each.text, host))?.text,
       ...others.map(([, { version }]) => version?.text),
     ];
     if (past.takenOff.has(text, host)) yield `${host} gets ${text}, which a rollback has taken it off`;
@@ -160,7 +188,8 @@ function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
     const { isWorking, version: had } = before.get(host)!;
     return !isWorking || had?.text !== version.text;
   });
-  const isAway = ({ isUp, version }: HostState) => !isUp && version?.text === past.lastChange?.text;
+  const isAway = ({ isUp, version }: HostState) =>
+    !isUp && version?.text === past.lastChange(act.selected)?.text;
   if (!hasChanged && !selected.some((host) => isAway(before.get(host)!))) {
     yield "it succeeds, and has changed no host";
   }
@@ -196,6 +225,20 @@ function* bringsWrongSecret(act: Act, order: Order, past: Past): Findings {
     if (env === undefined || env === act.before.get(host)!.version?.env) continue;
     if (past.replacedSecrets.has(env)) yield `${host} gets the replaced secret ${env}`;
     if (!past.secretsSent.has(env, host)) yield `${host} gets the secret ${env} of other hosts`;
+  }
+}
+
+/** 7. `-keep-files` never replaces a file that a host has with an older one. */
+function* revertsNewerFile(act: Act, order: Order, past: Past): Findings {
+  if (!order.flags.includes("-keep-files")) return;
+  for (const { host, version } of partsOf(act).forward) {
+    const had = act.before.get(host)!.version;
+    for (const file of ["app", "env"] as const) {
+      if (order[file] !== undefined || had?.[file] === undefined) continue;
+      if (past.sentAt(file, version[file]) < past.sentAt(file, had[file])) {
+        yield `${host} goes from ${had.text} to ${version.text}, with an older ${file}`;
+      }
+    }
   }
 }
 
@@ -235,24 +278,70 @@ function* missesNamedVersion(act: Act, order: Order, past: Past): Findings {
   }
 }
 
-/** A refused rollback ends with a command that is accepted, or says that no earlier version has worked. */
+/**
+ * 10. No rollback or catch-up gives a host a version that was released only to other hosts while it was a member. A
+ * version without files is exempt if the user names it, and in `-auto-rollback`, which invariant 4 judges.
+ */
+function* spreadsOthersVersion(act: Act, past: Past): Findings {
+  for (const { host, version } of isOrder(act.step) ? partsOf(act).back : act.runs) {
+    const isExempt = !hasFiles(version) && (act.step.kind === "rollout" || version.payload === act.named);
+    if (!isExempt && past.wasLeftOut(version.text, host)) yield `${host} gets ${version.text} of other hosts`;
+  }
+}
+
+/** 11. If a rollback's version has only failed so far, repeating the rollback breaks no working host with it. */
+function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
+  const last = past.acts.findLast((each) => isOrder(each.step) && !isRefused(each));
+  if (order.kind !== "rollback" || last === undefined) return;
+  for (const [index, { host, version: { text }, hasSucceeded }] of act.runs.entries()) {
+    const tries = partsOf(last).back.filter((run) => run.version.text === text);
+    const isRepeat = tries.some((run) => act.selected.includes(run.host) && act.before.get(run.host)!.isUp);
+    const hasWorked = [...tries, ...act.runs.slice(0, index)].some((run) =>
+      run.hasSucceeded && run.version.text === text
+    );
+    if (
+      isRepeat && !hasWorked && !hasSucceeded && act.before.get(host)!.isWorking &&
+      !tries.some((run) => run.host === host)
+    ) {
+      yield `${text} breaks ${host} too`;
+    }
+  }
+}
+
+/**
+ * A refused rollback suggests a command that is accepted, and that has the version which the user named if that is an
+ * earlier one. Otherwise it says truthfully that no earlier version has worked, or that none is safe for all hosts.
+ */
 function* advisesBadly(act: Act, order: Order, past: Past): Findings {
   if (act.isPasted && isRefused(act)) yield "the advised command is refused";
-  if (act.isPasted) {
-    yield* act.runs.filter(({ host, version }) => past.givenUp.has(version.text, host))
-      .map(({ host, version }) => `the advised command gives ${host} the given-up ${version.text}`);
-  }
-  if (order.kind !== "rollback" || !isRefused(act) || adviceOf(act) !== undefined) return;
-  if (!NO_EARLIER_VERSION.test(act.output.at(-1)!)) {
-    return yield "the refusal has no advice";
-  }
   const live = liveHosts(act.before).filter(([host]) => act.selected.includes(host));
   const oldestRank = Math.min(...live.flatMap(([, { version }]) => version ? past.rankOf(version) : []));
   const isGood = (version: Version) =>
     past.rankOf(version) < oldestRank &&
     live.every(([host]) => !past.givenUp.has(version.text, host) && !past.leftBehind.has(version.text, host));
-  const good = live.flatMap(([host]) => past.workedOn(host)).findLast(isGood);
-  if (good !== undefined) yield `the refusal knows no earlier version, but ${good.text} has worked`;
+  const good = live.flatMap(([host]) => past.workedOn(host)).filter(isGood);
+  const named = good.filter(({ payload }) => payload === act.named);
+  if (act.isPasted && isUnasked(act) && named.length > 0) yield `the advice is not about ${act.named}`;
+  if (order.kind !== "rollback" || !isRefused(act) || adviceOf(act) !== undefined) return;
+  const refusal = act.output.at(-1)!;
+  if (NO_EARLIER_VERSION.test(refusal)) {
+    if (good.length > 0) yield `the refusal knows no earlier version, but ${good.at(-1)!.text} has worked`;
+    return;
+  }
+  if (!NO_SAFE_CHOICE.test(refusal)) return yield "the refusal has no advice";
+  const isSafe = ({ text }: Version) =>
+    !act.selected.some((host) => past.wasLeftOut(text, host)) &&
+    live.every(([host, { version }]) =>
+      version?.text === past.lastChange(act.selected)?.text &&
+      past.workedOn(host).some((each) => each.text === text)
+    );
+  const safe = (order.payload === undefined ? good : named).findLast(isSafe);
+  if (safe !== undefined) yield `the refusal suggests nothing, but ${safe.text} has worked on all hosts`;
+}
+
+function isWrongFor(text: string, host: string, past: Past): boolean {
+  return past.wasLeftOut(text, host) ||
+    [past.givenUp, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
 }
 
 /** What the host had before this roll-out, and before each of its canaries. */

@@ -6,8 +6,10 @@
  * | `v2` | `serf rollout NAME v2` |
  * | `rb`, `rb v1` | `serf rollback NAME`, also with a version |
  * | `ev v2` | `serf event NAME v2` |
- * | `paste` | the rollback with which the output of the last command ends |
+ * | `paste` | the rollback that the last command suggested |
  * | `join c`, `down c`, `up c` | a new host joins; a host leaves; it returns |
+ * | `lose a` | `a` loses its disk, and starts again |
+ * | `nobuild a` | until `fix a`, `prepare` fails on `a` |
  * | `break v1` | from now on, each run of v1 fails |
  * | `full a`, `fix a`, `sick a` | each run on `a` fails; no longer; each run fails, and its check fails now |
  * | `crash a` | the version on `a` fails while the roll-out before this step observes its last host |
@@ -24,12 +26,26 @@
  * | `fail=a` | the command's first run on `a` fails, and the check of `a` fails until a run succeeds |
  * | `die=a` | `a` dies after it has begun the version |
  * | `nobuild` | during the command, `prepare` fails on each host |
+ * | `stop=1` | the user presses Ctrl-C while the rollout observes its first host |
  * | `upto=1`, `upto=0` | the roll-out stays open: it observes its first host; it sends files, or waits |
  */
 
 const FLAGS = { R: "-retain", S: "-skip-current", A: "-auto-rollback", K: "-keep-files" } as const;
-const SETTINGS = ["max", "tag", "app", "env", "fail", "die", "upto", "crash"] as const;
-const INCIDENTS = ["join", "down", "up", "break", "full", "fix", "sick", "only", "forget", "paste"] as const;
+const SETTINGS = ["max", "tag", "app", "env", "fail", "die", "upto", "stop", "crash"] as const;
+const INCIDENTS = [
+  "join",
+  "down",
+  "up",
+  "lose",
+  "nobuild",
+  "break",
+  "full",
+  "fix",
+  "sick",
+  "only",
+  "forget",
+  "paste",
+] as const;
 
 export type Flag = typeof FLAGS[keyof typeof FLAGS];
 

@@ -1,5 +1,14 @@
 /** The facts that follow from the earlier steps of a sequence. */
-import { type Act, type FleetState, isRefused, leftBy, liveHosts, partsOf, type Version } from "./act.ts";
+import {
+  type Act,
+  type FleetState,
+  hasFiles,
+  isRefused,
+  leftBy,
+  liveHosts,
+  partsOf,
+  type Version,
+} from "./act.ts";
 import { isOrder, type Order } from "./notation.ts";
 
 /** Stands for all hosts, also those that join later. */
@@ -35,23 +44,32 @@ export class Past {
   readonly givenUp = new HostSets();
   /** The part of {@linkcode givenUp} that rollbacks have caused. */
   readonly takenBack = new HostSets();
-  /** An older version that was rolled out again after one that a rollback has named. It may count as given up. */
+  /** An older version that a command has installed again after one that a rollback has named. It may count as given up. */
   readonly leftBehind = new HostSets();
   /** The hosts that a rollback has taken off a version, and on which that has not worked again. */
   readonly takenOff = new HostSets();
   /** By the content of the file `env`: the hosts that were selected when it was sent. */
   readonly secretsSent = new HostSets();
+  /** By the text of a version: the hosts that it was meant for, and the members that a selection left out. */
+  readonly #meantFor = new HostSets();
+  readonly #passedBy = new HostSets();
   /** The secrets that a successful roll-out to all hosts has replaced, and that no rollback has restored. */
   readonly replacedSecrets = new Set<string>();
-  /** The last version that a host has begun by a command, in place of another good version. */
-  lastChange: Version | undefined;
-  /** True if a rollback has followed that change. */
+  /** The versions that a host has begun by a command, in place of another good version, and the selected hosts. */
+  readonly #changes: { readonly version: Version; readonly scope: readonly string[] }[] = [];
+  /** True if a rollback has followed the last of these changes. */
   isChangeUndone = false;
   /** The state before each of the last roll-outs, if these brought one payload to selected hosts. */
   canaries: { readonly payload: string; readonly before: FleetState }[] = [];
   readonly #worked = new Map<string, Version[]>();
   /** The last version that has worked on all live hosts at once. */
   #common: Version | undefined;
+
+  /** The last change that has selected one of these hosts. */
+  lastChange(hosts: readonly string[]): Version | undefined {
+    return this.#changes.findLast(({ scope }) => scope.some((host) => host === ALL || hosts.includes(host)))
+      ?.version;
+  }
 
   /** The versions that have worked on a host, one for each run. */
   workedOn(host: string): readonly Version[] {
@@ -61,6 +79,16 @@ export class Past {
   /** The last version that has worked on a host, and that no rollback has taken back there. */
   lastGoodOn(host: string): Version | undefined {
     return this.workedOn(host).findLast(({ text }) => !this.takenBack.has(text, host));
+  }
+
+  /** True if the version was released only to other hosts while this one was a member. */
+  wasLeftOut(text: string, host: string): boolean {
+    return this.#passedBy.has(text, host) && !this.#meantFor.has(text, host);
+  }
+
+  /** The number of the step that has first sent a file with this content. */
+  sentAt(file: "app" | "env", content: string | undefined): number {
+    return this.acts.findIndex(({ step }) => isOrder(step) && step[file] === content);
   }
 
   hasRun({ text }: Version): boolean {
@@ -78,6 +106,8 @@ export class Past {
     const { step, runs, after } = act;
     this.acts.push(act);
     for (const { version } of runs) if (!this.hasRun(version)) this.versions.push(version);
+    for (const { host, version } of runs) this.#meantFor.add(version.text, [host]);
+    if (step.kind === "lose") this.#worked.delete(step.words[0]!);
     if (isOrder(step) && !isRefused(act)) {
       if (step.kind === "rollback") this.#addRollback(act, step);
       else this.#addRollout(act, step);
@@ -111,13 +141,17 @@ export class Past {
     else if (act.runs.length > 0) this.canaries = [];
     if (order.env !== undefined) this.secretsSent.add(order.env, scopeOf(act, order));
     if (version === undefined) return;
+    this.#meantFor.add(version.text, order.flags.includes("-retain") ? [ALL] : scopeOf(act, order));
+    this.#passedBy.add(version.text, [...before.keys()].filter((host) => !act.selected.includes(host)));
     if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text)) {
-      this.lastChange = version;
+      this.#changes.push({ version, scope: scopeOf(act, order) });
       this.isChangeUndone = false;
     }
     if (back.length > 0) this.isChangeUndone = true;
     if (exitCode === 0) this.#clear(version);
-    if (exitCode === 1 && version.text !== this.#common?.text) {
+    // Installing a host's own good version again is a repair, whose failure says nothing new about the version.
+    const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
+    if (exitCode === 1 && version.text !== this.#common?.text && !isRepair) {
       this.givenUp.add(version.text, scopeOf(act, order));
     }
     if (exitCode === 0 && !hasSelection(order)) {
@@ -127,29 +161,28 @@ export class Past {
   }
 
   #addRollback(act: Act, order: Order): void {
-    const scope = scopeOf(act, order);
+    const [scope, lastChange] = [scopeOf(act, order), this.lastChange(act.selected)];
     this.canaries = [];
     if (order.payload === undefined) {
       const left = leftBy(act);
       const isAway = ({ text }: Version) =>
         [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
-      if (this.lastChange !== undefined && isAway(this.lastChange)) left.push(this.lastChange);
+      if (lastChange !== undefined && isAway(lastChange)) left.push(lastChange);
       this.#takeBack(left, scope);
       this.isChangeUndone = true;
       return;
     }
     const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
     if (named === undefined) return;
-    const since = this.acts.slice(this.rankOf(named)).flatMap((each) =>
-      each.step.kind === "rollout" ? partsOf(each).forward : []
-    );
+    if (named.payload === act.named && !hasFiles(named)) this.#meantFor.add(named.text, scope);
+    const since = this.acts.slice(this.rankOf(named)).flatMap((each) => isOrder(each.step) ? each.runs : []);
     for (const { version } of since) this.leftBehind.add(version.text, scope);
     this.#takeBack(this.versions.filter((each) => this.rankOf(each) > this.rankOf(named)), scope);
     this.#clear(named);
     // A rollback that names the last roll-out makes that change anew.
     const last = this.acts.findLast((each) => each.step.kind === "rollout" && !isRefused(each))
       ?.step as Order;
-    const isLast = named.text === this.lastChange?.text && named.payload === last.payload;
+    const isLast = named.text === lastChange?.text && named.payload === last.payload;
     this.isChangeUndone = !isLast;
   }
 

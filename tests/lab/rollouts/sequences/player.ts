@@ -19,6 +19,7 @@ const SLOW_FILE = { bytes: 60_000, bytesPerSecond: 2_000 };
 /** A process of the command line. */
 interface Typed {
   readonly output: string[];
+  readonly program: Program;
   exitCode: number | undefined;
 }
 
@@ -32,6 +33,8 @@ export class Player {
   readonly #commands: Typed[] = [];
   /** The hosts on which each run fails. */
   readonly #full = new Set<string>();
+  /** The hosts on which `prepare` fails. */
+  readonly #unbuildable = new Set<string>();
   /** The command that runs now. */
   #order: Order | undefined;
   /** The hosts that have begun a run during this step. */
@@ -49,7 +52,7 @@ export class Player {
       host.beforeRun = (payload) => this.#beforeRun(host, payload);
       host.canPrepare = () => {
         this.#hasPrepared = true;
-        return !this.#order?.cannotBuild;
+        return !this.#order?.cannotBuild && !this.#unbuildable.has(host.name);
       };
     }
   }
@@ -73,6 +76,11 @@ export class Player {
     const act: Act = {
       step,
       isPasted,
+      named: isPasted
+        ? this.#lastCommand().named
+        : step.kind === "rollback"
+        ? step.payload?.split("@")[0]
+        : undefined,
       selected,
       exitCode: typed?.exitCode,
       output: typed?.output ?? [],
@@ -94,9 +102,13 @@ export class Player {
     return { ...this.acts.at(-1)!, after: this.#state(), retained: await this.#retained() };
   }
 
+  #lastCommand(): Act {
+    return this.acts.findLast(({ step }) => isOrder(step))!;
+  }
+
   #advised(): Order {
-    const words = adviceOf(this.acts.findLast(({ step }) => isOrder(step))!);
-    if (words === undefined) throw new Error("The last command has not ended with a rollback to paste");
+    const words = adviceOf(this.#lastCommand());
+    if (words === undefined) throw new Error("The last command has not suggested a rollback to paste");
     const nodes = words.filter((word) => word.startsWith("-node=")).map((word) => word.slice(6));
     const version = words.slice(words.indexOf(NAME) + 1);
     return parseStep(["rb", ...version, ...nodes.length > 0 ? [`@${nodes}`] : []].join(" ")) as Order;
@@ -109,8 +121,8 @@ export class Player {
   }
 
   #state(): FleetState {
-    return new Map(this.#hosts.map(({ name, isUp, runs, application }) => {
-      const run = runs.at(-1);
+    return new Map(this.#hosts.map(({ name, isUp, runs, builtMs, application }) => {
+      const run = runs.findLast(({ startMs }) => startMs >= builtMs);
       const isWorking = (run?.outcome ?? "ok") === "ok" && application.copies[0]!.answers;
       return [name, { isUp, version: run && versionOf(run), isWorking }];
     }));
@@ -131,7 +143,7 @@ export class Player {
     // A rollback can retain the same payload anew, and an event retains without a word.
     const mayRetain = isOrder(step) &&
       (step.kind !== "rollout" || this.#commands.at(-1)!.output.some((line) => line.endsWith(". Retained")));
-    const hasBooted = ["join", "up", "forget"].includes(step.kind);
+    const hasBooted = ["join", "up", "lose", "forget"].includes(step.kind);
     const mayCatchUp = retained !== undefined && (hasBooted || mayRetain && this.#hosts.some(isBehind));
     let quietMs = world.nowMs + (mayCatchUp ? CATCH_UP_MS : hasBooted ? JOIN_MS : SETTLE_MS);
     await world.reach(() => {
@@ -154,6 +166,10 @@ export class Player {
     if (order.crash !== undefined) {
       await world.reach(() => observed() === this.#hosts.length);
       world.host(order.crash).application.stop();
+    }
+    if (order.stop !== undefined) {
+      await world.reach(() => observed() === Number(order.stop) || typed.exitCode !== undefined);
+      typed.program.signal("SIGINT");
     }
     if (order.upto === undefined) await this.#finish(typed);
     else if (order.upto === "0") await world.pass(3_000);
@@ -191,11 +207,13 @@ export class Player {
     const { world } = this;
     const host = world.host(subject);
     if (kind === "join") this.#hosts.push(host);
-    if (kind === "join" || kind === "up") host.start();
+    if (kind === "lose") host.rebuild();
+    if (kind === "join" || kind === "up" || kind === "lose") host.start();
+    if (kind === "nobuild") this.#unbuildable.add(subject);
     if (kind === "break") world.releases.set(subject, { ...QUICK_RELEASE, handler: "fails" });
     if (kind === "only") host.needs = (payload) => payload === version;
     if (kind === "full" || kind === "sick") this.#full.add(subject);
-    if (kind === "fix") this.#full.delete(subject);
+    if (kind === "fix") { for (const faulty of [this.#full, this.#unbuildable]) faulty.delete(subject); }
     if (kind === "sick") {
       host.application.stop();
       await world.pass(JOIN_MS);
@@ -215,8 +233,9 @@ export class Player {
   }
 
   #type(host: Host, args: readonly string[]): Typed {
-    const typed: Typed = { output: [], exitCode: undefined };
-    const program = new Program(host, args, (line) => typed.output.push(line));
+    const output: string[] = [];
+    const program = new Program(host, args, (line) => output.push(line));
+    const typed: Typed = { output, program, exitCode: undefined };
     void program.ended.then((code) => {
       if (program.crash !== undefined) this.world.crashes.push(Deno.inspect(program.crash));
       typed.exitCode = code ?? -1;
@@ -230,11 +249,11 @@ export class Player {
   }
 }
 
-function wordsOf({ kind, flags, nodes, max, tag, upto, crash }: Order): string[] {
+function wordsOf({ kind, flags, nodes, max, tag, upto, stop, crash }: Order): string[] {
   if (kind === "event") return [kind, ...flags];
   return [
     kind,
-    `-observe=${upto === "1" ? "5m" : crash === undefined ? "0s" : "10s"}`,
+    `-observe=${upto === "1" || stop ? "5m" : crash === undefined ? "0s" : "10s"}`,
     ...flags,
     ...nodes.map((node) => `-node=${node}`),
     ...max === undefined ? [] : [`-max-failures=${max}`],

@@ -1,7 +1,7 @@
 /** Finds violations: in all sequences of a length, or in random ones. */
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { NO_EARLIER_VERSION } from "./invariants.ts";
-import { FAMILIES, type Family, patternsOf, Prefix } from "./operations.ts";
+import { FAMILIES, type Family, Prefix } from "./operations.ts";
 import { runTrial, type TrialOptions, type Verdict } from "./trial.ts";
 
 /** Gives the verdict on a sequence. It may know that from an earlier run. */
@@ -25,13 +25,19 @@ export async function* allSequences(
   attempt: Try = runTrial,
   shard: Shard = { index: 0, count: 1 },
 ): AsyncGenerator<Verdict> {
-  const patterns = patternsOf(family, "main");
+  const patterns = family.main;
+  const followed = new Set<string>();
   /** @returns the number of operations after which the last sequence has ended. */
   async function* extend(prefix: Prefix): AsyncGenerator<Verdict, number> {
     const { operations } = prefix;
     if (operations.length > length) {
-      const verdict = await attempt([...operations, "rb"], { endsWhenIdle: true });
-      yield verdict;
+      const [verdict, ...pasted] = await withAdvice(
+        [...operations, "rb"],
+        attempt,
+        { endsWhenIdle: true },
+        followed,
+      );
+      yield* [verdict, ...pasted];
       return verdict.length;
     }
     for (const [index, pattern] of patterns.entries()) {
@@ -45,10 +51,32 @@ export async function* allSequences(
   yield* extend(Prefix.first(family));
 }
 
+/**
+ * Plays a sequence. After a failure, the operator can carry on or paste the suggested command, so each such suggestion
+ * gets a sequence of its own.
+ * @param followed the beginnings whose suggestion has been run. It gets the new ones.
+ */
+export async function withAdvice(
+  operations: readonly string[],
+  attempt: Try = runTrial,
+  options: TrialOptions = {},
+  followed: Set<string> = new Set(),
+): Promise<[Verdict, ...Verdict[]]> {
+  const verdict = await attempt(operations, options);
+  const pasted: Verdict[] = [];
+  for (const length of verdict.violations.length === 0 ? verdict.openAdvice : []) {
+    const beginning = operations.slice(0, length);
+    if (followed.has(beginning.join("; "))) continue;
+    followed.add(beginning.join("; "));
+    pasted.push(await attempt([...beginning, "paste"], {}));
+  }
+  return [verdict, ...pasted];
+}
+
 export function randomSequence(seed: number): string[] {
   const random = new SeededRandom(seed, "sequence");
   const family = FAMILIES[seed % FAMILIES.length]!;
-  const patterns = patternsOf(family, "all");
+  const patterns = family.all;
   const { least, most } = RANDOM_OPERATIONS;
   const length = least + random.below(most - least + 1);
   let prefix = Prefix.first(family);

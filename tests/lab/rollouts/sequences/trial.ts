@@ -12,13 +12,15 @@ export interface Verdict {
   readonly violations: readonly Violation[];
   /** For each beginning of the sequence that ends with `rb`: its refusal, or "" if it was accepted. */
   readonly refusals: Readonly<Record<string, string>>;
+  /** The numbers of operations after which a failure has suggested a command that the sequence has not run. */
+  readonly openAdvice: readonly number[];
 }
 
 export interface TrialOptions {
   readonly hosts?: readonly string[];
   /** Ends the sequence after an operation that changes nothing, because a shorter sequence has the same future. */
   readonly endsWhenIdle?: boolean;
-  /** Does not run the command that a refused rollback advises. */
+  /** Does not run the command that a refused rollback suggests. */
   readonly ignoresAdvice?: boolean;
   readonly onAct?: (act: Act, violations: readonly Violation[]) => void;
 }
@@ -38,6 +40,7 @@ export async function runTrial(operations: readonly string[], options: TrialOpti
   };
   let length = 0;
   const refusals: Record<string, string> = {};
+  const openAdvice: number[] = [];
   for (const steps of parts) {
     const acts: Act[] = [];
     for (const step of steps) {
@@ -48,6 +51,9 @@ export async function runTrial(operations: readonly string[], options: TrialOpti
     }
     length++;
     const command = acts.find(({ exitCode }) => exitCode !== undefined);
+    if (command !== undefined && !command.isPasted && !isRefused(command) && adviceOf(command)) {
+      openAdvice.push(length);
+    }
     if (operations[length - 1] === "rb") {
       refusals[operations.slice(0, length).join("; ")] = isRefused(command!) ? command!.output.at(-1)! : "";
     }
@@ -60,6 +66,7 @@ export async function runTrial(operations: readonly string[], options: TrialOpti
     length,
     violations,
     refusals,
+    openAdvice,
   };
 }
 

@@ -1,0 +1,69 @@
+/**
+ * Finds the hosts that a rollback would give a version which was released only to other hosts, such as a canary, or a
+ * version with the secrets of staging.
+ */
+import type { KnownRelease } from "../model/release.ts";
+import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { type ClusterHistory, knows, lastRunOf, releasesOf, wasTarget } from "./history.ts";
+
+export interface LeftOut {
+  readonly version: VersionIdentity;
+  /** The hosts that would get the version, although all of its releases left them out. Never empty. */
+  readonly members: readonly string[];
+}
+
+/** @param retained the version with which the rollback would replace the retained value; undefined for none. */
+export function leftOutHosts(
+  history: ClusterHistory,
+  destinations: ReadonlyMap<string, VersionIdentity>,
+  retained: VersionIdentity | undefined,
+): LeftOut[] {
+  const receivers = new Map([...retained ? catchingUp(history, retained) : [], ...destinations]);
+  return [...Map.groupBy(receivers, ([, version]) => identityKey(version)).values()].flatMap((same) => {
+    const version = same[0]![1];
+    const members = same.map(([member]) => member).filter(leftOutTest(history, version));
+    return members.length === 0 ? [] : { version, members };
+  });
+}
+
+/** The hosts that can catch up with a version once it is retained, even if the rollback does not run them. */
+function catchingUp(
+  { hosts, away, others }: ClusterHistory,
+  version: VersionIdentity,
+): [string, VersionIdentity][] {
+  // Nothing is retained while a host outside the selection would deploy it at once.
+  if (others.some((other) => other.hasRetained && lastRunOf(other)?.version !== version.version)) return [];
+  return [...away, ...hosts.keys().filter((member) => hosts.get(member)!.hasRetained)].map((
+    member,
+  ) => [member, version]);
+}
+
+/** @returns a test that is true for a host that was a member when the version was released, and was not selected. */
+export function leftOutTest(history: ClusterHistory, version: VersionIdentity): (member: string) => boolean {
+  const all = releasesOf(history);
+  const own = all.filter((release) => isCompatible(identityOf(release), version));
+  // A retained version is meant for every host, whichever ones its rollout selected.
+  if (own.length === 0 || !own.every(({ isSelection, retains }) => isSelection && !retains)) {
+    return () => false;
+  }
+  // A host that was away has not heard of the release, but an earlier one can name it.
+  const earlierTargets = new Set(
+    all.slice(0, all.indexOf(own.at(-1)!)).flatMap(({ targets = [] }) => targets),
+  );
+  return (member) => {
+    if (own.some(({ away }) => away?.includes(member))) return false;
+    const host = history.hosts.get(member);
+    if (host === undefined) {
+      return earlierTargets.has(member) &&
+        own.every(({ targets, away }) => away && targets?.includes(member) === false);
+    }
+    // A host that has lost its records cannot tell since when it has been a member.
+    const hasForgotten = all.some((release) => release.targets?.includes(member) && !knows(host, release));
+    const mayHaveBeenMember = earlierTargets.has(member) || hasForgotten ||
+      own.some((release) => knows(host, release));
+    const hasMissed = (release: KnownRelease) =>
+      (release.targets !== undefined || knows(host, release)) && !wasTarget(member, host, release);
+    return mayHaveBeenMember && own.every(hasMissed) &&
+      !host.runs.some((run) => isCompatible(identityOf(run), version));
+  };
+}
