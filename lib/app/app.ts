@@ -114,6 +114,11 @@ export function serviceOf(app: string, process: string): string {
   return `${app}-${process}`;
 }
 
+/** This link exists unless the unit of the service is disabled. */
+export function bootLink(service: string): string {
+  return `${UNIT_DIRECTORY}/multi-user.target.wants/${service}.service`;
+}
+
 export function logsQueryOf(app: string): string {
   return `${app}-logs`;
 }

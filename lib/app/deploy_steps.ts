@@ -14,6 +14,8 @@ import { checkTextSize } from "./saved_text.ts";
 import { DEPLOYMENT, type Deployment } from "./sent_files.ts";
 import { outputOf, quote } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
+import { linesOnDroppedVariables, notesOnSwitch } from "./switch_notes.ts";
+import { ENV_SCRIPT, envScript, SENT_ENV } from "./variables.ts";
 import type { Version, Versions } from "./versions.ts";
 
 export interface StepContext {
@@ -48,6 +50,7 @@ export async function prepare(context: StepContext): Promise<void> {
   const work = { ...context, signal: caller.watch() };
   const version = known ?? await build(path, deployment, work);
   checkPorts(path, work);
+  for (const line of linesOnDroppedVariables(version, versions)) caller.say(line);
   if (deployment.trigger !== "rollout" || version.isReleased) return;
   await runLine(path, "release", work);
   await versions.save({ ...version, isReleased: true });
@@ -62,10 +65,9 @@ export async function switchVersion(context: StepContext): Promise<void> {
     throw new AppError("Another deployment has replaced this version on the disk. Roll it out again");
   }
   for (const process of processes) await recordReach(process, trigger, context);
+  const notes = notesOnSwitch(version, versions, processes);
   await versions.switchTo(version, label);
-  const idle = processes.filter(({ name }) => !hasLine(version.path, name))
-    .map(({ name }) => `The Procfile has no ${name}, so that service does nothing`);
-  caller.say([`installed ${label}`, ...idle, ...version.notes].join(". "));
+  caller.say([`installed ${label}`, ...notes].join(". "));
 }
 
 /** The check `address` requires of a version what the one before has done. A rollback may return to any version. */
@@ -113,6 +115,7 @@ async function build(path: string, { digest, hasEnv, env }: Deployment, work: Wo
     const variables = parseEnvFile(envFile);
     await unpack(path, work);
     await writeScripts(path, readProcfile(`${path}/app/Procfile`), variables);
+    await Deno.writeFile(`${path}/${SENT_ENV}`, envFile, { mode: 0o600 });
     checkPorts(path, work);
     const notes = [...notesOnEnvFile(envFile), ...notesOnArchive(path, hasEnv)];
     await runLine(path, "build", work);
@@ -158,14 +161,11 @@ async function writeScripts(
   commands: ReadonlyMap<string, string>,
   variables: ReadonlyMap<string, string>,
 ): Promise<void> {
-  // Without `command`, a name that the shell protects, such as UID in bash, would end the script.
-  const exports = [...variables].filter(([name]) => name !== "PORT")
-    .map(([name, value]) => `command export ${name}=${quote(value)}\n`);
   const shell = shellCommand();
   await Deno.mkdir(`${path}/run`, { mode: 0o700 });
-  await Deno.writeTextFile(`${path}/run/.env`, `cd ${quote(`${path}/app`)} || exit\n${exports.join("")}`);
+  await Deno.writeTextFile(`${path}/${ENV_SCRIPT}`, envScript(path, variables));
   for (const [name, command] of commands) {
-    const script = `. ${quote(`${path}/run/.env`)}\nexec ${shell} -c ${quote(command)}\n`;
+    const script = `. ${quote(`${path}/${ENV_SCRIPT}`)}\nexec ${shell} -c ${quote(command)}\n`;
     await Deno.writeTextFile(`${path}/run/${name}`, script);
   }
 }

@@ -6,13 +6,16 @@ import { configPath, configText } from "./agent_config.ts";
 import {
   type App,
   AppError,
+  bootLink,
   scriptDirectory,
+  serviceOf,
   STATE_PARENT,
   stateDirectory,
   UNIT_DIRECTORY,
   userOf,
 } from "./app.ts";
-import { oneOffUnitName } from "./one_off.ts";
+import { NEEDRESTART_DIRECTORY, needrestartFile, oneOffUnitName } from "./one_off.ts";
+import { asUserOf } from "./running_version.ts";
 import { scriptsOf } from "./scripts.ts";
 import { outputOf } from "./shell.ts";
 import { type AgentService, processUnitName, readUnit, type UnitFacts, unitsOf } from "./units.ts";
@@ -43,6 +46,7 @@ export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
     { path, text: configText(app, readConfig(path, host), servicesLostBy(app, host)), mode: 0o644 },
     ...inside(UNIT_DIRECTORY, unitsOf(app, agent), 0o644),
     ...inside(scriptDirectory(app.name), scriptsOf(app, agent.program), 0o755),
+    { ...needrestartFile(app.name), mode: 0o644 },
   ];
 }
 
@@ -51,6 +55,14 @@ export function servicesLostBy(app: App, host: Host): string[] {
   const kept = app.processes.map((process) => processUnitName(app.name, process));
   return ownUnits(app.name, host).filter((unit) => isProcess(unit) && !kept.includes(unit.name))
     .map(({ name }) => name.replace(/\.service$/, ""));
+}
+
+/** The services of `app` that somebody has turned off with `systemctl disable`. */
+export function disabledServices(app: App, host: Host): string[] {
+  const present = ownUnits(app.name, host).map(({ name }) => name);
+  return app.processes.map((process) => serviceOf(app.name, process.name)).filter((service) =>
+    present.includes(`${service}.service`) && host.files.stat(bootLink(service)) === undefined
+  );
 }
 
 /** @param unit such as `serf@cache`. */
@@ -108,6 +120,8 @@ async function install(
 ): Promise<void> {
   const before = ownUnits(app, host);
   await host.files.ownDirectory(scriptDirectory(app), 0o755);
+  // needrestart may be installed only later.
+  await outputOf(`umask 022; mkdir -p ${NEEDRESTART_DIRECTORY}`, host);
   for (const file of files) await writeFile(file, host);
   const isWanted = (unit: PresentUnit) => files.some(({ path }) => path === unit.path);
   const units = ownUnits(app, host).filter(isWanted);
@@ -130,7 +144,7 @@ async function uninstall(app: string, agentUnits: readonly string[], host: Host)
   }
   await removeUnits(ownUnits(app, host), host);
   await systemctl("stop", [{ name: oneOffUnitName(app, "*") }], host);
-  await outputOf(`rm -rf ${scriptDirectory(app)}`, host);
+  await outputOf(`rm -rf ${scriptDirectory(app)} ${needrestartFile(app).path}`, host);
 }
 
 /** The command that has failed in a change can fail again while that change is undone. The others must still run. */
@@ -243,8 +257,7 @@ async function provideUser(app: string, host: Host): Promise<void> {
   await host.files.ownDirectory(STATE_PARENT, 0o755);
   // Others can only see whether the link `current` exists.
   await outputOf(`install -d -o ${user} -g ${user} -m 751 ${root}`, host);
-  const asUser = `setpriv --reuid=${user} --regid=${user} --clear-groups --reset-env --no-new-privs`;
-  await outputOf(`${asUser} mkdir -p -m 750 ${root}/home ${root}/data`, host);
+  await outputOf(asUserOf(app, `mkdir -p -m 750 ${root}/home ${root}/data`), host);
 }
 
 /** @returns undefined if there is no such user. */

@@ -1,18 +1,26 @@
 /** The step `logs`, which reads the lines of an application's processes from the journal. */
 import { attempt } from "../base/attempt.ts";
+import { NO_BYTES } from "../base/bytes.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { Platform } from "../platform/platform.ts";
-import { type App, serviceOf } from "./app.ts";
+import { readableOutput } from "../support/last_line.ts";
+import { type App, AppError, serviceOf } from "./app.ts";
 import { EXITED_MARK, STARTED_MARK } from "./process_scripts.ts";
 import { explanationLines } from "./process_state.ts";
 import { outputOf } from "./shell.ts";
 import type { Caller } from "./step_protocol.ts";
 
+const SEARCH = objectOf({
+  exclude: described(listOf(TEXT), "Lines that contain one of these texts are left out."),
+  count: NUMBER,
+});
+
 export const LOGS_REQUEST = objectOf({
   process: described(TEXT, "'' for all."),
   count: NUMBER,
   isExplanation: described(FLAG, "True for the text of a check's 'explain', in place of JSON."),
-});
+  search: described(SEARCH, "It replaces 'count'. Hosts before version 1.8.0 ignore it."),
+}, ["search"]);
 export type LogsRequest = Of<typeof LOGS_REQUEST>;
 
 const LOG_LINE = objectOf({ atUs: NUMBER, process: TEXT, text: TEXT });
@@ -21,7 +29,7 @@ export type LogLine = Of<typeof LOG_LINE>;
 export const LOGS_ANSWER = objectOf({
   processes: described(listOf(TEXT), "All that the host runs."),
   lines: described(listOf(LOG_LINE), "The oldest first."),
-  isCut: described(FLAG, "True if older lines did not fit."),
+  isCut: described(FLAG, "True if older lines did not fit, or were not searched."),
 });
 export type LogsAnswer = Of<typeof LOGS_ANSWER>;
 
@@ -29,6 +37,8 @@ export const LINES_MAX = 1_000;
 /** The response to a query has at most 60 KiB. */
 const LINES_BYTES_MAX = 56 * 1024;
 const LINE_LENGTH_MAX = 4_000;
+/** A search must end well before the handler's timeout of 10 s. */
+const SEARCH_MS = 5_000;
 /** How many lines are searched for the run that has failed. */
 export const EXPLAINED_LINES = 200;
 /** After this time, an exit no longer explains why the next run fails its check. */
@@ -39,14 +49,29 @@ export async function serveLogs(
   caller: Caller,
   platform: Pick<Platform, "runScript" | "clock">,
 ): Promise<void> {
-  const { process, count, isExplanation } = await caller.request(LOGS_REQUEST);
+  const { process, count, isExplanation, search } = await caller.request(LOGS_REQUEST);
   const processes = app.processes.map(({ name }) => name);
   const chosen = processes.filter((name) => process === "" || name === process);
+  if (search !== undefined && chosen.length > 0) {
+    const { lines, isCut } = await searchJournal(app.name, chosen, search, platform);
+    const answer = answerWith(processes, lines);
+    return caller.say(JSON.stringify({ ...answer, isCut: answer.isCut || isCut }));
+  }
   const lines = chosen.length === 0 ? [] : await readJournal(app.name, chosen, count, platform);
   if (!isExplanation) return caller.say(JSON.stringify(answerWith(processes, lines)));
   if (chosen.length !== 1) return;
   const log = failedRun(lines, platform.clock.wallMs() * 1_000);
   for (const line of await explanationLines(serviceOf(app.name, chosen[0]!), log, platform)) caller.say(line);
+}
+
+/** A line as `serf app logs` shows it, without colors. */
+export function plainText(text: string): string {
+  return readableOutput(new TextEncoder().encode(text), []).replaceAll("\t", "  ");
+}
+
+export function isExcluded(text: string, exclude: readonly string[]): boolean {
+  const hasOne = (each: string) => exclude.some((part) => each.includes(part));
+  return hasOne(text) || /\p{Cc}/u.test(text) && hasOne(plainText(text));
 }
 
 async function readJournal(
@@ -55,27 +80,63 @@ async function readJournal(
   count: number,
   platform: Pick<Platform, "runScript">,
 ): Promise<LogLine[]> {
-  const byUnit = new Map(processes.map((process) => [`${serviceOf(app, process)}.service`, process]));
-  // Unlike --unit, this field leaves out what systemd says about the unit. No process can forge it.
-  const matches = Array.from(byUnit.keys(), (unit) => `_SYSTEMD_UNIT=${unit}`).join(" ");
-  const lines = Math.min(Math.max(Math.trunc(count), 1), LINES_MAX);
-  const options = `--quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT --lines=${lines}`;
-  const output = await outputOf(`journalctl ${options} ${matches}`, platform);
-  return output.split("\n").flatMap((line) => {
-    // Warnings of journalctl are no JSON.
-    const entry = attempt(() => JSON.parse(line) as Record<string, unknown>);
-    const process = byUnit.get(String(entry?.["_SYSTEMD_UNIT"]));
-    if (entry === undefined || process === undefined) return [];
-    return { atUs: Number(entry["__REALTIME_TIMESTAMP"]), process, text: messageText(entry["MESSAGE"]) };
-  });
+  const output = await outputOf(journalCommand(app, processes, `--lines=${boundedCount(count)}`), platform);
+  return output.split("\n").flatMap((entry) => lineOf(entry, app, processes) ?? []).map(shortened);
 }
 
-/** journalctl writes a message with control characters, such as those of colours, as a list of bytes. */
-function messageText(message: unknown): string {
+/** Reads the journal backwards until it has enough lines. `isCut` is true if the time has run out before. */
+async function searchJournal(
+  app: string,
+  processes: readonly string[],
+  { exclude, count }: Of<typeof SEARCH>,
+  { runScript, clock }: Pick<Platform, "runScript" | "clock">,
+): Promise<{ lines: LogLine[]; isCut: boolean }> {
+  const [wanted, endMs] = [boundedCount(count), clock.nowMs() + SEARCH_MS];
+  const [decoder, abort] = [new TextDecoder(), new AbortController()];
+  const found: LogLine[] = [];
+  let rest = "";
+  const onOutput = (chunk: Uint8Array) => {
+    if (abort.signal.aborted) return;
+    const entries = (rest + decoder.decode(chunk, { stream: true })).split("\n");
+    rest = entries.pop()!;
+    const lines = entries.flatMap((entry) => lineOf(entry, app, processes) ?? []);
+    found.push(...lines.filter(({ text }) => !isExcluded(text, exclude)).map(shortened));
+    if (found.length >= wanted || clock.nowMs() > endMs) abort.abort();
+  };
+  const options = { env: {}, input: NO_BYTES, onOutput, abort: abort.signal };
+  const { failure } = await runScript(`exec ${journalCommand(app, processes, "--reverse")}`, options);
+  if (failure !== undefined && !abort.signal.aborted) throw new AppError(`journalctl has failed: ${failure}`);
+  return { lines: found.slice(0, wanted).reverse(), isCut: abort.signal.aborted && found.length < wanted };
+}
+
+function boundedCount(count: number): number {
+  return Math.min(Math.max(Math.trunc(count), 1), LINES_MAX);
+}
+
+function journalCommand(app: string, processes: readonly string[], option: string): string {
+  // Unlike --unit, this field leaves out what systemd says about the unit. No process can forge it.
+  const matches = processes.map((process) => `_SYSTEMD_UNIT=${serviceOf(app, process)}.service`).join(" ");
+  return `journalctl --quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT ${option} ${matches}`;
+}
+
+/** @returns undefined for a warning of journalctl, which is not JSON. */
+function lineOf(json: string, app: string, processes: readonly string[]): LogLine | undefined {
+  const entry = attempt(() => JSON.parse(json) as Record<string, unknown>);
+  const process = processes.find((each) => `${serviceOf(app, each)}.service` === entry?.["_SYSTEMD_UNIT"]);
+  if (entry === undefined || process === undefined) return undefined;
+  // journalctl writes a message with control characters, such as those of colors, as a list of bytes.
+  const message = entry["MESSAGE"];
   const text = Array.isArray(message)
     ? new TextDecoder().decode(Uint8Array.from(message))
     : String(message ?? "");
-  return text.length > LINE_LENGTH_MAX ? `${text.slice(0, LINE_LENGTH_MAX).toWellFormed()}...` : text;
+  return { atUs: Number(entry["__REALTIME_TIMESTAMP"]), process, text };
+}
+
+function shortened(line: LogLine): LogLine {
+  const { text } = line;
+  return text.length > LINE_LENGTH_MAX
+    ? { ...line, text: `${text.slice(0, LINE_LENGTH_MAX).toWellFormed()}...` }
+    : line;
 }
 
 function answerWith(processes: readonly string[], lines: readonly LogLine[]): LogsAnswer {

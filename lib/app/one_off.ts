@@ -1,6 +1,16 @@
 /** A command that `serf app run` starts by hand, in a unit of its own. */
-import { stateDirectory } from "./app.ts";
+import { stateDirectory, STEPS } from "./app.ts";
 import { asApplication } from "./units.ts";
+import { ENV_SCRIPT } from "./variables.ts";
+
+export const NEEDRESTART_DIRECTORY = "/etc/needrestart/conf.d";
+
+/** Many programs leave scratch files behind, so it warns only if the user has named the directory. */
+const WARN_OF_LOST_FILES = `case "$*" in */tmp*)
+  lost=$(grep -q '/systemd-private-[^ ]* /tmp ' /proc/self/mountinfo && find /tmp /var/tmp ! -type d 2>/dev/null | head -n 1)
+  test -z "$lost" || printf '%s %s\\n' "Warning: $lost is deleted now, because this command had its own /tmp and /var/tmp." \\
+    "Write to standard output or to $DATA_DIR instead" >&2
+esac`;
 
 /** @param id `*` for all of them. They take their drop-ins from `shop.run-.service.d`. */
 export function oneOffUnitName(app: string, id: string): string {
@@ -42,6 +52,22 @@ exec 9<"$version" && flock --shared 9 || exit
 export SHELL="$(command -v bash || echo /bin/sh)"
 test $# -gt 0 || set -- "$SHELL"
 trap : HUP INT QUIT TERM
-(. "$version/run/.env" && exec "$@" 9<&-)
-exit $?`;
+(. "$version/${ENV_SCRIPT}" && exec "$@" 9<&-)
+code=$?
+trap '' PIPE
+${WARN_OF_LOST_FILES}
+exit $code`;
+}
+
+/**
+ * needrestart restarts every service that uses an outdated library. That would kill a command or a step, and run the
+ * command a second time.
+ */
+export function needrestartFile(app: string): { readonly path: string; readonly text: string } {
+  return {
+    path: `${NEEDRESTART_DIRECTORY}/serf-app-${app}.conf`,
+    text: `# 'serf app add ${app}' overwrites this file. Restarting a one-off command would run it twice.
+$nrconf{override_rc}{qr(^${app}\\.(run-|(${STEPS.join("|")})\\@))} = 0;
+`,
+  };
 }

@@ -1,9 +1,23 @@
 /** The shell scripts that start and stop a process. They run as the application's user, and take the name of the process. */
-import { killedLink, stateDirectory } from "./app.ts";
+import { killedLink, stateDirectory, UNIT_DIRECTORY } from "./app.ts";
 
 /** The beginnings of the lines that the script `start` adds to the log of a process. */
 export const STARTED_MARK = "serf: starting ";
 export const EXITED_MARK = "serf: exited with code ";
+
+/** A unit's `KillSignal` can be any of these. The second group more often asks for a reload. */
+const STOP_SIGNALS = "TERM INT QUIT";
+const OTHER_SIGNALS = "HUP USR1 USR2";
+
+/**
+ * Sets `signal` to the number of the `KillSignal` of `unit`. Only D-Bus can tell that to a user other than root. A host
+ * may have none, and during a shutdown it may not answer, so the drop-ins of `systemctl edit` are the fallback.
+ */
+const FIND_SIGNAL = `signal=$(timeout 2 systemctl show --property=KillSignal --value "$unit") || {
+  signal=$(sed -n 's/^ *KillSignal *= *\\(SIG\\)\\{0,1\\}\\([A-Z0-9]*\\).*/\\2/p' "${UNIT_DIRECTORY}/$unit.d"/*.conf | tail -n 1)
+  for number in $(seq 31); do test "$(kill -l "$number")" != "$signal" || signal=$number; done
+}
+test "$signal" -gt 0 || signal=15`;
 
 export function processScripts(app: string): Record<string, string> {
   return { start: startScript(app), stop: stopScript(app), stopped: stoppedScript(app) };
@@ -26,11 +40,12 @@ fi
 # The journal is a socket, which no process can open as /dev/stdout. cat ends after the last process that writes.
 output=$RUNTIME_DIRECTORY/output
 if mkfifo -m 600 "$output"; then
-  (trap '' TERM; exec cat <"$output") &
+  (trap '' ${STOP_SIGNALS} ${OTHER_SIGNALS}; exec cat <"$output") &
   exec >"$output"
 fi
-# systemd sends SIGTERM to all processes when this one has ended. So this one waits for the others.
-trap 'while kill -0 "-$(cat "$started")"; do sleep 0.1; done; exit 0' TERM
+# systemd signals all processes when this one has ended. So this one waits for the others.
+trap 'while kill -0 "-$(cat "$started")"; do sleep 0.1; done; exit 0' ${STOP_SIGNALS}
+trap : ${OTHER_SIGNALS}
 exec 2>/dev/null
 setsid sh -c 'exec 2>&1; echo $$ >"$0" && exec sh "$1"' "$started" "$version/run/$1"
 code=$?
@@ -40,13 +55,15 @@ exit "$code"
 }
 
 /**
- * Stops a process without a port. If all its processes got SIGTERM, the children of a worker would lose their jobs. If
+ * Stops a process without a port. If all its processes got the signal, the children of a worker would lose their jobs. If
  * only the top one did, the children of a shell would never stop. So each gets the signal once its parent has ended. One
  * that reads a pipe gets it last, because the others may still write to it.
  */
 function stopScript(app: string): string {
   return `exec 2>/dev/null
-group=$(grep -m 1 "/${app}-$1.service$" /proc/$$/cgroup)
+unit=${app}-$1.service
+group=$(grep -m 1 "/$unit$" /proc/$$/cgroup)
+${FIND_SIGNAL}
 # Succeeds if the process runs, and sets parent.
 runs() {
   read -r stat <"/proc/$1/stat" || return
@@ -56,6 +73,12 @@ runs() {
 }
 has() { case "$1 " in *" $2 "*) ;; *) return 1 ;; esac; }
 all_run() { for pid; do runs "$pid" || return; done; }
+# bash always ignores SIGQUIT, and would keep the signal from its children.
+stop() {
+  ignored=$(sed -n 's/^SigIgn:.*\\(........\\)$/\\1/p' "/proc/$1/status")
+  kill -"$signal" "$1"
+  test $((0x0$ignored >> (signal - 1) & 1)) = 0 || kill "$1"
+}
 
 # The script start then takes the end of the process for a stop.
 kill "$MAINPID"
@@ -71,7 +94,7 @@ while :; do
     if test -p "/proc/$pid/fd/0"; then readers="$readers $pid"; else writers="$writers $pid"; fi
   done
   for pid in \${writers:-$readers}; do
-    has "$signalled" "$pid" || { kill "$pid"; signalled="$signalled $pid"; }
+    has "$signalled" "$pid" || { stop "$pid"; signalled="$signalled $pid"; }
   done
   # A search of /proc is expensive, so the next one waits until a process has ended.
   while all_run $members; do sleep 0.1; done

@@ -2,7 +2,7 @@
 import { attempt } from "../base/attempt.ts";
 import { encodeProcessLine, type ProcessFacts } from "../base/process_line.ts";
 import type { Platform } from "../platform/platform.ts";
-import { RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
+import { bootLink, RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
 import { outputOf } from "./shell.ts";
 
 /** The messages of systemd about a unit, by their ids in `sd-messages.h`. */
@@ -14,16 +14,20 @@ const KINDS = {
   "7ad2d189f7e94e70a38c781354912448": "succeeded",
   "d9b373ed55a64feb8242e02dbe79a49c": "failed",
   "5eb03494b6584870a536b337290809b3": "restarted",
+  "fe6faa94e7774663a0da52717891d8ef": "out-of-memory",
 } as const;
 /** A crash and its restart have up to seven messages. */
 const MESSAGES_MAX = 40;
 /** After this time, the end of the previous process no longer explains why a check fails. */
 const RECENT_END_MS = 60_000;
+/** The unit survives a kill for lack of memory. If the process ends this soon after one, that kill is the cause. */
+const OUT_OF_MEMORY_MS = 5_000;
 /** `serf app add` gives the agent the check first, and starts the process within this time. */
 const SETUP_MS = 10_000;
 /** A shell exits with this number plus that of the signal which has ended its command. */
 const SIGNAL_BASE = 128;
 const SIGKILL = 9;
+const KILLED_FOR_MEMORY = "was killed for lack of memory";
 
 /** The fields of an entry in the journal. */
 export type Message = Readonly<Record<string, unknown>>;
@@ -104,7 +108,7 @@ async function readRecords(service: string, platform: Pick<Platform, "runScript"
     messages: output.split("\n").map((line) => attempt(() => JSON.parse(line) as Message) ?? {}),
     startedAtMs,
     writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
-    isDisabled: modifiedAtMs(`${UNIT_DIRECTORY}/multi-user.target.wants/${service}.service`) === undefined,
+    isDisabled: modifiedAtMs(bootLink(service)) === undefined,
   };
 }
 
@@ -116,23 +120,42 @@ function courseOf(messages: readonly Message[]): Course {
   let course: Course = {};
   // systemd 252 also logs its own restarts as a stop and a start.
   let isRestarting = false;
+  let outOfMemoryAtMs = -Infinity;
+  /** The end of the run before the present one. */
+  let earlierEnd: End | undefined;
   for (const message of messages) {
     const kind = KINDS[String(message["MESSAGE_ID"]) as keyof typeof KINDS];
     const atMs = Number(message["__REALTIME_TIMESTAMP"]) / 1_000;
-    if (kind === "restarted") {
+    if (kind === "out-of-memory") outOfMemoryAtMs = atMs;
+    else if (kind === "restarted") {
       course.restarts = Number(message["N_RESTARTS"]) || 0;
       isRestarting = true;
     } else if (kind === "started") {
       if (!isRestarting) course = {};
       isRestarting = false;
+      [outOfMemoryAtMs, earlierEnd] = [-Infinity, course.end];
     } else if (kind === "stopped") {
       if (!isRestarting) course = { stoppedAtMs: atMs };
     } else if (course.stoppedAtMs === undefined) {
       const end = endOf(kind, message);
       if (end !== undefined) course.end = { ...end, atMs };
     }
+    // systemd can log the two in either order.
+    if (
+      course.end !== undefined && course.end !== earlierEnd &&
+      Math.abs(course.end.atMs - outOfMemoryAtMs) < OUT_OF_MEMORY_MS
+    ) {
+      course.end = causedByMemory(course.end);
+    }
   }
   return course;
+}
+
+/** A parent such as npm exits with a code of its own after its child was killed. */
+function causedByMemory(end: End): End {
+  if (end.state === "out-of-memory") return end;
+  const text = end.state === "killed" ? KILLED_FOR_MEMORY : `${end.text} after a child ${KILLED_FOR_MEMORY}`;
+  return { ...end, state: "out-of-memory", text };
 }
 
 function endOf(kind: string | undefined, message: Message): Omit<End, "atMs"> | undefined {
@@ -149,7 +172,7 @@ function endOf(kind: string | undefined, message: Message): Omit<End, "atMs"> | 
 
 /** @returns undefined if the message before it has told more. */
 function failedUnitEnd(result: string): Omit<End, "atMs"> | undefined {
-  if (result === "oom-kill") return { state: "out-of-memory", text: "was killed for lack of memory" };
+  if (result === "oom-kill") return { state: "out-of-memory", text: KILLED_FOR_MEMORY };
   if (["exit-code", "signal", "core-dump"].includes(result)) return undefined;
   return { state: "exited", text: `failed with systemd's result '${result}'` };
 }

@@ -74,6 +74,8 @@ restart() {
   # In the usual order, it would wait for an agent that stops, and that agent for its handler.
   systemctl restart --job-mode=ignore-dependencies "${app}-$1" || return
   echo "${restartNotice(`${app}-$1`)}"
+  systemctl is-enabled --quiet "${app}-$1" ||
+    echo "$1 is disabled, but was started. To remove it, repeat 'serf app add' without it"
   test "$(readlink "${
     killedLink(root, "$1")
   }")" = "$killed" || echo "$1 has not stopped in time, and was killed"

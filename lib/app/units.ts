@@ -113,6 +113,8 @@ SyslogIdentifier=${serviceOf(app, name)}
 RuntimeDirectory=${RUNTIME_PARENT}/${serviceOf(app, name)}
 Restart=always
 RestartSec=2
+# If the kernel kills one child for lack of memory, its parent can replace it.
+OOMPolicy=continue
 ${[...asApplication(app), ...settingsByPort(app, process)].join("\n")}
 
 [Install]

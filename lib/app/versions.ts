@@ -7,6 +7,7 @@
  * versions/7/app           the content of the archive
  * versions/7/run/NAME      a script for each line of the Procfile
  * versions/7/run/.env      enters app, and exports the variables of .env
+ * versions/7/env           .env as it was sent, for `serf app env`
  * versions/7/label         the payload of its last deployment
  * versions/7/record.json   exists once the build has succeeded
  * ```
@@ -44,6 +45,11 @@ export class Versions {
     return this.#built().find((version) => version.path === path);
   }
 
+  /** The versions on the disk that have run on this host. */
+  get used(): Version[] {
+    return this.#built().filter(({ lastUse }) => lastUse > 0);
+  }
+
   find(digest: string): Version | undefined {
     return this.#built().find((version) => version.digest === digest);
   }
@@ -56,7 +62,7 @@ export class Versions {
   /** The paths of all but three: the running version, the one that is prepared now, and the last other one that has run. */
   surplus(prepared: string): string[] {
     const kept = [this.#runningPath(), prepared];
-    const [last] = this.#built().filter(({ path, lastUse }) => lastUse > 0 && !kept.includes(path))
+    const [last] = this.used.filter(({ path }) => !kept.includes(path))
       .sort((a, b) => b.lastUse - a.lastUse);
     return this.#paths().filter((path) => !kept.includes(path) && path !== last?.path);
   }

@@ -40,7 +40,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   library: [...ENGINE, ...AGENT, "rpc"],
   testing: [...CORE, ...AGENT, "library"],
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
-  app: ["base", "access"],
+  app: ["base", "access", "support"],
   cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon", "app"],
   ui: ["base", "health", "files", "deploy", "http"],
 };

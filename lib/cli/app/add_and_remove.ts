@@ -12,6 +12,7 @@ import {
 import {
   addApp,
   agentUnitsOf,
+  disabledServices,
   filesOf,
   findAgentService,
   ownUnits,
@@ -19,6 +20,7 @@ import {
   removeApp,
   servicesLostBy,
 } from "../../app/install.ts";
+import { idleProcesses } from "../../app/running_version.ts";
 import type { AgentService } from "../../app/units.ts";
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
@@ -57,9 +59,9 @@ export async function add(context: Context, name: string, processes: readonly st
     refuseOpenAgent(report);
     const agent = await findAgentService(agentUnit(report.cluster), platform);
     await orFail(`Error adding ${name}`, prepareAgent(client, app, agent, report, platform));
-    const stopped = servicesLostBy(app, platform);
+    const [stopped, enabled] = [servicesLostBy(app, platform), disabledServices(app, platform)];
     await orFail(`Error adding ${name}`, addApp(app, agent, platform));
-    platform.ui.out(addedText(app, stopped));
+    platform.ui.out(addedText(app, { stopped, enabled, idle: await idleProcesses(app, platform) }));
   }, connectToStartingAgent);
 }
 
@@ -114,13 +116,23 @@ async function awaitDeployments(
   do await sleep(clock, ROLLOUT_POLL_MS); while (await isDeploying());
 }
 
-function addedText({ name, processes }: App, stopped: readonly string[]): string {
+/** `stopped` and `enabled` are services. `idle` are the processes that the running version lacks. */
+function addedText(
+  { name, processes }: App,
+  { stopped, enabled, idle }: Record<"stopped" | "enabled" | "idle", readonly string[]>,
+): string {
   const services = listNames(processes.map((process) => serviceOf(name, process.name)));
   return [
     ...stopped.length === 0
       ? []
       : [`Stopped and removed ${listNames(stopped)}, which this command does not name.`],
+    ...enabled.map((service) =>
+      `Enabled and started ${service}, which was disabled. To remove it, leave it out of this command.`
+    ),
     `This host runs ${services} as the user ${userOf(name)}, with the data in ${stateDirectory(name)}/data.`,
+    ...idle.map((process) =>
+      `The running version's Procfile has no ${process}, so ${serviceOf(name, process)} does nothing yet.`
+    ),
     `To deploy: serf rollout -retain -auto-rollback -file=app.tar.gz ${name} VERSION\n`,
   ].join("\n");
 }

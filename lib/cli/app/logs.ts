@@ -1,13 +1,20 @@
 /** `serf app logs`, which asks all members with a query. */
 import { logsQueryOf, parseAppName } from "../../app/app.ts";
-import { LINES_MAX, type LogLine, LOGS_ANSWER, type LogsAnswer } from "../../app/journal.ts";
+import {
+  isExcluded,
+  LINES_MAX,
+  type LogLine,
+  LOGS_ANSWER,
+  type LogsAnswer,
+  type LogsRequest,
+  plainText,
+} from "../../app/journal.ts";
 import { attempt } from "../../base/attempt.ts";
 import { printableLine } from "../../base/printable.ts";
 import { readStored } from "../../base/schema.ts";
 import { listNames } from "../../health/text.ts";
 import type { QueryRecord } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
-import { readableOutput } from "../../support/last_line.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { withClient } from "../rpc_options.ts";
 
@@ -21,10 +28,12 @@ class Answers {
   /** They do not have the application. */
   readonly #declined = new Set<string>();
   readonly #failures = new Map<string, string>();
+  readonly #search: LogsRequest["search"];
 
   /** @param named they count as asked, even if they do not exist. */
-  constructor(named: readonly string[]) {
+  constructor(named: readonly string[], search: LogsRequest["search"]) {
     this.#asked = new Set(named);
+    this.#search = search;
   }
 
   onRecord({ type, from, payload, names = [], lost = new Map() }: QueryRecord): void {
@@ -34,7 +43,19 @@ class Answers {
     if (type !== "response") return;
     const answer = readStored(LOGS_ANSWER, attempt(() => JSON.parse(new TextDecoder().decode(payload))));
     if (answer === undefined) this.#failures.set(from, "its response is not a log");
-    else this.byMember.set(from, answer);
+    else this.byMember.set(from, this.#filtered(answer));
+  }
+
+  /** A host before version 1.8.0 excludes nothing, and sends as many lines as it can. */
+  #filtered(answer: LogsAnswer): LogsAnswer {
+    if (this.#search === undefined) return answer;
+    const { exclude, count } = this.#search;
+    const lines = answer.lines.filter(({ text }) => !isExcluded(text, exclude));
+    return {
+      ...answer,
+      lines,
+      isCut: lines.length < count && (answer.isCut || answer.lines.length >= LINES_MAX),
+    };
   }
 
   /** One sentence for each kind of gap in the log. */
@@ -46,7 +67,9 @@ class Answers {
       ...silent.length === 0 ? [] : [`No response from ${listNames(silent)}`],
       ...Array.from(this.#failures, ([name, why]) => `No log from ${name}: ${why}`),
       ...[...this.byMember].filter(([, { isCut }]) => isCut).map(([name, { lines }]) =>
-        `Only the last ${lines.length} lines of ${name} fit into its response. Use journalctl there`
+        this.#search === undefined
+          ? `Only the last ${lines.length} lines of ${name} fit into its response. Use journalctl there`
+          : `Older lines of ${name} may be missing, because it has sent only a part of its log. Use journalctl there`
       ),
     ];
   }
@@ -62,8 +85,15 @@ export async function logs(
   const count = flags.int("n") ?? DEFAULT_LINES;
   if (count < 1 || count > LINES_MAX) throw new CommandFailure(`-n must be from 1 to ${LINES_MAX}`);
   const nodes = flags.list("node") ?? [];
+  const exclude = flags.list("exclude") ?? [];
+  if (exclude.includes("")) {
+    throw new CommandFailure("-exclude needs a text. An empty one would hide every line");
+  }
+  const request = exclude.length === 0
+    ? { process, count }
+    : { process, count: LINES_MAX, search: { exclude, count } };
   return await withClient(context, async (client) => {
-    const answers = await ask(client, name, JSON.stringify({ process, count }), nodes);
+    const answers = await ask(client, name, request, nodes);
     ui.out(mergedText(answers.byMember, count));
     for (const warning of answers.warnings) ui.err(`${printableLine(warning)}\n`);
     const processes = new Set([...answers.byMember.values()].flatMap(({ processes }) => processes));
@@ -79,19 +109,19 @@ export async function logs(
 async function ask(
   client: RpcClient,
   name: string,
-  request: string,
+  request: Omit<LogsRequest, "isExplanation">,
   nodes: readonly string[],
 ): Promise<Answers> {
   const query = {
     name,
-    payload: new TextEncoder().encode(request),
+    payload: new TextEncoder().encode(JSON.stringify(request)),
     filterNodes: nodes,
     filterTags: new Map(),
     requestAck: false,
     relayFactor: 0,
     progress: true,
   };
-  const answers = new Answers(nodes);
+  const answers = new Answers(nodes, request.search);
   const { promise: done, resolve } = Promise.withResolvers<void>();
   const onRecord = (record: QueryRecord) => {
     answers.onRecord(record);
@@ -108,16 +138,11 @@ function mergedText(byMember: ReadonlyMap<string, LogsAnswer>, count: number): s
     .sort((a, b) => a.atUs - b.atUs).slice(-count);
   const width = Math.max(0, ...lines.map(({ source }) => source.length));
   return lines.map((line) =>
-    `${printableLine(`${timeText(line)}  ${line.source.padEnd(width)}  ${plainText(line)}`)}\n`
+    `${printableLine(`${timeText(line)}  ${line.source.padEnd(width)}  ${plainText(line.text)}`)}\n`
   )
     .join("");
 }
 
 function timeText({ atUs }: LogLine): string {
   return attempt(() => new Date(atUs / 1_000).toISOString()) ?? "?";
-}
-
-/** Without colours. */
-function plainText({ text }: LogLine): string {
-  return readableOutput(new TextEncoder().encode(text), []).replaceAll("\t", "  ");
 }

@@ -316,7 +316,7 @@ testHost("a note names the lines of .env whose text may be meant as a variable",
   const notesOn = async (env, edit) =>
     (await host.deploy(await host.pack("v1", { env, procfile: "web: x\nworker: x", edit }))).slice(
       "installed v1".length,
-    );
+    ).replace(/^\. Dropped from \.env: [\w, ]+/, "");
   equal(await notesOn("A='$B'\nB=pa$$word\nC=\"$HOME\" # $A\n#D=$A"), "\n");
   equal(
     await notesOn('SITE="a\nb"\nSENDER="${SITE}"\nPATH=bin:$PATH\nDB=$DATA_DIR/db'),
@@ -339,4 +339,32 @@ testHost("a version stays while a command has a lock on it", async (host) => {
   await directory.unlock();
   await host.deploy(await host.pack("v5"));
   deepEqual(await host.unpacked(), ["v3", "v4", "v5"]);
+});
+
+testHost("a line of the Procfile that this host does not run is noted once", async (host) => {
+  const procfile = `${RECORDED}clock: true\n`;
+  const v1 = await host.pack("v1");
+  equal(await host.deploy(v1), "installed v1\n");
+  const v2 = await host.pack("v2", { procfile });
+  match(await host.deploy(v2), /^installed v2\. New in the Procfile, but not run here .*: clock\n$/);
+  equal(await host.deploy(v2), "installed v2\n");
+  equal(await host.deploy(v1, "rollback"), "installed v1\n");
+  equal(await host.deploy(await host.pack("v3", { procfile })), "installed v3\n");
+  match(await host.deploy(await host.pack("v4", { procfile: `${procfile}mail: true` })), /\): mail\n$/);
+});
+
+testHost("a deployment names the variables that it drops, but not their values", async (host) => {
+  const v1 = await host.pack("v1", { env: "A=s3cret\nPORT=1\nB='s3cret\ncommand export X=\"1\"'\nC=3" });
+  await host.deploy(v1);
+  equal(
+    await host.deploy(await host.pack("v2", { env: "C=4\nD=5" })),
+    "installed v2. Dropped from .env: A, B\n",
+  );
+  match(await host.deploy(v1, "rollback"), /^installed v1\. Dropped from \.env: D\. PORT /);
+  equal(await host.sh("head -n 2 current/env"), "A=s3cret\nPORT=1");
+
+  await host.deploy(await host.pack("v3", { env: [..."ABCDEFG"].map((name) => `${name}=1\n`).join("") }));
+  const v4 = await host.pack("v4", { env: "" });
+  match((await host.call(prepare, v4)).output, /^This version drops from \.env: A, B, C, D, E, F, G$/m);
+  equal(await host.deploy(v4), "installed v4. Dropped from .env: A, B, C, D, E and 2 more\n");
 });

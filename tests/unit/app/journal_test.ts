@@ -23,18 +23,20 @@ Deno.test("explain shows one run of the present version: the one that has failed
   deepEqual(explained([]), []);
 });
 
-async function serve(request, messages) {
+async function serve(request, messages, clock = { nowMs: () => 0 }) {
   const entries = messages.map((MESSAGE, index) =>
     JSON.stringify({ MESSAGE, _SYSTEMD_UNIT: "shop-web.service", __REALTIME_TIMESTAMP: `${index}` })
   );
   const result = { command: "", response: "" };
   const runScript = (command, { onOutput }) => {
     result.command = command;
-    onOutput(new TextEncoder().encode(["A journal file is damaged", ...entries].join("\n")));
+    const ordered = command.includes("--reverse") ? entries.toReversed() : entries;
+    const bytes = new TextEncoder().encode(["A journal file is damaged", ...ordered, ""].join("\n"));
+    for (let at = 0; at < bytes.length; at += 101) onOutput(bytes.subarray(at, at + 101));
     return Promise.resolve({});
   };
   const caller = { request: () => Promise.resolve(request), say: (line) => result.response += line };
-  await serveLogs(parseApp("shop", ["web=80", "worker"]), caller, { runScript });
+  await serveLogs(parseApp("shop", ["web=80", "worker"]), caller, { runScript, clock });
   return result;
 }
 
@@ -54,4 +56,30 @@ Deno.test("the newest lines fit into the response to a query", async () => {
   ok(isCut && lines.length > 200 && new TextEncoder().encode(response).length < 60 * 1024);
   equal(lines.at(-2).text, `${"x".repeat(4_000)}...`);
   deepEqual(lines.at(-1), { atUs: 501, process: "web", text: "\x1bA" });
+});
+
+Deno.test("excluded lines do not count, and their text reaches no shell", async () => {
+  const colored = [...new TextEncoder().encode("GET \x1b[32m/health")];
+  const messages = [
+    "first",
+    "s\u00e9cond",
+    "third",
+    ...Array(2_000).fill("GET /health"),
+    colored,
+    "a.c",
+    "$(x) '",
+  ];
+  const request = {
+    process: "web",
+    count: 1_000,
+    search: { exclude: ["GET /health", "$(x) '", "a.c", "th.rd"], count: 2 },
+  };
+  const { command, response } = await serve(request, messages);
+  const { lines, isCut } = JSON.parse(response);
+  deepEqual([lines.map(({ text }) => text), isCut], [["s\u00e9cond", "third"], false]);
+  ok(!/health|\$/.test(command), command);
+
+  let nowMs = 0;
+  const late = await serve(request, messages, { nowMs: () => nowMs += 100 });
+  deepEqual(JSON.parse(late.response), { processes: ["web", "worker"], lines: [], isCut: true });
 });

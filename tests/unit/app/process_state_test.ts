@@ -41,6 +41,29 @@ Deno.test("the state of a process tells how it has ended, and how often it has r
   }
 });
 
+Deno.test("a unit that survives kills for lack of memory names one only if it has ended the process", () => {
+  const killed = { MESSAGE_ID: "fe6faa94e7774663a0da52717891d8ef" };
+  const stateAfter = (...entries) => told(entries).replace(/ at .*/, "");
+  const memory = "out-of-memory: was killed for lack of memory";
+  equal(stateAfter(killed, exited("137"), failed("exit-code")), memory);
+  equal(stateAfter(exited("137"), killed, failed("exit-code"), restarted("1"), STARTED), memory);
+  equal(
+    stateAfter(killed, exited("1")),
+    "out-of-memory: exited with code 1 after a child was killed for lack of memory",
+  );
+  equal(
+    stateAfter(killed, exited("137"), restarted("1"), STARTED, exited("3")),
+    "exited: exited with code 3",
+  );
+  equal(stateAfter(exited("3"), restarted("1"), STARTED, killed), "exited: exited with code 3");
+  equal(told([STARTED, killed], { startedAtMs: 100_000 }), `running: was started ${AT}, and runs`);
+  const messages = [{ ...killed, __REALTIME_TIMESTAMP: "1000000" }, {
+    ...exited("137"),
+    __REALTIME_TIMESTAMP: "90000000",
+  }];
+  equal(processFacts({ messages }, 91_000).state, "killed");
+});
+
 Deno.test("a stop or a start by somebody outdates the earlier ends of a process", () => {
   const crash = [exited("1"), failed("exit-code"), restarted("1"), STARTED];
   equal(told([...crash, STOPPING, exited("143"), SUCCEEDED, STOPPED]), `stopped: was stopped ${AT}`);

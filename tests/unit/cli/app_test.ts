@@ -138,3 +138,23 @@ Deno.test("serf app logs passes on -node and the process, and fails if nobody ha
   equal((await run(answering(), "logs", "shop")).out, "No host with the application shop has answered\n");
   equal((await run(answering(), "logs", "shop", "-n=1001")).out, "-n must be from 1 to 1000\n");
 });
+
+Deno.test("serf app logs -exclude also filters the answers of hosts that ignore it", async () => {
+  const agent = answering(
+    response(
+      "web1",
+      [[1, "web", "old"], [2, "web", "kept"], [5, "web", "last"], [6, "web", "GET /health"]],
+      true,
+    ),
+    response("web2", [[3, "web", "ping"], [4, "web", "GET /health"]], true),
+  );
+  const { out, err } = await run(agent, "logs", "-n=2", "-exclude=/health", "-exclude=ping", "shop");
+  deepEqual(out.match(/\w+$/gm), ["kept", "last"]);
+  match(err, /^Older lines of web2 may be missing.*\n$/);
+  deepEqual(JSON.parse(new TextDecoder().decode(agent.bodyOf("query").Payload)), {
+    process: "",
+    count: 1_000,
+    search: { exclude: ["/health", "ping"], count: 2 },
+  });
+  match((await run(answering(), "logs", "-exclude=", "shop")).out, /^-exclude needs a text/);
+});

@@ -1,0 +1,53 @@
+/** Lets root read the running version. The application's user does the reading, because it can plant links there. */
+import { Buffer } from "node:buffer";
+import type { Platform } from "../platform/platform.ts";
+import { type App, AppError, stateDirectory, userOf } from "./app.ts";
+import { TEXT_BYTES_MAX } from "./saved_text.ts";
+import { outputOf, quote } from "./shell.ts";
+import { ENV_SCRIPT, envFileWith, SENT_ENV, variablesIn } from "./variables.ts";
+
+type Host = Pick<Platform, "runScript">;
+
+export interface RunningEnv {
+  readonly bytes: Uint8Array;
+  /** False if the file was rebuilt from the variables, because the version does not have the original. */
+  readonly isAsSent: boolean;
+}
+
+/** The application can replace a file with a pipe that never ends. */
+const READ_S = 10;
+/** The script has some overhead for each variable, and for each quote in a value. */
+const SCRIPT_BYTES_MAX = 8 * TEXT_BYTES_MAX;
+
+/** The command line that runs a command as the application's user, without root's environment or terminal. */
+export function asUserOf(app: string, command: string): string {
+  const user = userOf(app);
+  return `setsid --wait setpriv --reuid=${user} --regid=${user} --clear-groups --reset-env --no-new-privs ${command}`;
+}
+
+/** The processes of this host that have no line in the running version's Procfile; none if no version runs. */
+export async function idleProcesses({ name, processes }: App, host: Host): Promise<string[]> {
+  const names = processes.map((process) => process.name);
+  const script = `for name in ${names.join(" ")}; do test -e "run/$name" || echo "$name"; done`;
+  const missing = (await inRunningVersion(name, script, host)).split("\n");
+  return names.filter((each) => missing.includes(each));
+}
+
+/** @throws {AppError} if no version runs. */
+export async function runningEnv(app: string, host: Host): Promise<RunningEnv> {
+  const script = `file=${SENT_ENV}; test -e $file || file=${ENV_SCRIPT}
+test -f $file && test -r $file && echo $file && head -c ${SCRIPT_BYTES_MAX} $file | base64`;
+  const [file, ...lines] = (await inRunningVersion(app, `${script} || true`, host)).split("\n");
+  if (file === "") {
+    throw new AppError(`${app} is not deployed on this host. Run the command on a host that has it`);
+  }
+  const bytes = Buffer.from(lines.join(""), "base64");
+  if (file === SENT_ENV) return { bytes, isAsSent: true };
+  return { bytes: Buffer.from(envFileWith(variablesIn(bytes.toString()))), isAsSent: false };
+}
+
+/** @returns the output of the script; "" if no version runs. */
+function inRunningVersion(app: string, script: string, host: Host): Promise<string> {
+  const whole = `cd ${stateDirectory(app)}/current 2>/dev/null || exit 0\n${script}`;
+  return outputOf(`timeout ${READ_S} ${asUserOf(app, `sh -c ${quote(whole)}`)}`, host);
+}

@@ -1,0 +1,54 @@
+/** What a host tells the user when it switches to a version. No note has the value of a variable. */
+import { attempt } from "../base/attempt.ts";
+import { ONE_OFF_COMMANDS, type Process } from "./app.ts";
+import { ENV_SCRIPT, variablesIn } from "./variables.ts";
+import type { Version, Versions } from "./versions.ts";
+
+const LISTED_MAX = 5;
+
+/** Call it before the switch. A host's result has room only for the first notes, so the most serious come first. */
+export function notesOnSwitch(version: Version, versions: Versions, processes: readonly Process[]): string[] {
+  const lines = linesOf(version);
+  const own = processes.map(({ name }) => name);
+  const dropped = droppedVariables(version, versions);
+  // Hosts may run different processes on purpose, so each line is noted only once.
+  const known = new Set([...own, ...ONE_OFF_COMMANDS, ...versions.used.flatMap(linesOf)]);
+  const added = lines.filter((name) => !known.has(name));
+  return [
+    ...dropped.length === 0 ? [] : [`Dropped from .env: ${shortList(dropped)}`],
+    ...own.filter((name) => !lines.includes(name)).map((name) =>
+      `The Procfile has no ${name}, so that service does nothing`
+    ),
+    ...added.length === 0
+      ? []
+      : [`New in the Procfile, but not run here (see 'serf app add'): ${shortList(added)}`],
+    ...version.notes,
+  ];
+}
+
+/** The line for the log of a deployment that has the names for which the note has no room. */
+export function linesOnDroppedVariables(version: Version, versions: Versions): string[] {
+  const dropped = droppedVariables(version, versions);
+  return dropped.length > LISTED_MAX ? [`This version drops from .env: ${dropped.join(", ")}`] : [];
+}
+
+function droppedVariables(version: Version, { running }: Versions): string[] {
+  const kept = variablesOf(version);
+  return [...variablesOf(running)].filter((name) => !kept.has(name));
+}
+
+function shortList(names: readonly string[]): string {
+  const rest = names.length - LISTED_MAX;
+  return names.slice(0, LISTED_MAX).join(", ") + (rest > 0 ? ` and ${rest} more` : "");
+}
+
+/** The names in the Procfile. */
+function linesOf({ path }: Version): string[] {
+  const names = attempt(() => Array.from(Deno.readDirSync(`${path}/run`), ({ name }) => name)) ?? [];
+  return names.filter((name) => !name.startsWith(".")).sort();
+}
+
+function variablesOf(version: Version | undefined): Set<string> {
+  const script = version && attempt(() => Deno.readTextFileSync(`${version.path}/${ENV_SCRIPT}`));
+  return new Set(variablesIn(script ?? "").keys());
+}

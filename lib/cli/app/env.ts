@@ -1,0 +1,41 @@
+/** `serf app env`. It has no remote form, so it shows only what root on this host can read anyway. */
+import { parseAppName } from "../../app/app.ts";
+import { agentUnitsOf } from "../../app/install.ts";
+import { runningEnv } from "../../app/running_version.ts";
+import { errorText } from "../../base/error_text.ts";
+import { printableText } from "../../base/printable.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { type CommandContext, CommandFailure } from "../command.ts";
+import { requireRootAndSystemd } from "./host_rights.ts";
+
+/** The output is meant to be saved as a file, so all messages go to standard error. */
+export async function env({ platform }: CommandContext<Platform>, name: string): Promise<number> {
+  const { ui } = platform;
+  try {
+    const app = parseAppName(name);
+    requireRootAndSystemd(platform, "read the environment variables of an application");
+    agentUnitsOf(app, platform);
+    const { bytes, isAsSent } = await runningEnv(app, platform);
+    if (bytes.length === 0) ui.err("Note: the running version has no environment variables\n");
+    else if (!isAsSent) {
+      ui.err(
+        "Note: an earlier Serf installed this version. The file has the same variables, but not the comments\n",
+      );
+    }
+    if (ui.isTerminal) ui.out(printableText(new TextDecoder().decode(bytes).replaceAll("\r\n", "\n")));
+    else await writeAll(bytes);
+    return 0;
+  } catch (error) {
+    ui.err(`${errorText(error)}\n`);
+    return 1;
+  }
+}
+
+/** The file need not be UTF-8, so it cannot pass through a string. */
+async function writeAll(bytes: Uint8Array): Promise<void> {
+  try {
+    for (let at = 0; at < bytes.length;) at += await Deno.stdout.write(bytes.subarray(at));
+  } catch (cause) {
+    throw new CommandFailure(`Error writing the file, which is incomplete: ${errorText(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Connects the standard streams of `serf app run` to its command.
+ *
+ * Opening `/dev/stdout` reopens the underlying file or pipe, which the application's user may not do if that belongs to
+ * root. So the command gets pipes that it may open, and this process copies the data. The application must also never
+ * get root's terminal, with which it could read what root types later.
+ */
+import { attempt } from "../../base/attempt.ts";
+import { errorText } from "../../base/error_text.ts";
+
+export interface Started {
+  readonly child: Deno.ChildProcess;
+  /** Call it once the command's unit has ended. @returns why data was lost; undefined if none was. */
+  finish(): Promise<string | undefined>;
+}
+
+const READABLE_BY_ALL = 0o004;
+const INPUT_PATH = /\/dev\/stdin|\/fd\/0/;
+const CHUNK_BYTES = 64 * 1024;
+
+/**
+ * Runs as root, and then becomes `systemd-run`. Only a process that can already reach an anonymous pipe can reopen it, so
+ * the wider mode gives nothing away. The input pipe is the caller's own: copying it would swallow what the command does
+ * not read.
+ */
+const OPEN_PIPES = `allow() { case $(readlink /proc/$$/fd/$1) in pipe:*) chmod "$2" /proc/$$/fd/$1 ;; esac; }
+allow 0 o+r; allow 1 o+w; allow 2 o+w
+exec systemd-run "$@"`;
+
+export function hasTerminal(): boolean {
+  return [Deno.stdin, Deno.stdout, Deno.stderr].every((stream) => stream.isTerminal());
+}
+
+/**
+ * @param args those of `systemd-run`, which makes a terminal of its own if {@linkcode hasTerminal} is true.
+ * @param command the user's part of them.
+ */
+export function startUnit(args: readonly string[], command: readonly string[]): Started {
+  const env = { SYSTEMD_ADJUST_TERMINAL_TITLE: "0", SYSTEMD_TINT_BACKGROUND: "0" };
+  if (hasTerminal()) {
+    const child = new Deno.Command("systemd-run", { args: [...args], env }).spawn();
+    return { child, finish: () => Promise.resolve(undefined) };
+  }
+  const [input, output, errors] = [0, 1, 2].map((fd) => attempt(() => Deno.statSync(`/proc/self/fd/${fd}`)));
+  // A command cannot seek in a copy, so it gets one only if it says that it will reopen its input.
+  const needsCopy = input?.isFile === true && (input.mode! & READABLE_BY_ALL) === 0 &&
+    command.some((word) => INPUT_PATH.test(word));
+  // One pipe for both keeps the order of the lines under `2>&1`.
+  const isMerged = output !== undefined && output.dev === errors?.dev && output.ino === errors.ino;
+  const child = new Deno.Command("/bin/sh", {
+    args: ["-c", `${isMerged ? "exec 2>&1\n" : ""}${OPEN_PIPES}`, "serf", ...args],
+    env,
+    stdin: Deno.stdin.isTerminal() ? "null" : needsCopy ? "piped" : "inherit",
+    stdout: "piped",
+    stderr: isMerged ? "null" : "piped",
+  }).spawn();
+  const endInput = needsCopy ? feedFile(child) : undefined;
+  const copies = [copy(child.stdout, Deno.stdout), ...isMerged ? [] : [copy(child.stderr, Deno.stderr)]];
+  const finish = async () =>
+    (await Promise.all([endInput?.(), ...copies])).find((fault) => fault !== undefined);
+  return { child, finish };
+}
+
+/** If the reader has gone, the pipe closes, and the command gets SIGPIPE as usual. */
+function copy(from: ReadableStream<Uint8Array>, to: typeof Deno.stdout): Promise<string | undefined> {
+  return from.pipeTo(to.writable, { preventClose: true, preventAbort: true }).then(
+    () => undefined,
+    (error) =>
+      error instanceof Deno.errors.BrokenPipe ? undefined : `Error writing the output: ${errorText(error)}`,
+  );
+}
+
+/**
+ * Copies the file on standard input to the command, without moving the caller's position in it.
+ * @returns a function that ends the copy, and advances that position by what the command has read. A shell loop that
+ * reads the same file then continues at the right place.
+ */
+function feedFile(child: Deno.ChildProcess): () => Promise<string | undefined> {
+  // This fails only if the child has already exited.
+  const unread = attempt(() => Deno.openSync(`/proc/${child.pid}/fd/0`));
+  const writer = child.stdin.getWriter();
+  let [sentBytes, isOver] = [0, unread === undefined];
+  const send = async () => {
+    using file = await Deno.open("/proc/self/fd/0");
+    await file.seek(positionOfInput(), Deno.SeekMode.Start);
+    const buffer = new Uint8Array(CHUNK_BYTES);
+    while (!isOver) {
+      const length = await file.read(buffer);
+      if (length === null) return;
+      await writer.write(buffer.slice(0, length));
+      sentBytes += length;
+    }
+  };
+  const sent = send().then(() => undefined, (error) => `Error reading the input: ${errorText(error)}`)
+    .finally(() => writer.close().catch(() => {}));
+  return async () => {
+    isOver = true;
+    let unreadBytes = 0;
+    for await (const chunk of unread?.readable ?? []) unreadBytes += chunk.length;
+    const fault = await sent;
+    // Deno cannot seek in its standard input.
+    const args = ["bs=1", `skip=${Math.max(0, sentBytes - unreadBytes)}`, "count=0"];
+    await new Deno.Command("dd", { args, stdin: "inherit" }).output();
+    return fault;
+  };
+}
+
+function positionOfInput(): number {
+  return Number(/^pos:\s*(\d+)$/m.exec(Deno.readTextFileSync("/proc/self/fdinfo/0"))![1]);
+}
