@@ -15,6 +15,7 @@ import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
 import {
   leftOutBy,
+  leftOutOfRetention,
   missingFilesText,
   otherFilesWarning,
   type PayloadFiles,
@@ -102,7 +103,14 @@ export class KeepFilesResolver {
     return {
       candidates: await this.#candidates(fleet, settings.name, members.targets),
       own: payloadFilesOf(history, earlier, settings.version, settings.namedFiles),
-      leftOutBy: (base) => leftOutBy(history, earlier, base),
+      leftOutBy: (
+        base,
+      ) => [
+        ...new Set([
+          ...leftOutBy(history, earlier, base),
+          ...settings.retain ? leftOutOfRetention(history, base) : [],
+        ]),
+      ],
       changeUndoneBy: (base) => unfinishedChange(history, earlier, base, settings.namedFiles),
     };
   }

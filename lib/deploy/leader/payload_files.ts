@@ -9,6 +9,7 @@ import type { Base } from "../files/command_upload.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
 import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
+import { leftOutTest } from "../rollback/left_out.ts";
 
 /** What the earlier releases of a payload mean for a command with `-keep-files`. */
 export interface PayloadFiles {
@@ -62,6 +63,11 @@ export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelea
   return isSelective
     ? history.absent.filter((member) => !targets.includes(member) && wasDeployedTo(member))
     : [];
+}
+
+/** The absent hosts that a release of this base has left out, and that would catch up with its files after `-retain`. */
+export function leftOutOfRetention(history: ClusterHistory, base: Base): string[] {
+  return history.away.filter(leftOutTest(history, base));
 }
 
 /** A change of files that hosts have begun, but that is not part of the base. */

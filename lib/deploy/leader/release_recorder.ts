@@ -28,7 +28,7 @@ import {
 } from "../peers/calls.ts";
 import { peersOf } from "../peers/cluster.ts";
 import { askTwice } from "../peers/peer_calls.ts";
-import { isRunning, releasesOf } from "../rollback/history.ts";
+import { isRunning, lastRunOf, releasesOf } from "../rollback/history.ts";
 import type { Fleet } from "./fleet.ts";
 import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -44,12 +44,22 @@ export async function isRelease(
   settings: Settings,
   members: SelectedMembers,
 ): Promise<boolean> {
-  // A host that could not catch up with the retained version still works with an older one, which -auto-rollback must restore.
-  const hasOther = (member: string) =>
-    (fleet.facts.get(member)!.current ?? settings.version) !== settings.version;
-  return settings.autoRollback && members.targets.some(hasOther) ||
-    await changesTarget(leader, fleet, settings, members.targets) ||
-    await bringsFirstFiles(leader, fleet, settings, members);
+  return await changesTarget(leader, fleet, settings, members.targets) ||
+    await bringsFirstFiles(leader, fleet, settings, members) ||
+    settings.autoRollback && await replacesWorkingVersion(leader, fleet, settings, members);
+}
+
+/** A host that could not catch up with the retained value still runs an older version, which a rollback must restore. */
+async function replacesWorkingVersion(
+  leader: LeaderContext,
+  fleet: Fleet,
+  settings: Settings,
+  members: SelectedMembers,
+): Promise<boolean> {
+  const { hosts } = await askHistory(leader, fleet, settings, members);
+  return hosts.values().some((host) =>
+    host.isCurrent && !isCompatible(identityOf(lastRunOf(host) ?? settings), identityOf(settings))
+  );
 }
 
 /** True if the roll-out changes the good version of one of these targets. */

@@ -67,7 +67,15 @@ export function earlierVersions(history: ClusterHistory): VersionIdentity[] {
 
 /** True if the version of these routes is meant for every host that would get it, and is known to work. */
 export function suitsAllHosts(history: ClusterHistory, routes: Routes): boolean {
-  return routes.leftOut.length === 0 && isProven(history, routes);
+  return routes.leftOut.length === 0 && isProven(history, routes) && !failsEverywhere(history, routes.main);
+}
+
+/** True if some members have the version now, and it has failed on all of them. It may have stopped working. */
+function failsEverywhere({ hosts, others }: ClusterHistory, version: VersionIdentity): boolean {
+  const runs = [...hosts.values(), ...others].flatMap((member) => lastRunOf(member) ?? []).filter((run) =>
+    isCompatible(identityOf(run), version)
+  );
+  return runs.length > 0 && runs.every(({ state }) => state === "failed");
 }
 
 /** A release whose leader has died for good has no outcome. Its version is offered only to the hosts on which it has worked. */

@@ -77,7 +77,14 @@ function isUnasked({ step, named }: Act): boolean {
 function* installsGivenUp(act: Act, _order: Order, past: Past): Findings {
   if (!isPlainRollback(act) && !act.isPasted) return;
   for (const { host, version } of act.runs) {
-    if (past.givenUp.has(version.text, host)) yield `${host} gets the given-up ${version.text}`;
+    // A broken host may catch up with what the others go back to, even if a rollback of its own had taken that back.
+    const isCatchUp = !act.before.get(host)!.isWorking && act.retained === version.payload &&
+      act.selected.some((other) => !past.givenUp.has(version.text, other));
+    // Trying again what a host already has installs nothing new.
+    const isRetry = act.before.get(host)!.version?.text === version.text;
+    if (past.givenUp.has(version.text, host) && !isCatchUp && !isRetry) {
+      yield `${host} gets the given-up ${version.text}`;
+    }
   }
 }
 
@@ -110,8 +117,9 @@ function* passesOver(act: Act, _order: Order, past: Past): Findings {
     const worked = past.workedOn(host).filter(({ payload }) => isUnasked(act) || payload === act.named)
       .map(({ text }) => text);
     const isOut = (text: string) =>
-      text === past.lastChange(act.selected)?.text || text === act.before.get(host)!.version?.text ||
-      (isPlainRollback(act) ? [host] : act.selected).some((each) => isWrongFor(text, each, past));
+      text === past.lastChange(act.selected)?.version.text || text === act.before.get(host)!.version?.text ||
+      (isPlainRollback(act) ? [host] : act.selected).some((each) => isWrongFor(text, each, past)) ||
+      !isPlainRollback(act) && isDoubtful(text, act, past);
     const isEarlier = (text: string) =>
       past.rankOf(past.versions.find((each) => each.text === text)!) < past.rankOf(version);
     // It can also get a newer version that has not worked here yet.
@@ -128,7 +136,9 @@ function* movesBystander(act: Act, _order: Order, past: Past): Findings {
   if (!isUnasked(act) || act.metOpenRollout) return;
   for (const { host, version } of act.runs) {
     const { isWorking, version: had } = act.before.get(host)!;
-    if (!isWorking || had?.text === version.text || had?.text === past.lastChange(act.selected)?.text) {
+    if (
+      !isWorking || had?.text === version.text || had?.text === past.lastChange(act.selected)?.version.text
+    ) {
       continue;
     }
     // A suggestion may also take a host off a version that has failed elsewhere.
@@ -136,7 +146,7 @@ function* movesBystander(act: Act, _order: Order, past: Past): Findings {
       continue;
     }
     yield `${host} goes from ${had?.text} to ${version.text}, but the last change is ${
-      past.lastChange(act.selected)?.text
+      past.lastChange(act.selected)?.version.text
     }`;
   }
 }
@@ -169,6 +179,8 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
       past.lastGoodOn(host)?.text,
       past.workedOn(host).findLast((each) => !past.takenOff.has(each.text, host))?.text,
       ...others.map(([, { version }]) => version?.text),
+      // A host on which nothing has ever worked follows the others.
+      ...past.workedOn(host).length === 0 ? act.selected.map((other) => past.lastGoodOn(other)?.text) : [],
     ];
     if (past.takenOff.has(text, host)) yield `${host} gets ${text}, which a rollback has taken it off`;
     else if (!allowed.includes(text)) {
@@ -183,13 +195,15 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
  */
 function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
   const { exitCode, runs, before, selected } = act;
-  if (!isPlainRollback(act) || exitCode !== 0 || act.metOpenRollout || past.isChangeUndone) return;
+  if (!isPlainRollback(act) || exitCode !== 0 || act.metOpenRollout || past.lastChange(selected)?.isUndone) {
+    return;
+  }
   const hasChanged = runs.some(({ host, version }) => {
     const { isWorking, version: had } = before.get(host)!;
     return !isWorking || had?.text !== version.text;
   });
   const isAway = ({ isUp, version }: HostState) =>
-    !isUp && version?.text === past.lastChange(act.selected)?.text;
+    !isUp && version?.text === past.lastChange(act.selected)?.version.text;
   if (!hasChanged && !selected.some((host) => isAway(before.get(host)!))) {
     yield "it succeeds, and has changed no host";
   }
@@ -330,13 +344,22 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
   }
   if (!NO_SAFE_CHOICE.test(refusal)) return yield "the refusal has no advice";
   const isSafe = ({ text }: Version) =>
+    !isDoubtful(text, act, past) &&
     !act.selected.some((host) => past.wasLeftOut(text, host)) &&
     live.every(([host, { version }]) =>
-      version?.text === past.lastChange(act.selected)?.text &&
+      version?.text === past.lastChange(act.selected)?.version.text &&
       past.workedOn(host).some((each) => each.text === text)
     );
   const safe = (order.payload === undefined ? good : named).findLast(isSafe);
   if (safe !== undefined) yield `the refusal suggests nothing, but ${safe.text} has worked on all hosts`;
+}
+
+/** True if a version fails on all hosts that have it, or has neither a successful rollout nor worked on every host. */
+function isDoubtful(text: string, { before, selected }: Act, past: Past): boolean {
+  const having = liveHosts(before).filter(([, { version }]) => version?.text === text);
+  const hasWorked = (host: string) => past.workedOn(host).some((each) => each.text === text);
+  return having.length > 0 && having.every(([, { isWorking }]) => !isWorking) ||
+    !past.succeeded.has(text) && !selected.every(hasWorked);
 }
 
 function isWrongFor(text: string, host: string, past: Past): boolean {

@@ -33,6 +33,14 @@ class HostSets {
   }
 }
 
+interface Change {
+  readonly version: Version;
+  /** The selected hosts. */
+  readonly scope: readonly string[];
+  /** True if a rollback has followed it. */
+  isUndone: boolean;
+}
+
 export class Past {
   readonly acts: Act[] = [];
   /** The versions that hosts have begun, in the order of their first runs. */
@@ -55,10 +63,10 @@ export class Past {
   readonly #passedBy = new HostSets();
   /** The secrets that a successful roll-out to all hosts has replaced, and that no rollback has restored. */
   readonly replacedSecrets = new Set<string>();
-  /** The versions that a host has begun by a command, in place of another good version, and the selected hosts. */
-  readonly #changes: { readonly version: Version; readonly scope: readonly string[] }[] = [];
-  /** True if a rollback has followed the last of these changes. */
-  isChangeUndone = false;
+  /** The versions that a host has begun by a command, in place of another good version. */
+  readonly #changes: Change[] = [];
+  /** The texts of the versions whose rollout has succeeded. */
+  readonly succeeded = new Set<string>();
   /** The state before each of the last roll-outs, if these brought one payload to selected hosts. */
   canaries: { readonly payload: string; readonly before: FleetState }[] = [];
   readonly #worked = new Map<string, Version[]>();
@@ -66,9 +74,8 @@ export class Past {
   #common: Version | undefined;
 
   /** The last change that has selected one of these hosts. */
-  lastChange(hosts: readonly string[]): Version | undefined {
-    return this.#changes.findLast(({ scope }) => scope.some((host) => host === ALL || hosts.includes(host)))
-      ?.version;
+  lastChange(hosts: readonly string[]): Change | undefined {
+    return this.#changes.findLast(({ scope }) => scope.some((host) => host === ALL || hosts.includes(host)));
   }
 
   /** The versions that have worked on a host, one for each run. */
@@ -144,10 +151,10 @@ export class Past {
     this.#meantFor.add(version.text, order.flags.includes("-retain") ? [ALL] : scopeOf(act, order));
     this.#passedBy.add(version.text, [...before.keys()].filter((host) => !act.selected.includes(host)));
     if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text)) {
-      this.#changes.push({ version, scope: scopeOf(act, order) });
-      this.isChangeUndone = false;
+      this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
     }
-    if (back.length > 0) this.isChangeUndone = true;
+    if (back.length > 0) this.#setUndone(act, true);
+    if (exitCode !== 1) this.succeeded.add(version.text);
     if (exitCode === 0) this.#clear(version);
     // Installing a host's own good version again is a repair, whose failure says nothing new about the version.
     const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
@@ -161,7 +168,7 @@ export class Past {
   }
 
   #addRollback(act: Act, order: Order): void {
-    const [scope, lastChange] = [scopeOf(act, order), this.lastChange(act.selected)];
+    const [scope, lastChange] = [scopeOf(act, order), this.lastChange(act.selected)?.version];
     this.canaries = [];
     if (order.payload === undefined) {
       const left = leftBy(act);
@@ -169,7 +176,7 @@ export class Past {
         [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
       if (lastChange !== undefined && isAway(lastChange)) left.push(lastChange);
       this.#takeBack(left, scope);
-      this.isChangeUndone = true;
+      this.#setUndone(act, true);
       return;
     }
     const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
@@ -183,7 +190,12 @@ export class Past {
     const last = this.acts.findLast((each) => each.step.kind === "rollout" && !isRefused(each))
       ?.step as Order;
     const isLast = named.text === lastChange?.text && named.payload === last.payload;
-    this.isChangeUndone = !isLast;
+    this.#setUndone(act, !isLast);
+  }
+
+  #setUndone({ selected }: Act, isUndone: boolean): void {
+    const change = this.lastChange(selected);
+    if (change !== undefined) change.isUndone = isUndone;
   }
 
   /** The version with this payload that the selected hosts have. */
