@@ -11,9 +11,9 @@ export function notesOnSwitch(version: Version, versions: Versions, processes: r
   const lines = linesOf(version);
   const own = processes.map(({ name }) => name);
   const dropped = droppedVariables(version, versions);
-  // Hosts may run different processes on purpose, so each line is noted only once.
+  // Hosts may run different processes on purpose, so each line is noted only once. The first version adds none.
   const known = new Set([...own, ...ONE_OFF_COMMANDS, ...versions.used.flatMap(linesOf)]);
-  const added = lines.filter((name) => !known.has(name));
+  const added = versions.used.length === 0 ? [] : lines.filter((name) => !known.has(name));
   return [
     ...dropped.length === 0 ? [] : [`Dropped from .env: ${shortList(dropped)}`],
     ...own.filter((name) => !lines.includes(name)).map((name) =>

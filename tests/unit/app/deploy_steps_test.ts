@@ -343,7 +343,7 @@ testHost("a version stays while a command has a lock on it", async (host) => {
 
 testHost("a line of the Procfile that this host does not run is noted once", async (host) => {
   const procfile = `${RECORDED}clock: true\n`;
-  const v1 = await host.pack("v1");
+  const v1 = await host.pack("v1", { procfile: `${RECORDED}elsewhere: true` });
   equal(await host.deploy(v1), "installed v1\n");
   const v2 = await host.pack("v2", { procfile });
   match(await host.deploy(v2), /^installed v2\. New in the Procfile, but not run here .*: clock\n$/);
