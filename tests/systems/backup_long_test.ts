@@ -14,7 +14,7 @@ const ADD_SHOP = "serf app add shop web=8080/";
 const NOTES = "/var/lib/serf/notes";
 
 interface Site {
-  /** The first host, whose `retry_join` is empty. It has no application. */
+  /** The first host, whose `retry_join` is empty. It has no application, but keeps a second copy of the files. */
   readonly lb: BootedDebian;
   readonly web1: BootedDebian;
 }
@@ -35,7 +35,11 @@ testServices("a backup restores one host, or the whole cluster", 2, async (hosts
 async function setUp(site: Site): Promise<void> {
   const { lb, web1 } = site;
   const handlers = JSON.stringify({ event_handlers: [`user:note=cat >>${NOTES}`] });
-  const output = await lb.run(`set -e; ${INSTALL}; serf init -access=group; systemctl restart serf`);
+  const keeper = JSON.stringify({
+    event_handlers: [{ command: "true", events: ["user:shop"], files: true, retained: true }],
+  });
+  const output = await lb.run(`set -e; ${INSTALL}; serf init -access=group
+    echo ${quoted(keeper)} >/etc/serf/keeper.json; systemctl restart serf`);
   await web1.run(`set -e; ${INSTALL}; echo ${quoted(output)} | serf init -join=-
     echo ${quoted(handlers)} >/etc/serf/note.json; systemctl restart serf; ${ADD_SHOP}`);
   await untilJoined(site);
