@@ -102,6 +102,8 @@ export function unfinishedChange(
       const release = releaseOf(run, releases);
       const isUndone = run.intent === "rollback" || run.isTakenBack && index < lastGood;
       if (release === undefined || index <= lastBase || isUndone || isBase(run)) return [];
+      // If the host has gone on from a successful release, that was not a canary that is still being tried.
+      if (release.hasSucceeded && index < lastGood) return [];
       // A host that has never had the base may simply be behind.
       const isBehind = lastBase < 0 && baseRelease !== undefined &&
         isNewer(baseRelease.revision, release.revision);

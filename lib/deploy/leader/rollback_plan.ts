@@ -18,6 +18,7 @@ import {
 import { presentVersions } from "../rollback/alternatives.ts";
 import { checkDestinations, givenUpWarning } from "../rollback/guard.ts";
 import { type ClusterHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
+import { leftOutHosts } from "../rollback/left_out.ts";
 import { decideRetention } from "../rollback/retention.ts";
 import { brokenByRollback, fallbacksOf, routesOf } from "../rollback/routes.ts";
 import { knownVersions, takeBackOwn } from "../rollback/take_back.ts";
@@ -78,7 +79,7 @@ export async function planWayBack(
   const history = await askHistory(leader, fleet, settings, members);
   const mark = markOf(settings, until);
   const routes = routesOf(history, mark);
-  checkDestinations(history, mark, routes, settings.isAutomatic ?? false);
+
   const main = identityOf(settings);
   const targets = [...history.hosts.keys()];
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
@@ -91,6 +92,13 @@ export async function planWayBack(
     behindOutside: behindOutside(fleet, members, main.version),
     lastStamps: Array.from(fleet.facts.values(), ({ lastStamp = 0 }) => lastStamp),
   });
+  // Only now is it certain whether the rollback retains its version.
+  const leftOut = leftOutHosts(
+    history,
+    routes.destinations,
+    retains && routes.value === "taken-back" ? routes.main : undefined,
+  );
+  checkDestinations(history, mark, { ...routes, leftOut }, settings.isAutomatic ?? false);
   const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
   const changed = await changedFiles(leader.cluster, settings.name, routes.destinations, fleet.facts);

@@ -4,7 +4,8 @@
  */
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, knows, lastRunOf, releasesOf, wasTarget } from "./history.ts";
+import { type ClusterHistory, knows, releasesOf, wasTarget } from "./history.ts";
+import { hasNotBegun } from "./outcomes.ts";
 
 export interface LeftOut {
   readonly version: VersionIdentity;
@@ -28,11 +29,9 @@ export function leftOutHosts(
 
 /** The hosts that can catch up with a version once it is retained, even if the rollback does not run them. */
 function catchingUp(
-  { hosts, away, others }: ClusterHistory,
+  { hosts, away }: ClusterHistory,
   version: VersionIdentity,
 ): [string, VersionIdentity][] {
-  // Nothing is retained while a host outside the selection would deploy it at once.
-  if (others.some((other) => other.hasRetained && lastRunOf(other)?.version !== version.version)) return [];
   return [...away, ...hosts.keys().filter((member) => hosts.get(member)!.hasRetained)].map((
     member,
   ) => [member, version]);
@@ -41,7 +40,9 @@ function catchingUp(
 /** @returns a test that is true for a host that was a member when the version was released, and was not selected. */
 export function leftOutTest(history: ClusterHistory, version: VersionIdentity): (member: string) => boolean {
   const all = releasesOf(history);
-  const own = all.filter((release) => isCompatible(identityOf(release), version));
+  const own = all.filter((release) =>
+    isCompatible(identityOf(release), version) && !hasNotBegun(history, release)
+  );
   // A retained version is meant for every host, whichever ones its rollout selected.
   if (own.length === 0 || !own.every(({ isSelection, retains }) => isSelection && !retains)) {
     return () => false;

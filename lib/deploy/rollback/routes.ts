@@ -83,7 +83,13 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
     destinations,
     concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned)),
     stranded: stranded.map(({ member }) => member),
-    leftOut: leftOutHosts(history, destinations, value === "taken-back" ? all : undefined),
+    leftOut: leftOutHosts(
+      history,
+      destinations,
+      value === "taken-back" && all !== undefined && !hasLaggingHost(history, destinations, all)
+        ? all
+        : undefined,
+    ),
     forgotten: forgottenHosts(history, takenBackBy(history, mark)),
     main,
     isAgreed: all !== undefined,
@@ -92,7 +98,7 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
 }
 
 /**
- * The hosts on which an earlier attempt of this rollback failed, if their version has not worked on any host since.
+ * The hosts that worked until an earlier attempt of this rollback failed on them, if their version has not worked on any host since.
  * The version itself may be broken then, so a repeated rollback must not try it on the healthy hosts as well.
  */
 export function brokenByRollback(
@@ -104,17 +110,33 @@ export function brokenByRollback(
   const isAttempt = ({ intent, revision }: PastRun) =>
     intent === "rollback" && !(revision && last && isNewer(last.revision, revision));
   // The last run can also be the user's attempt to repair the host.
-  const attempts = [...history.hosts].flatMap(([member, host]) =>
-    host.runs.some(isAttempt) ? { member, run: lastRunOf(host)! } : []
-  );
+  const attempts = [...history.hosts].flatMap(([member, host]) => {
+    const first = host.runs.findIndex(isAttempt);
+    return first < 0
+      ? []
+      : { member, run: lastRunOf(host)!, wasWorking: host.runs[first - 1]?.state === "ok" };
+  });
   const working = distinct(
     attempts.filter(({ run }) => run.state === "ok").map(({ run }) => identityOf(run)),
   );
-  return attempts.filter(({ member, run }) => {
+  return attempts.filter(({ member, run, wasWorking }) => {
     const version = destinations.get(member);
-    return run.state !== "ok" && version !== undefined && isCompatible(identityOf(run), version) &&
+    return wasWorking && run.state !== "ok" && version !== undefined &&
+      isCompatible(identityOf(run), version) &&
       !working.some((each) => isCompatible(each, version));
   }).map(({ member }) => member);
+}
+
+/** True if a host that stays would deploy the version at once, so that retention.ts will most likely not retain it. */
+function hasLaggingHost(
+  { hosts, others }: ClusterHistory,
+  destinations: Routes["destinations"],
+  { version }: VersionIdentity,
+): boolean {
+  const staying = [...hosts].filter(([member, host]) =>
+    !destinations.has(member) && host.isCurrent && !host.wasSkipped
+  ).map(([, host]) => host);
+  return [...staying, ...others].some((host) => host.hasRetained && lastRunOf(host)?.version !== version);
 }
 
 /** Where the hosts would go if a release failed on all of them, the most common version first. */

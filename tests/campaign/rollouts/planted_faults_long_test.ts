@@ -30,6 +30,11 @@ const FAULTS = [
   ["9 named", "v1; v2; v3; rb v1 => v2"],
   ["9 named", "v1; v2; rb v1 => v1 @a"],
   ["advice", "v1; v2; rb v9 => v3 R @a"],
+  ["7 reverted", "v1 app=1 env=e1; v1 K env=e2 fail=a; v2 K app=2 => v2 app=2 env=e1"],
+  ["7 reverted", "v1 R app=1 env=e1; v1 K env=e2 @a; v2 R K app=2 => v2 R app=2 env=e1"],
+  ["10 left-out", "v1; v2 @a; v3; rb => v2"],
+  ["10 left-out", "v1 app=1 env=e1; v2 K env=e2 @a; v3 app=3 env=e1; rb v2 => v2 app=1 env=e2"],
+  ["11 repeat", "v1; v2; break v1; rb; rb => rb max=1"],
 ];
 
 for (const [kind, sequence] of FAULTS) {

@@ -54,7 +54,9 @@ export interface Act {
 /** True if the command has ended with an error before it came to a host. Otherwise it counts the hosts that have failed. */
 export function isRefused({ exitCode, runs, hasPrepared, output }: Act): boolean {
   const hasFailedHosts = output.some((line) => /^(?:Failed|Stopped): .* [1-9]\d* failed/.test(line));
-  return exitCode === 1 && runs.length === 0 && !hasPrepared && !hasFailedHosts;
+  // A repeated rollback also exits with 1 while the bad version is still retained.
+  const isDone = output.some((line) => line.startsWith("Nothing is left to do"));
+  return exitCode === 1 && runs.length === 0 && !hasPrepared && !hasFailedHosts && !isDone;
 }
 
 export function hasFiles({ app, env }: Version): boolean {

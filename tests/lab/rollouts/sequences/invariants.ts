@@ -97,9 +97,11 @@ function* leavesTakenBackRetained(act: Act, order: Order): Findings {
 }
 
 /** 1. The same, for a host that truly catches up. */
-function* catchesUpWithTakenBack({ runs }: Act, past: Past): Findings {
+function* catchesUpWithTakenBack({ runs, step }: Act, past: Past): Findings {
   const last = past.acts.findLast((act) => isOrder(act.step) && !isRefused(act));
   if (last === undefined || !isPlainRollback(last) || last.exitCode !== 0) return;
+  // A rollback of some hosts leaves the retained value alone, and a host with a new disk is a new host.
+  if (step.kind === "lose" && hasSelection(last.step as Order)) return;
   for (const { host, version: { text } } of runs) {
     if (past.givenUp.has(text, host) && leftBy(last).some((left) => left.text === text)) {
       yield `${host} catches up with ${text}`;
@@ -195,7 +197,10 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
  */
 function* succeedsWithoutChange(act: Act, _order: Order, past: Past): Findings {
   const { exitCode, runs, before, selected } = act;
-  if (!isPlainRollback(act) || exitCode !== 0 || act.metOpenRollout || past.lastChange(selected)?.isUndone) {
+  const change = past.lastChange(selected);
+  const isRepeat = change?.isUndone ||
+    change?.wasUndone && selected.every((host) => before.get(host)!.version?.text !== change.version.text);
+  if (!isPlainRollback(act) || exitCode !== 0 || act.metOpenRollout || isRepeat) {
     return;
   }
   const hasChanged = runs.some(({ host, version }) => {
@@ -242,13 +247,18 @@ function* bringsWrongSecret(act: Act, order: Order, past: Past): Findings {
   }
 }
 
-/** 7. `-keep-files` never replaces a file that a host has with an older one. */
+/**
+ * 7. `-keep-files` never replaces a file that a host has with an older one. The exception is a group's own settled file,
+ * which a rollout to all hosts replaces with the retained one, as files.md says.
+ */
 function* revertsNewerFile(act: Act, order: Order, past: Past): Findings {
   if (!order.flags.includes("-keep-files")) return;
   for (const { host, version } of partsOf(act).forward) {
     const had = act.before.get(host)!.version;
     for (const file of ["app", "env"] as const) {
-      if (order[file] !== undefined || had?.[file] === undefined) continue;
+      if (order[file] !== undefined || had?.[file] === undefined || past.isSettled(file, had[file], host)) {
+        continue;
+      }
       if (past.sentAt(file, version[file]) < past.sentAt(file, had[file])) {
         yield `${host} goes from ${had.text} to ${version.text}, with an older ${file}`;
       }
@@ -309,7 +319,10 @@ function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
   if (order.kind !== "rollback" || last === undefined) return;
   for (const [index, { host, version: { text }, hasSucceeded }] of act.runs.entries()) {
     const tries = partsOf(last).back.filter((run) => run.version.text === text);
-    const isRepeat = tries.some((run) => act.selected.includes(run.host) && act.before.get(run.host)!.isUp);
+    const isRepeat = tries.some((run) =>
+      act.selected.includes(run.host) && act.before.get(run.host)!.isUp &&
+      !past.wasBrokenBeforeRollback(run.host)
+    );
     const hasWorked = [...tries, ...act.runs.slice(0, index)].some((run) =>
       run.hasSucceeded && run.version.text === text
     );
@@ -354,12 +367,13 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
   if (safe !== undefined) yield `the refusal suggests nothing, but ${safe.text} has worked on all hosts`;
 }
 
-/** True if a version fails on all hosts that have it, or has neither a successful rollout nor worked on every host. */
+/** True if a version fails on all hosts that have it, or if it has neither worked on a host nor been rolled out to it with success. */
 function isDoubtful(text: string, { before, selected }: Act, past: Past): boolean {
   const having = liveHosts(before).filter(([, { version }]) => version?.text === text);
-  const hasWorked = (host: string) => past.workedOn(host).some((each) => each.text === text);
+  const hasWorked = (host: string) =>
+    past.succeeded.has(text, host) || past.workedOn(host).some((each) => each.text === text);
   return having.length > 0 && having.every(([, { isWorking }]) => !isWorking) ||
-    !past.succeeded.has(text) && !selected.every(hasWorked);
+    !selected.every(hasWorked);
 }
 
 function isWrongFor(text: string, host: string, past: Past): boolean {

@@ -37,8 +37,9 @@ interface Change {
   readonly version: Version;
   /** The selected hosts. */
   readonly scope: readonly string[];
-  /** True if a rollback has followed it. */
+  /** True if a rollback has followed it. Only `isUndone` is reset when a later rollback names its version. */
   isUndone: boolean;
+  wasUndone?: boolean;
 }
 
 export class Past {
@@ -65,8 +66,8 @@ export class Past {
   readonly replacedSecrets = new Set<string>();
   /** The versions that a host has begun by a command, in place of another good version. */
   readonly #changes: Change[] = [];
-  /** The texts of the versions whose rollout has succeeded. */
-  readonly succeeded = new Set<string>();
+  /** By the text of a version: the selected hosts of its successful rollouts. */
+  readonly succeeded = new HostSets();
   /** The state before each of the last roll-outs, if these brought one payload to selected hosts. */
   canaries: { readonly payload: string; readonly before: FleetState }[] = [];
   readonly #worked = new Map<string, Version[]>();
@@ -96,6 +97,25 @@ export class Past {
   /** The number of the step that has first sent a file with this content. */
   sentAt(file: "app" | "env", content: string | undefined): number {
     return this.acts.findIndex(({ step }) => isOrder(step) && step[file] === content);
+  }
+
+  /** True if a successful rollout to selected hosts sent this content, and another version has worked on the host since. */
+  isSettled(file: "app" | "env", content: string, host: string): boolean {
+    const { step, exitCode } = this.acts[this.sentAt(file, content)]!;
+    const texts = this.workedOn(host).filter((version) => version[file] === content).map(({ text }) => text);
+    return isOrder(step) && hasSelection(step) && exitCode === 0 && new Set(texts).size > 1;
+  }
+
+  /** True if the host was already broken when the last series of rollbacks first ran on it. */
+  wasBrokenBeforeRollback(host: string): boolean {
+    const lastRollout = this.acts.findLastIndex((act) =>
+      partsOf(act).forward.some((run) => run.host === host)
+    );
+    const act = this.acts.slice(Math.max(0, lastRollout)).find((each) =>
+      partsOf(each).back.some((run) => run.host === host)
+    )!;
+    return !(partsOf(act).forward.find((run) => run.host === host)?.hasSucceeded ??
+      act.before.get(host)!.isWorking);
   }
 
   hasRun({ text }: Version): boolean {
@@ -150,11 +170,15 @@ export class Past {
     if (version === undefined) return;
     this.#meantFor.add(version.text, order.flags.includes("-retain") ? [ALL] : scopeOf(act, order));
     this.#passedBy.add(version.text, [...before.keys()].filter((host) => !act.selected.includes(host)));
-    if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text)) {
+    // Bringing the retained version to a host that is behind only does what its catch-up should have done.
+    const isCatchUp = (host: string) =>
+      act.retainedBefore === payload && this.succeeded.has(version.text, host) && back.length === 0 &&
+      this.rankOf(before.get(host)!.version ?? version) < this.rankOf(version);
+    if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text && !isCatchUp(host))) {
       this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
     }
     if (back.length > 0) this.#setUndone(act, true);
-    if (exitCode !== 1) this.succeeded.add(version.text);
+    if (exitCode !== 1) this.succeeded.add(version.text, scopeOf(act, order));
     if (exitCode === 0) this.#clear(version);
     // Installing a host's own good version again is a repair, whose failure says nothing new about the version.
     const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
@@ -195,7 +219,7 @@ export class Past {
 
   #setUndone({ selected }: Act, isUndone: boolean): void {
     const change = this.lastChange(selected);
-    if (change !== undefined) change.isUndone = isUndone;
+    if (change !== undefined) Object.assign(change, { isUndone, wasUndone: isUndone || change.wasUndone });
   }
 
   /** The version with this payload that the selected hosts have. */
