@@ -26,7 +26,10 @@ export interface MemberObserver {
   onPing(member: string, from: Address, isAdvertised: boolean): void;
   /** The member acknowledged a UDP ping that this node sent to it. */
   onRoundTrip(member: string, roundTripMs: number): void;
-  /** The member itself did not acknowledge the UDP ping of a probe. Other members can have reached it. */
+  /**
+   * The member itself did not acknowledge the UDP ping of a probe. Other members can have reached it. Not called if its host
+   * refused connections at that time.
+   */
   onPingLost(member: string): void;
   /** A probe got no answer over UDP, neither directly nor through other members. */
   onUdpFailure(member: string): void;

@@ -5,6 +5,7 @@ import type { LinkState } from "./culprits.ts";
 import { median } from "./median.ts";
 import { type PingedLink, pingedLinksOf } from "./pinged_links.ts";
 import type { AgentReport, LinkTest, MemberReport } from "./report.ts";
+import { withoutPingsBeforeStart } from "./restart_losses.ts";
 
 /** With this many tests in each direction, random loss makes only one direction fail in at most one of 8 000 diagnoses. */
 const ONE_WAY_TESTS_MIN = 7;
@@ -55,12 +56,15 @@ function tablesOf(facts: Facts) {
       return { ...test, from: name, roundTripMs: test.udpMs ?? typicalMs };
     })
   );
+  // An agent with a shorter timeout counts answers as lost that are in time for the others.
+  const patient = new Set(
+    reports.filter((report) => report.probeTimeoutMs >= probeTimeoutMs).map(({ name }) => name),
+  );
   return {
     reports,
     probeTimeoutMs,
     tests,
-    // An agent with a shorter timeout counts answers as lost that are in time for the others.
-    pingedLinks: pingedLinksOf(reports.filter((report) => report.probeTimeoutMs >= probeTimeoutMs)),
+    pingedLinks: pingedLinksOf(withoutPingsBeforeStart(reports).filter(({ name }) => patient.has(name))),
     members: new Map(facts.self.members.map((member) => [member.name, member])),
     reportsByName: new Map(reports.map((report) => [report.name, report])),
   };

@@ -16,6 +16,7 @@
  * Inputs: acks, nacks, the answer over TCP, time. Output: a {@linkcode ProbeOutcome}.
  */
 import type { Address } from "../../base/address.ts";
+import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -74,6 +75,8 @@ export class Probe implements AckSink {
   /** All pings of one probe have the same sequence number. */
   #seqNo = 0;
   #isAnsweredOverTcp = false;
+  /** True if the target's host has refused the ping over TCP. No agent was running, so the network lost nothing. */
+  #isRefused = false;
   #nacksExpected = 0;
   #nacksReceived = 0;
   /**
@@ -139,6 +142,7 @@ export class Probe implements AckSink {
     this.#times = times;
     this.#startMs = clock.nowMs();
     this.#isAnsweredOverTcp = false;
+    this.#isRefused = false;
     this.#nacksExpected = 0;
     this.#nacksReceived = 0;
     this.roundTripMs = undefined;
@@ -213,6 +217,9 @@ export class Probe implements AckSink {
         const { logger, observer } = this.#parts.engine;
         logger.log(LogLevel.error, `memberlist: Failed fallback TCP ping: ${error.message}`);
         observer?.onTcpFailure(target.name, error.message);
+        if (seqNo === this.#seqNo) {
+          this.#isRefused = error instanceof TransportError && error.kind === "refused";
+        }
       } else if (seqNo === this.#seqNo) this.#isAnsweredOverTcp = true;
     });
   }
@@ -223,7 +230,7 @@ export class Probe implements AckSink {
     acks.release(this.#seqNo);
     metrics.sample("memberlist.probeNode", clock.nowMs() - this.#startMs);
     if (outcome === ProbeOutcome.failed) counters.probesFailed++;
-    if (outcome !== ProbeOutcome.late && this.roundTripMs === undefined) {
+    if (outcome !== ProbeOutcome.late && this.roundTripMs === undefined && !this.#isRefused) {
       observer?.onPingLost(this.#target!.name);
     }
     if (outcome === ProbeOutcome.failed || outcome === ProbeOutcome.ackedOverTcp) {

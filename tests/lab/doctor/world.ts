@@ -128,7 +128,7 @@ export class DoctorWorld extends SimWorld {
   }
 
   /** Replaces an agent by a member that behaves like HashiCorp's: it gives no reports, and has no death watch. */
-  replaceByHashicorp(machine: Machine): void {
+  replaceByHashicorp(machine: Machine, awayMs = RESTART_MS): void {
     const options = {
       keyring: this.#key && new Keyring([this.#key]),
       memberlist: { deathWatch: false, eagerGossip: false, finalPings: false },
@@ -143,7 +143,7 @@ export class DoctorWorld extends SimWorld {
       LogLevel.error,
     );
     machine.shutdown();
-    this.later(RESTART_MS, () => node.start());
+    this.later(awayMs, () => node.start());
   }
 
   /** Makes the next agent of a machine start without the history of the earlier ones. */
