@@ -150,6 +150,8 @@ export interface Facts {
   readonly answeredBy: Readonly<Record<string, string>>;
   /** For each member whose last request for a report has failed: the errors since its last answer, the oldest first. */
   readonly failedRequests?: Readonly<Record<string, readonly string[]>>;
+  /** The agents of this program that were asked, but did not deliver the results of their tests in time. */
+  readonly unfinished?: readonly string[];
   /** What all members have deployed. Missing if they were not asked. */
   readonly deployments?: readonly SurveyedDeployment[];
 }
@@ -174,7 +176,7 @@ export const DIAGNOSIS = objectOf({
   services: described(listOf(TEXT), "Up to 16 services that are published with a port. Missing for none."),
   isIncomplete: described(
     FLAG,
-    "True if the time ran out, so that the links between members were not judged.",
+    "True if the time ran out before the links were judged, or before an agent that was asked had reported.",
   ),
   /** Undefined if an older version has made the diagnosis. */
   version: described(TEXT, "The version of the program that has made the diagnosis."),

@@ -266,6 +266,10 @@ export const REPORT = objectOf({
   members: listOf(MEMBER),
   /** The results of the last pings to other members, one for each pinged member. At most 128. */
   checks: listOf(LINK_TEST),
+  pendingMs: described(
+    NUMBER,
+    "Only in a report for another agent: the age of the oldest unfinished test that a diagnosis has requested.",
+  ),
   /** Undefined in the reports of versions without this field. At most 256 pings. */
   pings: described(listOf(PINGS), "Which pings of the last 3 minutes were answered, by member."),
 }, [
@@ -293,6 +297,7 @@ export const REPORT = objectOf({
   "reloadFailedAtMs",
   "joinFault",
   "joined",
+  "pendingMs",
   "pings",
 ]);
 

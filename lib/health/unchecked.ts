@@ -1,6 +1,6 @@
 /** Says what a diagnosis could not check, so that "No problems found" does not promise more than is known. */
 import { uncheckedEncryption } from "./rules/open_encryption.ts";
-import type { Diagnosis, Facts, Finding } from "./finding.ts";
+import type { Diagnosis, Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "./report.ts";
 import { stateIn } from "./service_state.ts";
 import { listNames } from "./text.ts";
@@ -12,15 +12,33 @@ const START_TRIALS_VERSION = "1.4.0";
 const SERVICES_MAX = 16;
 
 /**
+ * The alive agents whose reports the diagnosis needed and did not get. An agent is left out if a finding names it, or if
+ * it restarts for a rollout, because its silence is then explained.
+ */
+export function overdueAgents(
+  { self, unfinished = [] }: Facts,
+  findings: readonly Finding[],
+  remarks: readonly Remark[],
+): string[] {
+  const restarts = remarks.filter(({ code }) => code === "host-restarts");
+  const explained = new Set([...findings, ...restarts].flatMap(({ members }) => members));
+  const isAlive = (name: string) =>
+    self.members.some((each) => each.name === name && each.status === "alive");
+  return unfinished.filter((name) => isAlive(name) && !explained.has(name)).sort();
+}
+
+/**
  * Names the alive members whose reports are missing, or are those of an older version.
  * @param findings members that they name are left out, because their problem explains the missing report.
+ * @param overdue the result of {@linkcode overdueAgents}.
  * @returns whole sentences; "" if all reports are there and complete.
  */
 export function uncheckedAgents(
   { self, others }: Facts,
   findings: readonly Finding[],
+  overdue: readonly string[] = [],
 ): string {
-  const known = new Set([self, ...others].map(({ name }) => name));
+  const known = new Set([...[self, ...others].map(({ name }) => name), ...overdue]);
   for (const { members } of findings) for (const name of members) known.add(name);
   const missing = self.members.filter(({ name, status }) => status === "alive" && !known.has(name)).map((
     { name },
@@ -32,6 +50,9 @@ export function uncheckedAgents(
     name
   );
   return [
+    overdue.length > 0 &&
+    `${listNames(overdue)} did not report in time, so problems there may have been missed. ` +
+      "Check again, or run `serf doctor` there.",
     missing.length > 0 &&
     `The services, event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
       "Their agents were not asked, could not be reached, or are HashiCorp's, which send no reports.",

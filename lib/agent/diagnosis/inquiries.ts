@@ -94,7 +94,7 @@ export class Inquiries {
       deployments: () => ({ ...agent.deployments.report(), ...this.#disk.recent }),
       losses: () => agent.losses.recent(),
       host: () => this.#hostReport(),
-      onDiagnosis: () => this.#beginTrials(),
+      onDiagnosis: () => this.#runTrials(),
       past: agent.history,
     });
   }
@@ -144,7 +144,7 @@ export class Inquiries {
   }
 
   async #diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
-    this.#beginTrials();
+    void this.#runTrials();
     const { diagnoseAgent } = await import("./agent_diagnosis.ts");
     const agent = this.#agent;
     const diagnosis = await diagnoseAgent(agent, this.#platform, all, forGuest);
@@ -155,12 +155,10 @@ export class Inquiries {
     return diagnosis;
   }
 
-  #beginTrials(): void {
-    for (
-      const trial of [this.nextStart, this.#closedCopies, this.#unboundCopies, this.#warnings, this.#disk]
-    ) {
-      trial.begin();
-    }
+  /** Never rejects. */
+  #runTrials(): Promise<unknown> {
+    const trials = [this.nextStart, this.#closedCopies, this.#unboundCopies, this.#warnings, this.#disk];
+    return Promise.allSettled(trials.map((trial) => trial.run()));
   }
 
   async #findClosedCopies(): Promise<ClosedCopy[]> {

@@ -2,6 +2,7 @@
 import { setNewest } from "../../base/newest_entries.ts";
 import type { MemberHistory } from "../../health/member_history.ts";
 import type { AgentReport, LinkTest } from "../../health/report.ts";
+import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { decodeReport, encodeRequest } from "./report_exchange.ts";
 
@@ -70,7 +71,7 @@ export class Peers {
   /**
    * Requests a report from another agent.
    * @param test the other agent tests its links to these members after its answer. Its next report has the results.
-   * @param onEnd receives the error of the connection, or undefined if the member has answered.
+   * @param onEnd receives the reason why the request failed, or undefined if the member answered it.
    * @returns undefined if the member is unknown or sends no report.
    */
   async askFor(
@@ -82,13 +83,19 @@ export class Peers {
     const limitMs = REPORT_MS + this.slackMs;
     const report = await reportFrom((done) =>
       this.#serf.ask(name, encodeRequest(test), limitMs, (error, answer) => {
-        onEnd?.(error);
+        onEnd?.(error ?? (answer?.length === 0 ? new Error("the agent gets too many requests") : undefined));
         done(error, answer);
       })
     );
     if (report === null) this.#history.askLater(name);
     else this.#history.setVersion(name, report?.version ?? "");
     return report ? { ...report, name } : undefined;
+  }
+
+  /** True if the member is known to run this program, and not HashiCorp's. */
+  isOurs(name: string): boolean {
+    const member = this.#serf.member(name);
+    return member !== undefined && (hasExtension(member) || this.#history.of(name).version !== "");
   }
 
   /** Requests the program version of members that have not been asked yet. */

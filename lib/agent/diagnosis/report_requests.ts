@@ -1,10 +1,7 @@
 /** The requests for reports of one diagnosis. It remembers why they have failed. */
 import type { AgentReport, LinkTest } from "../../health/report.ts";
-import { isRefusal, isStalled, TIMEOUTS_MIN } from "../../health/rules/failed_requests.ts";
+import { isRefusal } from "../../health/rules/failed_requests.ts";
 import type { Peers } from "./peers.ts";
-
-/** If a ping over TCP takes longer, a request can time out on a sound link. */
-const PROMPT_MS = 500;
 
 export class ReportRequests {
   readonly #peers: Pick<Peers, "askFor">;
@@ -18,6 +15,11 @@ export class ReportRequests {
   /** For `Facts.failedRequests`. */
   get failures(): Record<string, readonly string[]> {
     return Object.fromEntries(this.#errors);
+  }
+
+  /** True if the last request to this member failed. An answer without a report, such as HashiCorp's, is not a failure. */
+  hasFailed(name: string): boolean {
+    return this.#errors.has(name);
   }
 
   /** See {@linkcode Peers.askFor}. */
@@ -38,21 +40,5 @@ export class ReportRequests {
       tcpMs !== undefined && isRefusal(this.#errors.get(to)?.at(-1))
     );
     await Promise.all(unclear.map(({ to }) => this.ask(to, [])));
-  }
-
-  /**
-   * Repeats each request that timed out although the member answered its ping quickly. This shows whether the
-   * timeouts persist. It takes at most 3 s.
-   * @param tests those of this agent.
-   */
-  async repeatStalled(tests: readonly LinkTest[]): Promise<void> {
-    const isUnclear = (name: string) => {
-      const errors = this.#errors.get(name);
-      return errors !== undefined && errors.length < TIMEOUTS_MIN && errors.every(isStalled);
-    };
-    const prompt = tests.filter(({ tcpMs = Infinity }) => tcpMs < PROMPT_MS);
-    await Promise.all(prompt.map(async ({ to }) => {
-      for (let count = 1; count < TIMEOUTS_MIN && isUnclear(to); count++) await this.ask(to, []);
-    }));
   }
 }

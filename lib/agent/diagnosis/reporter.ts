@@ -30,6 +30,7 @@ import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import { joinFaultText } from "../join_fault.ts";
 import { keyFingerprint } from "./key_fingerprint.ts";
 import { Peers } from "./peers.ts";
+import { PendingWork } from "./pending_work.ts";
 import { decodeRequest, encodeReport } from "./report_exchange.ts";
 import { RequestedTests } from "./requested_tests.ts";
 
@@ -63,8 +64,8 @@ export interface ReportSources {
   readonly losses?: () => LossReport[];
   /** What the agent knows about its host. */
   readonly host?: () => HostReport;
-  /** Called when the diagnosis of another agent begins. It asks for the report again after some seconds. */
-  readonly onDiagnosis?: () => void;
+  /** Called when the diagnosis of another agent begins. That agent waits for the results that the promise stands for. */
+  readonly onDiagnosis?: () => Promise<unknown>;
   /** What the agent remembers of its earlier runs. */
   readonly past?: { readonly restartedAtMs: number[] };
 }
@@ -82,6 +83,7 @@ export class Reporter {
   readonly pauseMs = new Histogram(PAUSE_LIMITS);
   readonly #sources: ReportSources;
   readonly #requestedTests: RequestedTests;
+  readonly #pending: PendingWork;
   /** The start of the agent. This time, and `atMs` in the next two fields, are milliseconds of the monotonic clock. */
   readonly #startedMs: number;
   // The newest first. At most STANDSTILLS_MAX entries.
@@ -97,6 +99,7 @@ export class Reporter {
   constructor(sources: ReportSources) {
     this.peers = new Peers(sources.serf, sources.history);
     this.#requestedTests = new RequestedTests(sources.serf, this.peers, sources.clock);
+    this.#pending = new PendingWork(sources.clock);
     this.#sources = sources;
     this.#startedMs = sources.clock.nowMs();
     sources.history.setVersion(sources.serf.localMember().name, RELEASE);
@@ -176,12 +179,12 @@ export class Reporter {
   answer(request: Uint8Array): Uint8Array {
     const { serf } = this.#sources;
     const names = decodeRequest(request);
-    this.#requestedTests.begin(names);
-    if (names.length > 0) this.#sources.onDiagnosis?.();
+    if (names.length > 0) this.#pending.add([this.#requestedTests.run(names), this.#sources.onDiagnosis?.()]);
+    const pendingMs = this.#pending.oldestMs;
     // The report has only the members with a link test. In a large cluster, a report about all members would take so
     // long that the agent's acks would be late.
     const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
-    return encodeReport(this.#reportAbout(tested));
+    return encodeReport({ ...this.#reportAbout(tested), ...pendingMs !== undefined && { pendingMs } });
   }
 
   /** Creates a report about all members. */

@@ -35,10 +35,11 @@ export class RequestedTests {
   }
 
   /**
-   * Begins to test the links to these members. Requests above the limits are ignored. {@linkcode Peers.results}
-   * returns the results.
+   * Tests the links to these members. Requests above the limits are ignored. {@linkcode Peers.results}
+   * returns the results after the promise has resolved.
    */
-  begin(names: readonly string[]): void {
+  async run(names: readonly string[]): Promise<void> {
+    const tests: Promise<void>[] = [];
     const self = this.#serf.localMember().name;
     for (const name of names) {
       const member = this.#serf.member(name);
@@ -49,8 +50,9 @@ export class RequestedTests {
       // could direct much traffic to one host.
       if (silentIp !== "" && [...this.#recent.values()].includes(silentIp)) continue;
       this.#recent.set(name, silentIp);
-      void this.#test(name);
+      tests.push(this.#test(name));
     }
+    await Promise.all(tests);
   }
 
   async #test(name: string): Promise<void> {

@@ -1,0 +1,298 @@
+/**
+ * Collects the facts for a diagnosis with the help of other agents. The steps:
+ *
+ * ```
+ * 0 s     This agent tests its links to other members. It asks other agents to test some of their links.
+ * 1.8 s   This agent requests the results. It waits longer for an agent that answered late, or is still testing.
+ *         If all links work and all agents have reported, the diagnosis is complete.
+ *         Else all agents test their failed links again, and their links to the members with the most failures.
+ *         The agents that have not reported are asked again.
+ * 3.6 s   This agent requests the results of the second test.
+ * 4.8 s   By now, a member whose report has timed out was asked twice more.
+ * 8.5 s   This agent stops waiting for other agents.
+ * 9.0 s   If its own tests have not ended by now, the diagnosis ends with the reports that have arrived.
+ * ```
+ */
+import { shuffle } from "../../base/sampling.ts";
+import type { Clock, Random } from "../../base/ports.ts";
+import type { Facts } from "../../health/finding.ts";
+import type { AgentReport, LinkTest, MemberReport } from "../../health/report.ts";
+import { isFaulty } from "../../health/report_index.ts";
+import { troubleOf } from "../../health/trouble.ts";
+import { sleep, waitAtMost } from "../../support/timing.ts";
+import type { Peers } from "./peers.ts";
+import { ReportRequests } from "./report_requests.ts";
+import { REPEAT_MS } from "./requested_tests.ts";
+import { type Assignment, type RoundResult, TestRound } from "./test_round.ts";
+
+/** The maximum number of members to which links are tested. */
+const TARGETS_MAX = 32;
+/** The maximum number of members that are asked to test links. */
+const HELPERS_MAX = 16;
+/**
+ * The number of links that each asked member tests in the first test, unless the caller wants all links. So all links
+ * of a cluster with up to 11 members are tested. More pings at once would fill the socket of a paused process.
+ */
+const LINKS_PER_HELPER = 10;
+/**
+ * The maximum number of members to which all agents test their links in the second test. The search for another agent
+ * at the address of an unreachable member has the same limit.
+ */
+const SUSPECTS_MAX = 8;
+/** The time to wait for the results of link tests. A test takes at most 1.5 s. {@linkcode Peers.slackMs} is added. */
+const TEST_MS = 1_800;
+/** When the two rounds end at the latest, counted from the start. A round takes 4 s on the slowest supported network. */
+const FIRST_ROUND_END_MS = 4_300;
+const SECOND_ROUND_END_MS = 8_500;
+/** If a ping over TCP takes longer, a request can time out on a sound link. */
+const PROMPT_MS = 500;
+
+/** Packets that were on their way arrive within this time after the failure of their sender. */
+const UNDERWAY_MS = 3_000;
+
+/** The functions of the local agent that a diagnosis needs. */
+export interface DiagnosingAgent {
+  report(): AgentReport;
+  readonly peers: Pick<Peers, "testLinks" | "askFor" | "whoAnswersFor" | "isOurs" | "slackMs">;
+}
+
+export interface Ports {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Runs the steps of one diagnosis. */
+export class FactCollector {
+  readonly #agent: DiagnosingAgent;
+  readonly #ports: Ports;
+  readonly #all: boolean;
+  readonly #requests: ReportRequests;
+  readonly #beginMs: number;
+  readonly #testMs: number;
+  readonly #self: string;
+  /** The members to which links are tested, by name. */
+  readonly #targets: ReadonlyMap<string, MemberReport>;
+  readonly #newest = new Map<string, AgentReport>();
+  /** See {@linkcode newPartOf}. */
+  #graceMs = REPEAT_MS;
+
+  /** @param all true if each asked agent tests its links to all targets. */
+  constructor(agent: DiagnosingAgent, ports: Ports, all: boolean) {
+    this.#agent = agent;
+    this.#ports = ports;
+    this.#all = all;
+    this.#requests = new ReportRequests(agent.peers);
+    this.#beginMs = ports.clock.nowMs();
+    this.#testMs = TEST_MS + agent.peers.slackMs;
+    const known = agent.report();
+    this.#self = known.name;
+    this.#targets = new Map(chooseTargets(known, ports.random).map((member) => [member.name, member]));
+  }
+
+  /** The last report of each agent that has answered so far. */
+  get reports(): AgentReport[] {
+    return [...this.#newest.values()];
+  }
+
+  async collect(): Promise<Facts> {
+    const { clock } = this.#ports;
+    const alive = [...this.#targets.values()].filter(({ status }) => status === "alive");
+    const helpers = alive.slice(0, HELPERS_MAX).map(({ name }) =>
+      this.#assign(name, this.#sample(name), false)
+    );
+    const [round] = await Promise.all([
+      this.#runRound(helpers, FIRST_ROUND_END_MS),
+      this.#agent.peers.testLinks([...this.#targets.keys()]),
+    ]);
+    const first = [this.#ownReport(), ...round.reports];
+    const testedMs = clock.nowMs() - this.#beginMs;
+    const isSettled = failedLinksOf(first).size === 0 && round.unfinished.length === 0;
+    const [last, answeredBy] = isSettled ? [round, {}] : await this.#testAgain(first, round.unfinished);
+    const [self, ...others] = [this.#ownReport(), ...last.reports]
+      .map((report) => withBestTests(report, first, testedMs));
+    await waitAtMost(clock, this.#requests.repeatRefused(self!.checks), this.#leftMs(SECOND_ROUND_END_MS));
+    const unfinished = last.unfinished.filter((name) => this.#agent.peers.isOurs(name));
+    return { self: self!, others, answeredBy, failedRequests: this.#requests.failures, unfinished };
+  }
+
+  /**
+   * @param first the reports of the first round, starting with that of this agent.
+   * @param unfinished the agents whose results are missing in them.
+   */
+  async #testAgain(
+    first: readonly AgentReport[],
+    unfinished: readonly string[],
+  ): Promise<[RoundResult, Facts["answeredBy"]]> {
+    // Tests from before this diagnosis no longer count, because they can be older than the fault.
+    this.#graceMs = 0;
+    const [own, ...others] = first;
+    const failed = failedLinksOf(first);
+    const suspects = suspectsOf(failed);
+    const asked = new Set([...others.map(({ name }) => name), ...unfinished]);
+    // A member with blocked UDP counts as failed, but its agent can still be asked over TCP.
+    const reachable = own!.checks.filter(({ to, tcpMs }) => tcpMs !== undefined && !asked.has(to))
+      .map(({ to }) => to).sort((a, b) => Number(suspects.includes(b)) - Number(suspects.includes(a)));
+    const again = (name: string) => [this.#self, ...failed.get(name) ?? [], ...suspects];
+    // If a member answers neither a request nor a ping, the link tests find out why. More requests would only take time.
+    const isPrompt = (name: string) =>
+      own!.checks.some(({ to, tcpMs = Infinity }) => to === name && tcpMs < PROMPT_MS);
+    const helpers = [...asked, ...reachable.slice(0, SUSPECTS_MAX)].map((name) => {
+      const links = [...again(name), ...unfinished.includes(name) ? this.#sample(name) : []];
+      return this.#assign(name, links, isPrompt(name));
+    });
+    const ownTests = this.#agent.peers.testLinks([...new Set(again(this.#self))]);
+    return await Promise.all([
+      this.#runRound(helpers, SECOND_ROUND_END_MS),
+      ownTests.then(() => findAnswerers(this.#agent, this.#ownReport())),
+    ]);
+  }
+
+  /** Takes at least the time of a test, which this agent needs for its own trials. */
+  async #runRound(helpers: readonly Assignment[], endsAfterMs: number): Promise<RoundResult> {
+    const { clock } = this.#ports;
+    const onReport = (report: AgentReport) => {
+      const part = this.#newPart(report);
+      this.#newest.set(part.name, part);
+      return part;
+    };
+    const endMs = this.#beginMs + endsAfterMs;
+    const round = new TestRound({ clock, requests: this.#requests, testMs: this.#testMs, endMs, onReport });
+    const [result] = await Promise.all([round.run(helpers), sleep(clock, this.#testMs)]);
+    return result;
+  }
+
+  #assign(name: string, links: readonly string[], isRetried: boolean): Assignment {
+    const roundTripMs = this.#targets.get(name)?.roundTripMs ?? 0;
+    return { name, links: [...new Set(links)], roundTripMs, isRetried };
+  }
+
+  /** The members to which an agent tests its links at first. */
+  #sample(helper: string): string[] {
+    const others = [...this.#targets.keys()].filter((name) => name !== helper);
+    if (!this.#all) shuffle(others, this.#ports.random);
+    return [this.#self, ...others].slice(0, this.#all ? TARGETS_MAX : LINKS_PER_HELPER);
+  }
+
+  #ownReport(): AgentReport {
+    return this.#newPart(this.#agent.report());
+  }
+
+  #newPart(report: AgentReport): AgentReport {
+    const names = new Set([this.#self, ...this.#targets.keys()]);
+    return newPartOf(report, names, this.#ports.clock.nowMs() - this.#beginMs, this.#graceMs);
+  }
+
+  #leftMs(endsAfterMs: number): number {
+    return Math.max(0, this.#beginMs + endsAfterMs - this.#ports.clock.nowMs());
+  }
+}
+
+/**
+ * Removes the data that does not belong to this diagnosis: older link tests and pings, and tests of links to members
+ * that are not in `names`. Keeps pings of failed members: a host that hears nobody soon takes all others for failed, and
+ * sends them no more pings.
+ * @param names the members of this diagnosis.
+ * @param elapsedMs the time since the start of this diagnosis.
+ * @param graceMs a successful test is kept if it was made at most this time before the diagnosis began.
+ */
+function newPartOf(
+  report: AgentReport,
+  names: ReadonlySet<string>,
+  elapsedMs: number,
+  graceMs: number,
+): AgentReport {
+  const isNew = (atMs: number) => report.writtenAtMs - atMs <= elapsedMs;
+  // An agent does not repeat a test within a second. So a successful test can be up to one second older.
+  const isValid = (test: LinkTest) => isNew(isFaulty(test) ? test.atMs : test.atMs + graceMs);
+  const isHeard = ({ status, statusAtMs, heardAtMs }: MemberReport) =>
+    isNew(heardAtMs) || status === "failed" && heardAtMs - statusAtMs > UNDERWAY_MS;
+  return {
+    ...report,
+    checks: report.checks.filter((test) => names.has(test.to) && isValid(test)),
+    members: report.members.map((member) => isHeard(member) ? member : { ...member, heardAtMs: 0 }),
+  };
+}
+
+/**
+ * Combines the two tests of each link into the better result. A link that has passed once is not blocked, because a
+ * single failure can be a lost packet.
+ * @param earlier the reports after the first test.
+ * @param elapsedMs the time from the start of the diagnosis to these reports. Older tests do not count.
+ */
+function withBestTests(
+  report: AgentReport,
+  earlier: readonly AgentReport[],
+  elapsedMs: number,
+): AgentReport {
+  const first = earlier.find(({ name }) => name === report.name);
+  const before = first?.checks.filter(({ atMs }) => first.writtenAtMs - atMs <= elapsedMs) ?? [];
+  const tests = report.checks.map((test) => {
+    const other = before.find(({ to, address }) => to === test.to && address === test.address);
+    return other === undefined ? test : bestOf(test, other);
+  });
+  return { ...report, checks: tests };
+}
+
+function bestOf(test: LinkTest, earlier: LinkTest): LinkTest {
+  const { udpMs = earlier.udpMs, tcpMs = earlier.tcpMs } = test;
+  return {
+    ...test,
+    ...(udpMs !== undefined && { udpMs }),
+    ...(tcpMs !== undefined && { tcpMs, tcpError: "" }),
+    udpBytes: Math.max(test.udpBytes, earlier.udpBytes),
+    udpBytesMax: Math.max(test.udpBytesMax, earlier.udpBytesMax),
+  };
+}
+
+/**
+ * Chooses members with problems and healthy members, both at random. At least half are healthy if there are enough
+ * healthy members, because links to failed members alone do not show which end has the problem. Members that left are
+ * never chosen.
+ */
+function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Random): MemberReport[] {
+  const others = members.filter((member) => member.name !== name && member.status !== "left");
+  shuffle(others, random);
+  const isHealthy = (member: MemberReport) =>
+    member.status === "alive" && troubleOf(member, writtenAtMs).length === 0;
+  const healthy = others.filter(isHealthy);
+  const sick = others.filter((member) => !isHealthy(member));
+  const chosen = healthy.slice(0, Math.max(TARGETS_MAX / 2, TARGETS_MAX - sick.length));
+  return [...sick.slice(0, TARGETS_MAX - chosen.length), ...chosen];
+}
+
+/**
+ * Maps the name of each agent to the members to which its link test failed, or regular pings of the last minute were
+ * lost. Agents without such members are missing.
+ */
+function failedLinksOf(reports: readonly AgentReport[]): ReadonlyMap<string, readonly string[]> {
+  const links = reports.map(({ name, checks: tests, pings = [] }) => {
+    const lossy = pings.filter(({ lostAgoS }) => lostAgoS.filter((ageS) => ageS < 60).length > 1);
+    return [name, [...new Set([...tests.filter(isFaulty), ...lossy].map(({ to }) => to))]] as const;
+  });
+  return new Map(links.filter(([, failed]) => failed.length > 0));
+}
+
+/** The members with the most failed links. */
+function suspectsOf(failed: ReadonlyMap<string, readonly string[]>): string[] {
+  const failures = new Map<string, number>();
+  for (const [from, members] of failed) {
+    for (const name of members.flatMap((to) => [from, to])) failures.set(name, (failures.get(name) ?? 0) + 1);
+  }
+  return [...failures].sort(([, a], [, b]) => b - a).slice(0, SUSPECTS_MAX).map(([name]) => name);
+}
+
+/** Maps the name of each unreachable member to the name of another agent that answers at its address. */
+async function findAnswerers(
+  agent: DiagnosingAgent,
+  { checks: tests }: AgentReport,
+): Promise<Record<string, string>> {
+  const silent = tests.filter(({ udpMs, tcpMs }) => udpMs === undefined && tcpMs === undefined);
+  const answers = await Promise.all(
+    silent.slice(0, SUSPECTS_MAX).map(async ({ to }) => {
+      return [to, await agent.peers.whoAnswersFor(to)] as const;
+    }),
+  );
+  return Object.fromEntries(answers.filter((entry): entry is readonly [string, string] => {
+    return entry[1] !== undefined && entry[1] !== entry[0];
+  }));
+}

@@ -1,0 +1,31 @@
+/** Tracks the work that the diagnoses of other agents have requested, so that they can tell whether a report is final. */
+import type { Clock } from "../../base/ports.ts";
+
+/** No diagnosis waits longer than this. An agent answers ten requests a second, so this also bounds the entries. */
+const MEMORY_MS = 10_000;
+
+export class PendingWork {
+  readonly #clock: Clock;
+  /** The oldest first. The times are those of the monotonic clock. */
+  #entries: { readonly beganMs: number }[] = [];
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The age of the oldest unfinished work, in milliseconds; undefined if there is none. */
+  get oldestMs(): number | undefined {
+    const [oldest] = this.#recent();
+    return oldest && Math.ceil(this.#clock.nowMs() - oldest.beganMs);
+  }
+
+  add(work: readonly (Promise<unknown> | undefined)[]): void {
+    const entry = { beganMs: this.#clock.nowMs() };
+    this.#entries = [...this.#recent(), entry];
+    void Promise.allSettled(work).then(() => this.#entries = this.#entries.filter((each) => each !== entry));
+  }
+
+  #recent(): { readonly beganMs: number }[] {
+    return this.#entries.filter(({ beganMs }) => this.#clock.nowMs() - beganMs <= MEMORY_MS);
+  }
+}
