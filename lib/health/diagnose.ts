@@ -19,7 +19,13 @@ import { mergedClusters } from "./rules/merged_clusters.ts";
 import { brokenServices } from "./rules/broken_services.ts";
 import { restarts } from "./rules/restarts.ts";
 import { closedCopies } from "./rules/closed_copies.ts";
-import { drains, reducedServices, startingServices, undeployedServices } from "./rules/services.ts";
+import {
+  drains,
+  reducedServices,
+  startingServices,
+  undeployedServices,
+  unservedServices,
+} from "./rules/services.ts";
 import { slowDisks } from "./rules/slow_disks.ts";
 import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
@@ -148,6 +154,7 @@ export function examine(
       ...unprovenLoss(all, new Set([...expected.members, ...membersOf(aboutLinks)])),
       ...quietStorms(all),
       ...lateEvents(all),
+      ...unservedServices(all),
       ...drained.map(({ note }) => note),
     ],
     drained: drained.map(({ member }) => member),

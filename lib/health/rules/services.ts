@@ -4,7 +4,7 @@ import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport } from "../report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { drainTexts, isFlapping, type ServiceCheck } from "../service_checks.ts";
-import { type ServiceState, stateIn, textOf } from "../service_state.ts";
+import { type Part, type ServiceState, stateIn, textOf } from "../service_state.ts";
 import { listNames } from "../text.ts";
 
 /** A failed host can take many services with it. */
@@ -80,6 +80,16 @@ export function reducedServices(facts: ReportIndex): Remark[] {
       members: [...new Set(away.map(({ member }) => member))],
     }];
   }).slice(0, SERVICES_MAX);
+}
+
+/**
+ * Finds the services whose copies are all drained or have left. That can be maintenance, so it is not a finding. But unlike
+ * a deployment or a start, it does not end by itself.
+ */
+export function unservedServices(facts: ReportIndex): string[] {
+  const isAway = ({ condition }: Part) => condition === "drained" || condition === "left";
+  return stateIn(facts.self).services.filter(({ parts }) => parts.every(isAway)).slice(0, SERVICES_MAX)
+    .map(({ name, trouble }) => `Nothing serves ${name}: ${trouble}.`);
 }
 
 export function failingMembers({ parts }: ServiceState): string[] {

@@ -57,9 +57,15 @@ Deno.test("The doctor and the history of another member name a failing check, bu
 
   await ended(a, a.agent.hostServices.drain(true));
   const drained = await ended(b, b.agent.diagnose(false));
-  deepEqual([drained.findings, verdictOf(drained), drained.drained], [[], "No problems found", ["a"]]);
-  equal(verdictOf({ ...drained, notes: ["Pings were lost.", ...drained.notes!] }), "There may be a problem");
-  match(drained.notes!.join(), /^a has been drained for .* 'serf drain -off'/);
+  deepEqual([drained.findings, verdictOf(drained), drained.drained], [[], "There may be a problem", ["a"]]);
+  deepEqual(drained.notes!.slice(0, 2), [
+    "Nothing serves db: a is drained.",
+    "Nothing serves web: a is drained.",
+  ]);
+  const notes = drained.notes!.slice(2);
+  equal(verdictOf({ ...drained, notes }), "No problems found");
+  equal(verdictOf({ ...drained, notes: ["Pings were lost.", ...notes] }), "There may be a problem");
+  match(notes.join(), /^a has been drained for .* 'serf drain -off'/);
   match(status(a, Infinity), /a is drained\.\n[^]*\na has been drained for /);
   match(reportMetrics(a.agent.reporter.report(), true), /^serf_drained 1$/m);
   a.failing.clear();
