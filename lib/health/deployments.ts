@@ -11,7 +11,7 @@ const FAILED_RUN = objectOf({
   failure: FAILURE,
   repeat: described(
     TEXT,
-    "The command that runs the retained payload on this host again. Missing if none can carry it.",
+    "The command that runs the retained payload on this host again. Missing if none can carry it, or if it would install other files.",
   ),
   isRepeated: described(FLAG, "True if the host will try again. Otherwise missing."),
   isKeptOut: described(

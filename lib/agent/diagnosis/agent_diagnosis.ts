@@ -17,6 +17,7 @@ import { type DiagnosingAgent, runDiagnosis } from "./run_diagnosis.ts";
 import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
 import { surveyedDeployments } from "./surveyed_deployments.ts";
+import { findDefaultFiles } from "../../deploy/status/default_files.ts";
 import { versionsDiffer } from "../../deploy/status/versions_differ.ts";
 import { type AgentReport, type Refusal, REPORT } from "../../health/report.ts";
 import { REFUSAL_MS } from "../../health/refusals.ts";
@@ -36,7 +37,7 @@ export interface AgentParts {
   readonly config: AgentConfig;
   readonly serf: Serf;
   readonly transport: GossipTransport;
-  readonly deployments: Pick<Deployments, "report" | "inspectDisk" | "survey">;
+  readonly deployments: Pick<Deployments, "report" | "inspectDisk" | "survey" | "files">;
   readonly reporter: DiagnosingAgent & { readonly refusals: readonly Refusal[] };
 }
 
@@ -48,11 +49,14 @@ export async function diagnoseAgent(
   forGuest: boolean,
 ): Promise<Diagnosis> {
   const view = <T>(schema: Schema<T>, value: T) => forGuest ? guestView(schema, value) : value;
-  const survey = agent.deployments.survey().then(async (survey) =>
-    view(DEPLOYED, await survey.deployed("", false))
-  );
-  const surveyed = survey.then(surveyedDeployments);
-  const [diagnosis, outsiders, deployed] = await Promise.all([
+  const survey = agent.deployments.survey().then(async (survey) => {
+    const deployed = view(DEPLOYED, await survey.deployed("", false));
+    const asker = { search: agent.deployments.files.search, clock: platform.clock };
+    const defaultFiles = await findDefaultFiles(asker, deployed.deployments, hasFailingCopy(agent.serf));
+    return { deployed, defaultFiles };
+  });
+  const surveyed = survey.then(({ deployed, defaultFiles }) => surveyedDeployments(deployed, defaultFiles));
+  const [diagnosis, outsiders, { deployed, defaultFiles }] = await Promise.all([
     runDiagnosis(agent.reporter, platform, all, (report) => view(REPORT, report), surveyed),
     findOutsiders(agent, platform),
     survey,
@@ -63,9 +67,13 @@ export async function diagnoseAgent(
     findings: [
       ...diagnosis.findings,
       ...separateClusters(agent.config.nodeName, outsiders),
-      ...versionsDiffer(deployed, diagnosis.findings),
+      ...versionsDiffer(deployed, diagnosis.findings, defaultFiles),
     ],
   };
+}
+
+function hasFailingCopy(serf: Serf): boolean {
+  return serf.members().some(({ news }) => news?.copies?.some(({ state }) => state === "failing"));
 }
 
 /** Asks the addresses of `retry_join` that no running member has. It sends no state, so it joins nobody. */

@@ -3,18 +3,24 @@ import type { SurveyedDeployment } from "../../health/causes/surveyed.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { Deployed } from "../../deploy/model/inventory.ts";
 import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
+import { type DefaultFiles, installsSameFiles } from "../../deploy/status/default_files.ts";
 
-export function surveyedDeployments({ deployments }: Deployed): SurveyedDeployment[] {
-  return deployments.map(({ name, runs, catchingUp, lastRelease: release }) => ({
+export function surveyedDeployments(
+  { deployments }: Deployed,
+  defaultFiles: DefaultFiles,
+): SurveyedDeployment[] {
+  return deployments.map(({ name, runs, retained, catchingUp, lastRelease: release }) => ({
     name,
     release,
     catchingUp,
+    defaultFiles: defaultFiles(name, retained?.version ?? ""),
     runs: runs.filter(({ version, hasNotBegun }) => version !== undefined && !hasNotBegun).map((group) => ({
       ...identityOf(group),
       members: group.members,
       state: group.state,
       isLastRelease: release !== undefined && isCompatible(identityOf(group), identityOf(release)),
-      command: (flags) => rolloutCommand(flags, name, group),
+      command: (flags) =>
+        installsSameFiles(defaultFiles, name, group) ? rolloutCommand(flags, name, group) : undefined,
     })),
   }));
 }

@@ -7,8 +7,9 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { DeployedVersion, FailedRun, UndeployedService } from "../../health/deployments.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Tags } from "../../services/check_spec.ts";
+import { usesOf } from "../files/set_policy.ts";
 import { rolloutCommand } from "../model/advised_command.ts";
-import { versionIn } from "../model/entry.ts";
+import { type RetainedEntry, versionIn } from "../model/entry.ts";
 import type { Version } from "../model/progress.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import type { HostRun, HostRuns } from "../peers/calls.ts";
@@ -238,7 +239,8 @@ export class HostState {
       const isRepeated = deployment.openRevisions.length > 0 || failedAttempt(deployment) !== undefined &&
           handlers.some((handler) => runVerdict(catchUpWith(value), handler, deployment).action !== "skip");
       const isKeptOut = drainedBy(handlers).length > 0 && holdOf(handlers, deployment, false) === "failing";
-      const repeat = node && rolloutCommand([`-node=${node}`], name, versionIn(value));
+      const repeat = node && !this.#hasNewerFiles(value) &&
+        rolloutCommand([`-node=${node}`], name, versionIn(value));
       return {
         name,
         ...repeat && { repeat },
@@ -248,6 +250,16 @@ export class HostState {
         ...isKeptOut && { isKeptOut },
       };
     }).slice(-REPORTED_MAX);
+  }
+
+  /** True if this host has run the retained payload with other files since. A rollout without `-file` would take those. */
+  #hasNewerFiles(value: RetainedEntry): boolean {
+    const { records, files } = this.#host;
+    const { version } = versionIn(value);
+    const newest = usesOf(records.markedRuns(value.name)).findLast((use) =>
+      use.version === version && !use.isTakenBack
+    );
+    return newest !== undefined && newest.set.id !== files.retainedOf(value.name)?.files;
   }
 
   /** What a survey needs to tell who has released the version of a run. */

@@ -6,6 +6,7 @@ import { durationText, listNames } from "../../health/text.ts";
 import { rolloutCommand } from "../model/advised_command.ts";
 import type { Deployed, Deployment } from "../model/inventory.ts";
 import { identityOf, isCompatible } from "../model/version_identity.ts";
+import { type DefaultFiles, installsSameFiles } from "./default_files.ts";
 
 /** A canary may run this long without a warning. */
 const CANARY_MS = 600_000;
@@ -19,7 +20,8 @@ const EVIDENCE_MAX = 8;
  */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
-  findings: readonly Finding[] = [],
+  findings: readonly Finding[],
+  defaultFiles: DefaultFiles,
 ): Finding[] {
   const isRolledOut = (deployment: Deployment) =>
     rollouts.some(({ name, end, ageMs }) =>
@@ -27,7 +29,8 @@ export function versionsDiffer(
     );
   const explained = new Set(findings.map(({ deployment }) => deployment));
   return deployments.filter(({ name }) => !explained.has(name)).flatMap((deployment) =>
-    unfinishedRollback(deployment, rollouts) ?? (isRolledOut(deployment) ? [] : findingOf(deployment))
+    unfinishedRollback(deployment, rollouts) ??
+      (isRolledOut(deployment) ? [] : findingOf(deployment, defaultFiles))
   ).slice(0, FINDINGS_MAX);
 }
 
@@ -63,12 +66,13 @@ function mayBeCanary({ lastRelease, runs }: Deployment): boolean {
 }
 
 /** Hosts whose version is unknown are left out. */
-function findingOf(deployment: Deployment): Finding[] {
+function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[] {
   const { name, runs, catchingUp, retained, lastRelease } = deployment;
   const counted = new Set(catchingUp);
   const groups = runs.map((group) => ({
     ...group,
     version: group.label ?? group.version,
+    hasDefaultFiles: installsSameFiles(defaultFiles, name, group),
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
@@ -81,7 +85,7 @@ function findingOf(deployment: Deployment): Finding[] {
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];
-  const finish = rolloutCommand(flags, name, newest);
+  const finish = newest.hasDefaultFiles ? rolloutCommand(flags, name, newest) : undefined;
   const finishText = finish === undefined
     ? "To finish, repeat the roll-out with -skip-current."
     : advise`To finish, run \`${finish}\`.`;

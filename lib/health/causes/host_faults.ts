@@ -33,6 +33,8 @@ export interface HostFault {
   /** The name of the run, or the one that has deployed the service last. */
   readonly deployment: SurveyedDeployment | undefined;
   readonly installation: Installation | undefined;
+  /** The ids that the hosts report for the files of the retained version. There is one, unless they disagree. */
+  readonly retainedFiles: readonly string[];
 }
 
 /** @param checks those of the host that fail or flap without an excuse. */
@@ -47,6 +49,7 @@ export function faultsOn(
     checks: own,
     deployment: deploymentNamed(facts, name),
     installation: installationOn(report, name),
+    retainedFiles: retainedFilesOf(facts, name),
   });
   // A host that waits for files has a finding of its own, which explains that nothing could be started there.
   const awaited = (report.awaitedFiles ?? []).map(({ name }) => name);
@@ -124,6 +127,13 @@ export function installationOn(report: AgentReport, name: string | undefined): I
 /** For how long the host has had the fault. */
 export function faultAgeMs({ report, run, checks }: HostFault): number {
   return report.writtenAtMs - Math.min(run?.atMs ?? Infinity, ...checks.map(({ sinceMs }) => sinceMs));
+}
+
+function retainedFilesOf({ reports }: ReportIndex, name: string | undefined): string[] {
+  const sets = reports.flatMap(({ keptSets = [] }) => keptSets).filter((set) =>
+    set.name === name && set.isRetained
+  );
+  return [...new Set(sets.map(({ files }) => files))];
 }
 
 function deploymentNamed({ facts }: ReportIndex, name: string | undefined): SurveyedDeployment | undefined {

@@ -28,8 +28,9 @@ export function repairCommand(fault: HostFault): string | undefined {
  * Gives the host the retained version. The member has written the command, and users paste it. So it may only roll out
  * this name to that member.
  */
-export function retainedCommand({ report, run }: HostFault): string | undefined {
-  if (run?.retained === undefined) return undefined;
+export function retainedCommand(fault: HostFault): string | undefined {
+  const { report, run } = fault;
+  if (run?.retained === undefined || !installsRetainedFiles(fault)) return undefined;
   const { name, repeat = "" } = run.retained;
   const [node, word] = [report.name, name].map(shellWord);
   if (node === undefined || word === undefined) return undefined;
@@ -38,4 +39,10 @@ export function retainedCommand({ report, run }: HostFault): string | undefined 
   const payload = repeat.slice(`serf rollout -node=${node} ${end}${word} `.length);
   const hasFlag = end === "" && [name, payload].some((operand) => /^'?-/.test(operand));
   return !hasFlag && (payload === "" || SHELL_WORD.test(payload)) ? repeat : undefined;
+}
+
+/** The command names only the payload, and other files can have been rolled out with the same payload since. */
+function installsRetainedFiles({ deployment, installation, retainedFiles }: HostFault): boolean {
+  if (deployment === undefined) return !installation?.takesFiles;
+  return deployment.defaultFiles === retainedFiles.join();
 }

@@ -26,7 +26,7 @@ export interface SurveyedRuns {
   readonly state: string;
   /** True if it is the version of the last release. */
   readonly isLastRelease: boolean;
-  /** Rolls this version out. @returns undefined if no command line can carry it. */
+  /** Rolls this version out. @returns undefined if no command line can carry it, or if it might install other files. */
   command(flags: readonly string[]): string | undefined;
 }
 
@@ -36,6 +36,11 @@ export interface SurveyedDeployment {
   readonly release: SurveyedRelease | undefined;
   /** The newest first. */
   readonly runs: readonly SurveyedRuns[];
+  /**
+   * The id of the set that a rollout of the retained payload would install without `-file`. "" for none; undefined if that
+   * is unknown.
+   */
+  readonly defaultFiles: string | undefined;
   /** The hosts that have a handler with `retained`. */
   readonly catchingUp: readonly string[];
 }

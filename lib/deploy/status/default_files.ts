@@ -1,0 +1,55 @@
+/**
+ * Finds out which files `serf rollout NAME VERSION` would install without `-file`. It takes the newest set for that
+ * payload, so a command that the doctor suggests for an earlier set would install the wrong files.
+ */
+import type { Clock } from "../../base/ports.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import { newestSet } from "../files/set_policy.ts";
+import type { SetSearch } from "../files/set_search.ts";
+import type { Deployment } from "../model/inventory.ts";
+
+/** This follows a survey of up to 5 s, and a diagnosis must end within 9 s. */
+const LIMIT_MS = 2_000;
+/** Each lookup asks all members. */
+const LOOKUPS_MAX = 8;
+
+/** @returns the id of the set; "" if the rollout would have no files; undefined if that is unknown. */
+export type DefaultFiles = (name: string, version: string) => string | undefined;
+
+/**
+ * Asks the members only about the deployments for which the doctor may suggest a command.
+ * @param hasFailingService true if a copy of any service fails.
+ */
+export async function findDefaultFiles(
+  { search, clock }: { readonly search: Pick<SetSearch, "knownSets">; readonly clock: Clock },
+  deployments: readonly Deployment[],
+  hasFailingService: boolean,
+): Promise<DefaultFiles> {
+  const withFiles = deployments.filter(({ runs }) => runs.some(({ files }) => files));
+  const isUneven = ({ runs }: Deployment) => runs.length > 1 || runs[0]!.state !== "ok";
+  const wanted = [
+    ...withFiles.filter(isUneven),
+    ...withFiles.filter((each) => hasFailingService && !isUneven(each)),
+  ];
+  const lookups = wanted.flatMap(({ name, runs, retained }) => {
+    const versions = new Set([retained, ...runs].flatMap((each) => each?.version ?? []));
+    return Array.from(versions, (version) => ({ name, version }));
+  });
+  const found = new Map<string, string>();
+  const keyOf = (name: string, version: string) => JSON.stringify([name, version]);
+  const searches = lookups.slice(0, LOOKUPS_MAX).map(async ({ name, version }) => {
+    found.set(keyOf(name, version), newestSet(await search.knownSets(name, version))?.id ?? "");
+  });
+  await waitAtMost(clock, Promise.all(searches), LIMIT_MS);
+  return (name, version) =>
+    withFiles.some((each) => each.name === name) ? found.get(keyOf(name, version)) : "";
+}
+
+/** True if a rollout of this version without `-file` is known to install these files. A run without files fits any. */
+export function installsSameFiles(
+  defaultFiles: DefaultFiles,
+  name: string,
+  { version = "", files }: { readonly version?: string | undefined; readonly files?: string | undefined },
+): boolean {
+  return !files || defaultFiles(name, version) === files;
+}

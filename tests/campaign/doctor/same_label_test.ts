@@ -1,0 +1,76 @@
+/** A rollout without `-file` takes the newest files for its payload. The doctor suggests one only if those are the right files. */
+import { DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
+import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { webHosts } from "../rollouts/fleets.ts";
+import { diagnosis, expectCure, onlyFinding, visit } from "./visits.ts";
+
+const HOSTS = webHosts(3, { handlers: [{ ...DEPLOY, files: true }] });
+
+async function send(world, flags: string, version: string, secret: string): Promise<number> {
+  const [lb] = world.hosts;
+  lb.largeFiles.inputs.set("env", new TextEncoder().encode(secret));
+  const { exitCode } = await world.run(lb, `rollout -observe=0s ${flags} -file=env deploy ${version}`);
+  await world.pass(3_000);
+  return exitCode;
+}
+
+async function sendAndFail(world, host, flags: string, version: string, secret: string): Promise<void> {
+  host.handlerFault = "fails";
+  equal(await send(world, flags, version, secret), 1);
+  host.handlerFault = undefined;
+}
+
+function secretOn({ runs }): string {
+  return new TextDecoder().decode(runs.at(-1).files.get("env"));
+}
+
+/** The rollouts that the doctor suggests in any finding. */
+async function suggestedRollouts(world): Promise<string[]> {
+  const { findings } = await diagnosis(world);
+  ok(findings.length > 0);
+  return findings.flatMap(({ advice }) => advice.match(/(?<=`serf )rollout [^`]+/g) ?? []);
+}
+
+visit("no command for the retained version installs a wrong secret again", HOSTS, async (world, _lb, w1) => {
+  await send(world, "-retain", "v1", "right");
+  await sendAndFail(world, w1, "-retain", "v1", "wrong");
+  const { commands } = await onlyFinding(world, "retained-failed w1");
+  deepEqual(commands, ["rollback deploy"]);
+  const { failedRuns } = JSON.parse((await world.run(w1, "status -format=json")).output);
+  equal(failedRuns[0].repeat, undefined, "an older doctor would suggest it");
+  await expectCure(world, commands[0], 3);
+  equal(secretOn(w1), "right");
+});
+
+visit("nor does one if the wrong secret went to another host", HOSTS, async (world, _lb, w1, w2) => {
+  await send(world, "-retain", "v1", "right");
+  await send(world, "-node=w2", "v1", "wrong");
+  await send(world, "-node=w2", "v3", "other");
+  await sendAndFail(world, w1, "-node=w1", "v2", "right");
+  deepEqual([secretOn(w2), await suggestedRollouts(world)], ["other", []]);
+});
+
+visit(
+  "a host is not told to deploy its version again with another host's secret",
+  HOSTS,
+  async (world, _lb, w1) => {
+    await send(world, "-retain", "v1", "production");
+    await send(world, "-node=w2", "v1", "staging");
+    w1.application.stop();
+    await world.pass(10_000);
+    deepEqual(await suggestedRollouts(world), []);
+  },
+);
+
+visit(
+  "the command for the retained version is offered if it installs its files",
+  HOSTS,
+  async (world, _lb, w1) => {
+    await send(world, "-retain", "v1", "old");
+    await send(world, "-retain", "v1", "right");
+    await sendAndFail(world, w1, "-retain", "v2", "wrong");
+    deepEqual(await suggestedRollouts(world), ["rollout -node=w1 deploy v1"]);
+    await expectCure(world, "rollout -node=w1 deploy v1", 3);
+    equal(secretOn(w1), "right");
+  },
+);
