@@ -14,6 +14,11 @@ const NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
 export const NAME_RULE =
   "The name of a cluster has 1 to 32 small letters, digits, '-' and '_', and begins with a letter or a digit";
 
+/** Where packages and installers put units. */
+const UNIT_DIRECTORIES = ["/etc", "/usr/local/lib", "/usr/lib", "/lib"].map((root) =>
+  `${root}/systemd/system`
+);
+
 export function isClusterName(text: string): boolean {
   return NAME.test(text);
 }
@@ -29,6 +34,13 @@ export function configDirectory(cluster: string): string {
 /** systemd removes it when the agent ends. */
 export function runtimeDirectory(cluster: string): string {
   return `/run/${unitOf(cluster)}`;
+}
+
+/** True if systemd runs on this host, and has the unit `serf`. An agent that is started by hand would take its ports. */
+export function hasServiceUnit({ files }: TokenHost): boolean {
+  const exists = (path: string) => attempt(() => files.stat(path)) !== undefined;
+  return exists("/run/systemd/system") &&
+    UNIT_DIRECTORIES.some((directory) => exists(`${directory}/serf.service`));
 }
 
 /** The named clusters that are set up on this host. */

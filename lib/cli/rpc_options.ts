@@ -1,5 +1,5 @@
 /** Flags and functions for commands that connect to an agent over RPC. */
-import { DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
+import { DEFAULT_RPC_ADDRESS, hasServiceUnit } from "../access/clusters.ts";
 import { readSecretFile } from "../access/secret_file.ts";
 import {
   findToken,
@@ -151,7 +151,7 @@ export function isAbsence(error: unknown): boolean {
 }
 
 /** Says what to do after a failed connection. The error itself goes to standard output, see interfaces.md 1.3. */
-function advise(context: CommandContext, failure: unknown): void {
+export function adviseOnConnection(context: CommandContext, failure: unknown): void {
   // If no agent could be chosen, the error has its own advice.
   const address = agentIfChosen(context)?.address;
   if (address === undefined) return;
@@ -160,12 +160,16 @@ function advise(context: CommandContext, failure: unknown): void {
     const source = flags.text("rpc-addr") === undefined ? "SERF_RPC_ADDR" : "-rpc-addr";
     ui.err(`Remove the quotes and spaces in the value of ${source}\n`);
   } else if (isAbsence(failure)) {
-    const running = clustersInsteadOf(address, context.platform);
-    const advice = running === ""
-      ? "'serf agent' starts one, and -rpc-addr names another address"
-      : `Use -cluster with one of the clusters that run here: ${running}`;
-    ui.err(printable`No agent runs at ${address}. ${advice}\n`);
+    ui.err(printable`No agent runs at ${address}. ${absenceAdvice(address, context.platform)}\n`);
   }
+}
+
+function absenceAdvice(address: string, host: TokenHost): string {
+  const running = clustersInsteadOf(address, host);
+  const status = hasServiceUnit(host) ? "'systemctl status serf' shows the state of the service" : undefined;
+  if (running === "") return `${status ?? "'serf agent' starts one"}, and -rpc-addr names another address`;
+  const others = `Use -cluster with one of the clusters that run here: ${running}`;
+  return status === undefined ? others : `${status}. ${others}`;
 }
 
 /** Says what to do if the agent has refused a command because of a missing or unknown token. */
@@ -256,7 +260,7 @@ export async function withPipelinedClient(
   connect = connectToAgent,
 ): Promise<number> {
   const client = await orFail(NOT_CONNECTED, connect(context)).catch((error) => {
-    advise(context, error);
+    adviseOnConnection(context, error);
     throw error;
   });
   try {

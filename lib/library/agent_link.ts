@@ -3,7 +3,7 @@ import { waitAtMost } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { connectWithFoundToken, type TokenHost } from "../rpc/local_login.ts";
-import { clustersInsteadOf } from "../rpc/named_agent.ts";
+import { clustersInsteadOf, hasServiceUnit } from "../rpc/named_agent.ts";
 import type { AgentLocator } from "./agent_locator.ts";
 import { CLIENT_CLOSED, RpcClient } from "../rpc/rpc_client.ts";
 import { RpcError, RpcErrorText } from "../rpc/rpc_error.ts";
@@ -213,9 +213,10 @@ export class AgentLink {
     this.#address = address;
     const client = await this.#dial(host).catch((error) => {
       const running = host && clustersInsteadOf(address, host);
+      const first = host && hasServiceUnit(host) ? 'Run "systemctl status serf"' : 'Start "serf agent"';
       const advice = running
         ? `Set "cluster" to one of the clusters that run here: ${running}`
-        : 'Start "serf agent" there, or set "address" to host:port or unix:PATH';
+        : `${first} there, or set "address" to host:port or unix:PATH`;
       throw new SerfError(
         "SERF_AGENT_UNREACHABLE",
         `No agent answers at ${address} (${errorText(error)}). ${advice}`,

@@ -2,6 +2,7 @@
 import {
   DEFAULT_CLUSTER,
   DEFAULT_RPC_ADDRESS,
+  hasServiceUnit,
   isClusterName,
   NAME_RULE,
   namedClusters,
@@ -15,7 +16,7 @@ import type { TokenHost } from "../access/token_files.ts";
 /** The chosen cluster is unknown or stopped, or the choice is contradictory. */
 export class ClusterError extends Error {}
 
-export { DEFAULT_RPC_ADDRESS };
+export { DEFAULT_RPC_ADDRESS, hasServiceUnit };
 
 export interface LocalAgent {
   readonly address: string;

@@ -16,6 +16,7 @@ import { hashicorpReport } from "../health/agent_reports.ts";
 import { foreignDiagnosis } from "../health/foreign_diagnosis.ts";
 import { interruptible } from "../interruptible.ts";
 import {
+  adviseOnConnection,
   adviseOnToken,
   connectToAgent,
   givenToken,
@@ -80,6 +81,7 @@ async function serve(context: CommandContext<Platform>): Promise<number> {
   });
   // This first request makes the command fail at once if the agent's address or the token is wrong.
   await orFail(NOT_CONNECTED, source.report()).catch((error) => {
+    adviseOnConnection(context, error);
     adviseOnToken(context, error);
     throw error;
   });

@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
+import { FakeFiles } from "../../lab/platform/fake_files.ts";
 import { fakeReport } from "../health/fake_reports.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
@@ -92,6 +93,34 @@ Deno.test("every client command reports a refused connection on standard output"
       ms: isChange ? 1_000 : 0,
     }, args.join(" "));
   }
+});
+
+Deno.test("on a host with the service, every client command points to systemd instead of 'serf agent'", async () => {
+  const adviceWith = async (paths: readonly string[], args: readonly string[] = ["doctor"]) => {
+    const fake = new FakePlatform();
+    Object.assign(fake, {
+      files: new FakeFiles(Object.fromEntries(paths.map((path) => [path, "127.0.0.1:25001"]))),
+    });
+    return (await runInTime(fake, args)).err.replace(/^No agent runs at \S+ /, "");
+  };
+  const booted = "/run/systemd/system/";
+  const status = "'systemctl status serf' shows the state of the service";
+  const expected = `${status}, and -rpc-addr names another address\n`;
+  const service = [booted, "/usr/lib/systemd/system/serf.service"];
+  const others = [["doctor"], ["status"], ["ui"], ["rollout", "deploy", "v1"], [
+    "members",
+    "-rpc-addr=127.0.0.1:7374",
+  ]];
+  for (const args of [...CLIENT_COMMANDS.map(([, ...args]) => args), ...others]) {
+    equal(await adviceWith(service, args), expected, args.join(" "));
+  }
+  equal(await adviceWith([booted, "/etc/systemd/system/serf.service"]), expected);
+  equal(
+    await adviceWith([...service, "/etc/serf@cache/cluster.json", "/run/serf@cache/address"]),
+    `${status}. Use -cluster with one of the clusters that run here: cache\n`,
+  );
+  // A container can have the package without systemd.
+  for (const path of service) match(await adviceWith([path]), /^'serf agent' starts one/);
 });
 
 Deno.test("an RPC address with quotes or spaces around it or in it is named with its source", async () => {

@@ -138,6 +138,16 @@ Deno.test("Client: after a restart of the agent, streams and answers continue", 
   equal((await events.next()).done, true);
 });
 
+Deno.test("Client: on a host with the service, the error points to systemd", async () => {
+  const agent = new Agent();
+  for (const path of ["/run/systemd/system/", "/lib/systemd/system/serf.service"]) {
+    agent.platform.files.set(path, "");
+  }
+  Object.assign(agent.platform, { tokenHost: agent.platform });
+  agent.stop();
+  await rejects(agent.connect(), { message: /\)\. Run "systemctl status serf" there, or set "address"/ });
+});
+
 Deno.test("Client: a request during an interruption waits, at most 5 s", async () => {
   const agent = new Agent();
   const client = await agent.connect();
