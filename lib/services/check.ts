@@ -11,6 +11,8 @@ import type { ProbePlatform } from "./probes.ts";
 /** A process has this time from its start to pass its check. */
 const START_MS = 60_000;
 const END_STATES: readonly Explanation["process"][] = ["exited", "killed", "out-of-memory"];
+/** An orderly restart shows the process as stopped from the moment that it is told to stop. */
+const STOP_STATES: readonly Explanation["process"][] = ["stopped", "disabled"];
 
 export class Check {
   readonly runner: CheckRunner;
@@ -38,7 +40,7 @@ export class Check {
     this.#clock = platform.clock;
     this.#onChange = onChange;
     this.#onStartingChange = onStartingChange;
-    this.explainer = new Explainer(spec.explain, platform, () => this.#announce(state.status));
+    this.explainer = new Explainer(spec.explain, platform, () => this.#onExplanation());
     this.runner = new CheckRunner(spec, platform, (failure) => this.#onResult(failure));
   }
 
@@ -78,6 +80,15 @@ export class Check {
     this.#announce(before);
   }
 
+  /** A failure is established if the process has crashed, or runs and has no start to excuse it. */
+  #onExplanation(): void {
+    const { state } = this;
+    const process = this.explainer.newest?.process;
+    const isUnexcused = state.status === "failing" && !this.#isInStart();
+    if (isUnexcused && process !== undefined && !STOP_STATES.includes(process)) state.isEstablished = true;
+    this.#announce(state.status);
+  }
+
   #announce(before: CheckStatus): void {
     const wasStarting = this.isStarting;
     this.isStarting = this.#isInStart();
@@ -89,7 +100,7 @@ export class Check {
     const { state, spec, explainer: { newest, processStartedMs } } = this;
     const earliestMs = this.#clock.nowMs() - START_MS;
     if (state.status !== "failing" || state.delayMs > 0 || state.sinceMs < earliestMs) return false;
-    if (spec.explain === "" || spec.mayFail) return false;
+    if (spec.explain === "" || spec.mayFail || state.isEstablished) return false;
     // A start ends only with the status, which can need a second result.
     if (this.#hasLastRunPassed) return this.isStarting;
     // After a boot or a reload, the first explanation decides. It comes within 5 s.

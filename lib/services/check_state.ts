@@ -15,6 +15,8 @@ export class CheckState {
   sinceMs: number;
   /** The reason of the last failed run; "" while the status is not `failing`. */
   reason: string;
+  /** True if the present failure is known not to come from an orderly restart. A later start does not excuse it. */
+  isEstablished = false;
   /** The numbers of all runs and of the failed runs. */
   runs = 0;
   failures = 0;
@@ -71,6 +73,7 @@ export class CheckState {
     this.status = status;
     this.sinceMs = nowMs;
     this.reason = failure;
+    this.isEstablished = false;
     this.#streak = 0;
     return true;
   }

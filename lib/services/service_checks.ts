@@ -65,6 +65,7 @@ export class ServiceChecks {
       );
       const isKnown = last?.status === "passing" || last?.status === "failing";
       const state = isKnown ? new CheckState(last.status, monotonic(last.sinceMs), last.reason) : undefined;
+      if (state?.status === "failing") state.isEstablished = !last!.isExcused;
       return checks.#create(spec, state ?? new CheckState("unknown", clock.nowMs()));
     });
     return checks;
@@ -360,9 +361,13 @@ export class ServiceChecks {
   }
 
   #create(spec: CheckSpec, state: CheckState): Check {
-    const publish = () => void this.#context.publish().catch(() => {});
+    const onStartingChange = () => {
+      this.#context.publish().catch(() => {});
+      // The next agent must know whether the failure was excused.
+      this.#file?.save();
+    };
     const onChange = (before: CheckState["status"]) => this.#onChange(spec, state, before);
-    return new Check(spec, state, this.#context.platform, onChange, publish);
+    return new Check(spec, state, this.#context.platform, onChange, onStartingChange);
   }
 
   #onChange(

@@ -168,7 +168,7 @@ function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undef
   return {
     culprit: "host",
     reasons: [
-      `The service had failed on ${fault.report.name} before this run began, so the fault is on this host.`,
+      `The service had failed on ${fault.report.name} before this run began.`,
     ],
     // The run has replaced the process of an application, so the earlier fault may be gone, and this may be another one.
     advice: hostAdvice(fault) + (processOf(fault.checks) === undefined ? "" : logAlternative(fault)),
@@ -242,9 +242,10 @@ function badHost(fault: HostFault, spread: Spread): Remedy | undefined {
   return reasons.length === 0 ? undefined : { culprit: "host", reasons, advice: hostAdvice(fault) };
 }
 
+/** That does not prove a fault of the host: a bad job or request breaks only the copy that receives it. */
 function worksElsewhereTexts(fault: HostFault, { same: { serving } }: Spread): string[] {
   if (serving.length === 0) return [];
-  return [`${versionText(fault)} works on ${listNames(serving)}, so the fault is on this host.`];
+  return [`${versionText(fault)} works on ${listNames(serving)}.`];
 }
 
 /** Without a record of the releases, a failed run can be the fault of either. */

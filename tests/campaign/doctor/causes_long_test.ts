@@ -15,13 +15,13 @@ async function stop(world, ...hosts): Promise<void> {
 }
 
 visit(
-  "a copy that ends while its release serves elsewhere is the host's fault",
+  "a copy that ends while its release serves elsewhere is deployed again on that host",
   webHosts(3),
   async (world, _lb, w1, w2) => {
     await retainTwo(world);
     await stop(world, w1);
     const { evidence, commands } = await onlyFinding(world, "check-failing w1");
-    equal(evidence, "`deploy v2` works on w2 and w3, so the fault is on this host.");
+    equal(evidence, "`deploy v2` works on w2 and w3.");
     deepEqual(commands, ["rollout -node=w1 deploy v2"]);
     await expectCure(world, commands[0], 3);
     deepEqual(w2.payloads, ["v1", "v2"]);

@@ -115,6 +115,63 @@ Deno.test("doctor: a young process that has passed does not start any more", asy
   deepEqual(await site.codes(), ["warning check-failing n1"]);
 });
 
+/** As `systemctl restart` does, with a process that is slow to stop. */
+async function restartProcess(site: Site, host: Machine, stopMs = 0): Promise<void> {
+  become(site, host, "stopped");
+  await site.run(stopMs);
+  become(site, host, "running");
+  await site.run(12_000);
+}
+
+for (const state of ["running", "exited"]) {
+  Deno.test(`doctor: a restart does not excuse the outage of a process that was found ${state}`, async () => {
+    const [site, n0, n1] = await start();
+    for (const host of [n0, n1]) {
+      host.app.port = undefined;
+      host.explain = () => encodeProcessLine({ state, ageMs: 10 * MINUTE_MS, text: state });
+    }
+    await site.run(5_000);
+    deepEqual(await site.codes(), ["warning service-down n0,n1"]);
+    become(site, n0, "running");
+    await restartProcess(site, n1);
+    const isDown = async () => (await site.codes()).map((code) => code.replace(/^\w+ /, ""));
+    deepEqual(await isDown(), ["service-down n0,n1"]);
+    await site.until(reload(n1, { checks: [{ ...CHECKS.checks[0], timeout: "3s" }] }, WEB_FILE));
+    await site.run(2_000);
+    deepEqual(await isDown(), ["service-down n0,n1"], "after a reload");
+    site.restart(n1);
+    await site.run(5_000);
+    deepEqual(await isDown(), ["service-down n0,n1"], "after a restart of the agent");
+    await expectCure(site, n0, n1);
+    await restartProcess(site, n1);
+    deepEqual(await site.codes(), ["note service-starting n1"], "the next restart is an orderly one");
+  });
+}
+
+Deno.test("doctor: a slow start after an orderly restart is excused, even if the stop was slow too", async () => {
+  const [site, _n0, n1] = await start();
+  await restartProcess(site, n1, 15_000);
+  deepEqual(await site.codes(), ["note service-starting n1"]);
+  site.restart(n1);
+  await site.run(5_000);
+  deepEqual(await site.codes(), ["note service-starting n1"], "after a restart of the agent");
+  await expectCure(site, n1);
+});
+
+for (const state of ["exited", "running"]) {
+  Deno.test(`doctor: it shows the log of a worker that a bad job has left ${state}, and does not blame the host`, async () => {
+    const [site, _n0, n1] = await start();
+    await site.run(2 * MINUTE_MS);
+    n1.app.port = undefined;
+    n1.explain = () =>
+      `job 17: KeyError\n${encodeProcessLine({ state, ageMs: 10 * MINUTE_MS, text: state })}`;
+    await site.run(10_000);
+    const [{ evidence, advice, explanation }] = (await site.diagnose()).findings;
+    deepEqual([evidence, explanation[1]], [["`deploy v1` works on n0."], "job 17: KeyError"]);
+    match(advice, /its log/);
+  });
+}
+
 Deno.test("doctor: a boot gives no warning while the process starts, and one if it does not", async () => {
   const [site, _n0, n1] = await start();
   for (const state of ["running", "disabled"]) {
