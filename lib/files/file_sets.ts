@@ -13,7 +13,7 @@ import { changedNames, type FileList } from "./file_list.ts";
 import { faultOfFiles, type FileSet, PIECE_BYTES, totalBytes } from "./file_set.ts";
 import { FrameCodec } from "./frames.ts";
 import { PieceServer } from "./piece_server.ts";
-import { PieceStore } from "./piece_store.ts";
+import { PieceStore, type UntilUnused } from "./piece_store.ts";
 import { makeCopy, type PrivateCopy } from "./private_copy.ts";
 import { ReceiveWindow } from "./receive_window.ts";
 import { type FileCounters, Reporter } from "./reporter.ts";
@@ -43,6 +43,8 @@ export interface FileSetsOptions extends MemberDirectory {
   readonly setBytesMax: number;
   /** What the next process is to find with {@linkcode FileDisk.readNote}. It is kept as long as a set is. */
   readonly note?: () => string;
+  /** See {@linkcode PieceStore.load}. */
+  readonly untilUnused?: UntilUnused;
   /** Simulations use small pieces. @default {PIECE_BYTES} */
   readonly pieceBytes?: number;
 }
@@ -123,7 +125,7 @@ export class FileSets {
   /** @param kept see {@linkcode keep}. @throws {Error} if the directory cannot be read. */
   static async open(options: FileSetsOptions, kept: KeptSets): Promise<FileSets> {
     const sets = new FileSets(options);
-    await sets.#store.load();
+    await sets.#store.load(options.untilUnused);
     await sets.keep(kept);
     options.port.files = new PieceServer(sets.#context, (digest) => sets.#entries.get(digest)?.stored);
     return sets;

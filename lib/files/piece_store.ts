@@ -19,6 +19,9 @@ const UNCHECKED_BYTES_MAX = RESERVE_BYTES / 8;
 /** So many pieces are read, hashed or synced at a time, because other threads do that work. */
 export const DISK_CONCURRENCY = 4;
 
+/** Returns a promise if a handler of an earlier process still uses this entry. It resolves when that handler has exited. */
+export type UntilUnused = (name: string) => Promise<void> | undefined;
+
 export interface StoreObserver {
   /** The store has gained or lost this piece. */
   onChanged(hash: string): void;
@@ -66,8 +69,9 @@ export class PieceStore {
   /**
    * Finds the pieces, and deletes what an earlier process has left besides. In a directory with foreign entries, it
    * deletes nothing that it finds, now or later: any of it can belong to somebody else.
+   * @param untilUnused delays the deletion of a copy.
    */
-  async load(): Promise<void> {
+  async load(untilUnused?: UntilUnused): Promise<void> {
     const entries = Object.groupBy(await this.disk.list(), roleOf);
     const { piece: pieces = [], leftover: leftovers = [], foreign: [foreign] = [] } = entries;
     for (const { name } of pieces) {
@@ -77,7 +81,11 @@ export class PieceStore {
     if (foreign === undefined) {
       await this.disk.restrict();
       if (await this.directory.isShared()) return;
-      for (const { name } of leftovers) await this.directory.remove(name);
+      for (const { name } of leftovers) {
+        const unused = untilUnused?.(name);
+        if (unused === undefined) await this.directory.remove(name);
+        else void unused.then(() => this.directory.remove(name));
+      }
       return;
     }
     this.#protected = new Set(this.#present.keys());

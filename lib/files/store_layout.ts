@@ -18,7 +18,7 @@ const COPY_PREFIX = "copy-";
 /** The root of a file system can have this directory. */
 const LOST_AND_FOUND = "lost+found";
 
-/** A `leftover` is of no use after its process has ended. */
+/** A `leftover` is of no use after its agent and the agent's handlers have exited. */
 export type EntryRole = "piece" | "leftover" | "system" | "foreign";
 
 export function newCopyName(random: Random): string {

@@ -33,6 +33,8 @@ export interface RunWatcher {
   admit(): Admission;
   /** Further variables for the script. Asked after `admit` has said `start`. */
   env(): Readonly<Record<string, string>>;
+  /** Called with the process ID of each command of the run. */
+  onStart?(pid: number): void;
   /** @param chunk is valid only during the call. */
   onOutput(chunk: Uint8Array): void;
   /** Also called if the run is dropped. */

@@ -32,7 +32,7 @@ export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "res
   readonly isPreparation?: boolean;
 }
 
-export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "env" | "onOutput">>;
+export type ScriptWatcher = Partial<Pick<RunWatcher, "signal" | "env" | "onStart" | "onOutput">>;
 
 type Log = (level: LogLevel, text: string, lines?: string) => void;
 
@@ -109,6 +109,7 @@ export async function runScriptFor(
         watcher.onOutput?.(chunk);
       },
       abort: abort.signal,
+      onStart: (pid) => watcher.onStart?.(pid),
     });
     if (result.inputFailure !== undefined) {
       log(LogLevel.error, `Error writing payload: ${result.inputFailure}`);

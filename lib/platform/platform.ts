@@ -166,6 +166,8 @@ export interface ScriptOptions {
    * {@linkcode Platform.runScript} waits for their end.
    */
   readonly abort?: AbortSignal;
+  /** Called with the process ID of the shell, as soon as it has started. */
+  onStart?(pid: number): void;
 }
 
 export interface ScriptResult {
@@ -347,6 +349,8 @@ export interface Platform {
    * `fork/exec /bin/sh: ...`.
    */
   runScript(script: string, options: ScriptOptions): Promise<ScriptResult>;
+  /** True if the shell with this ID from {@linkcode ScriptOptions.onStart} has not exited. Any agent can have started it. */
+  isScriptRunning?(pid: number): boolean;
   /**
    * Opens a socket that sends to a UDP port.
    * @param hosts IP literals, at least one. Each datagram reaches at most one of them: the first, or on Linux the next one

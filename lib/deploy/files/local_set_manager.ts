@@ -25,6 +25,7 @@ import type { RetainedValues } from "../retained/retained_values.ts";
 import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
 import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
 import { CommandUpload } from "./command_upload.ts";
+import { CopyUsers } from "./copy_users.ts";
 import { EMPTY_SET, isEmptySet, unlessEmpty } from "./empty_set.ts";
 import { FileClaims } from "./file_claims.ts";
 import { FileDistribution } from "./file_distribution.ts";
@@ -56,6 +57,7 @@ export interface LocalSetManagerOptions {
 
 export class LocalSetManager {
   readonly search: SetSearch;
+  readonly copyUsers: CopyUsers;
   readonly #options: LocalSetManagerOptions;
   readonly #claims: FileClaims;
   readonly #retention: SetRetention;
@@ -68,9 +70,11 @@ export class LocalSetManager {
     const { cluster, support, extras, logger } = options;
     const { clock, calls } = cluster;
     const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
-    const open = (kept: () => KeptSets) => openSets(support, options, findHolders, kept);
+    const open = (kept: () => KeptSets) =>
+      openSets(support, { ...options, users: this.copyUsers }, findHolders, kept);
     this.#options = options;
     this.search = new SetSearch(cluster);
+    this.copyUsers = new CopyUsers(support.platform, extras);
     this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.revision);
     this.#retention = new SetRetention({
       clock,
@@ -230,6 +234,7 @@ export class LocalSetManager {
 
   close(): void {
     this.#claims.close();
+    this.copyUsers.close();
     this.#retention.close();
     this.#offers.close();
     for (const awaited of this.#awaited.values()) awaited.stop();

@@ -8,11 +8,14 @@ import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { isCallable } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";
+import type { CopyUsers, UsersPlatform } from "./copy_users.ts";
 import { noteOfRuns, restoreRuns } from "./run_notes.ts";
 
 /** What an agent gives its deployments for files. */
 export interface FileSupport {
-  readonly platform: Pick<Platform, "clock" | "random" | "filePorts" | "files" | "removeAbandonedFiles">;
+  readonly platform:
+    & UsersPlatform
+    & Pick<Platform, "random" | "filePorts" | "files" | "removeAbandonedFiles">;
   readonly transport: GossipTransport;
   readonly port: SharedPort;
   readonly metrics: MetricsSink;
@@ -22,13 +25,20 @@ export interface FileSupport {
   readonly setBytesMax: number;
 }
 
+interface StoreOwner {
+  readonly serf: Serf;
+  readonly logger: Logger;
+  readonly records: Records;
+  readonly users: CopyUsers;
+}
+
 /**
  * Loads lib/files, and opens the store.
  * @param kept returns the sets that the store must not delete. It is called when the runs have their sets again.
  */
 export async function openSets(
   support: FileSupport,
-  { serf, logger, records }: { readonly serf: Serf; readonly logger: Logger; readonly records: Records },
+  { serf, logger, records, users }: StoreOwner,
   findHolders: (set: FileSet) => Promise<readonly string[]>,
   kept: () => KeptSets,
 ): Promise<FileSets> {
@@ -57,5 +67,6 @@ export async function openSets(
     self,
     addressOf,
     note: () => noteOfRuns(records),
+    untilUnused: (copy) => users.untilUnused(copy),
   }, kept());
 }

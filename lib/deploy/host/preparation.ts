@@ -12,7 +12,7 @@ export class Preparation {
   constructor(
     handlers: EventHandlers,
     run: ScriptRun,
-    watcher: Pick<RunWatcher, "signal" | "env" | "onOutput">,
+    watcher: Pick<RunWatcher, "signal" | "env" | "onStart" | "onOutput">,
   ) {
     handlers.add({
       ...run,

@@ -31,7 +31,8 @@ interface HandlerTask {
   state: "queued" | "saving" | "ready" | "started" | "ended";
   readonly end: PromiseWithResolvers<RunEnd>;
   result?: RunEnd;
-  env?: Readonly<Record<string, string>>;
+  /** The directory with its copy of the files. */
+  filesPath?: string;
 }
 
 export class Run {
@@ -186,7 +187,7 @@ export class Run {
     if (copy !== undefined) this.#prepared.push({ script, path: copy.path });
     this.#preparation = new Preparation(this.#host.handlers, run, {
       signal: this.#scripts.signal,
-      env: () => ({ ...this.env, ...copy && { SERF_FILES: copy.path } }),
+      ...this.#withFiles(() => copy?.path),
       onOutput: (chunk) => this.output.write(chunk, prepare!),
     });
     const { failure, lines } = await this.#preparation.end;
@@ -201,7 +202,7 @@ export class Run {
     return {
       signal: this.#scripts.signal,
       admit: () => this.#onNext(task),
-      env: () => ({ ...this.env, ...task.env }),
+      ...this.#withFiles(() => task.filesPath),
       onOutput: (chunk) => this.output.write(chunk, handler.script),
       onEnd: (end) => this.#onEnd(task, end),
     };
@@ -323,6 +324,20 @@ export class Run {
     this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
   }
 
+  /** Gives a command its environment, and records which process has the copy at `pathOf()`. */
+  #withFiles(pathOf: () => string | undefined): Pick<RunWatcher, "env" | "onStart"> {
+    return {
+      env: () => {
+        const path = pathOf();
+        return { ...this.env, ...path !== undefined && { SERF_FILES: path } };
+      },
+      onStart: (pid) => {
+        const path = pathOf();
+        if (path !== undefined) this.#host.files.copyUsers.add(path, pid);
+      },
+    };
+  }
+
   /** The copy of the files that the handler's `prepare` has had, or else a new one. */
   #takeCopy({ script }: EventHandler): ReturnType<HandlerCopyProvider["take"]> {
     const index = this.#prepared.findIndex((copy) => copy.script === script);
@@ -362,7 +377,7 @@ export class Run {
     if (copy === "wait") return "wait";
     this.#begin([task.handler]);
     if (copy !== undefined && "failure" in copy) return this.#skip(task, copy.failure);
-    if (copy !== undefined) task.env = { SERF_FILES: copy.path };
+    if (copy !== undefined) task.filesPath = copy.path;
     if (request.trigger !== "event") {
       void this.#saveStart(task);
       return "wait";

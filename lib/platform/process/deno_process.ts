@@ -34,6 +34,7 @@ export async function runScript(script: string, options: ScriptOptions): Promise
   const { onOutput, onErrorOutput } = options;
   const hasErrorPipe = onErrorOutput !== undefined || Deno.build.os === "windows";
   const child = start(script, options.env, hasErrorPipe);
+  options.onStart?.(child.pid);
   const input = new ScriptInput(child.stdin, options.input);
   const output = new ScriptOutput(script, [
     [child.stdout, onOutput],
