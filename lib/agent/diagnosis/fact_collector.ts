@@ -9,13 +9,14 @@
  *         The agents that have not reported are asked again.
  * 3.6 s   This agent requests the results of the second test.
  * 4.8 s   By now, a member whose report has timed out was asked twice more.
- * 8.5 s   This agent stops waiting for other agents.
+ * 8.8 s   This agent stops waiting for other agents.
  * 9.0 s   If its own tests have not ended by now, the diagnosis ends with the reports that have arrived.
  * ```
  */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
 import type { Facts } from "../../health/finding.ts";
+import { median } from "../../health/median.ts";
 import type { AgentReport, LinkTest, MemberReport } from "../../health/report.ts";
 import { isFaulty } from "../../health/report_index.ts";
 import { troubleOf } from "../../health/trouble.ts";
@@ -42,8 +43,8 @@ const SUSPECTS_MAX = 8;
 /** The time to wait for the results of link tests. A test takes at most 1.5 s. {@linkcode Peers.slackMs} is added. */
 const TEST_MS = 1_800;
 /** When the two rounds end at the latest, counted from the start. A round takes 4 s on the slowest supported network. */
-const FIRST_ROUND_END_MS = 4_300;
-const SECOND_ROUND_END_MS = 8_500;
+const FIRST_ROUND_END_MS = 4_400;
+const SECOND_ROUND_END_MS = 8_800;
 /** If a ping over TCP takes longer, a request can time out on a sound link. */
 const PROMPT_MS = 500;
 
@@ -162,7 +163,9 @@ export class FactCollector {
   }
 
   #assign(name: string, links: readonly string[], isRetried: boolean): Assignment {
-    const roundTripMs = this.#targets.get(name)?.roundTripMs ?? 0;
+    // A member that does not answer over UDP has no round-trip time of its own, or an outdated one.
+    const typicalMs = median([...this.#targets.values()].flatMap(({ roundTripMs }) => roundTripMs ?? []));
+    const roundTripMs = Math.max(this.#targets.get(name)?.roundTripMs ?? 0, typicalMs);
     return { name, links: [...new Set(links)], roundTripMs, isRetried };
   }
 

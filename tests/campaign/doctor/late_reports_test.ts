@@ -47,6 +47,14 @@ Deno.test("doctor: a pause that looks like packet loss leaves the cause open, bu
   match(diagnosis.notes[0], /links to and from n1/);
 });
 
+Deno.test("doctor: on a slow network, it has time for the report of a member whose UDP is blocked", async () => {
+  const [site, n1] = await Site.start(6);
+  site.faults.cut(n1.host, ANY_HOST, CutKind.datagrams);
+  site.links.change({ delayMs: 420 }, () => true);
+  await site.run(120_000);
+  deepEqual((await site.codes()).filter((code) => code.includes("udp")), ["error udp-outbound-blocked n1"]);
+});
+
 /** @param edit returns undefined for the empty answer of an agent that gets too many requests. */
 function editReports({ agent: { reporter } }: Machine, edit: (report) => object | undefined): void {
   const answer = reporter.answer.bind(reporter);
