@@ -15,7 +15,7 @@ import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
 import {
   leftOutBy,
-  leftOutOfRetention,
+  leftOutReceivers,
   missingFilesText,
   otherFilesWarning,
   type PayloadFiles,
@@ -108,7 +108,7 @@ export class KeepFilesResolver {
       ) => [
         ...new Set([
           ...leftOutBy(history, earlier, base),
-          ...settings.retain ? leftOutOfRetention(history, base) : [],
+          ...leftOutReceivers(history, earlier, base, settings.retain),
         ]),
       ],
       changeUndoneBy: (base) => unfinishedChange(history, earlier, base, settings.namedFiles),

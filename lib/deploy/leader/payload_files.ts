@@ -65,9 +65,24 @@ export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelea
     : [];
 }
 
-/** The absent hosts that a release of this base has left out, and that would catch up with its files after `-retain`. */
-export function leftOutOfRetention(history: ClusterHistory, base: Base): string[] {
-  return history.away.filter(leftOutTest(history, base));
+/**
+ * The hosts that had files of their own, and would now get those of a base that went only to other hosts. That can be a
+ * target that has lost its disk, or an absent host that would catch up.
+ * @param retains true for `-retain`.
+ */
+export function leftOutReceivers(
+  history: ClusterHistory,
+  releases: readonly KnownRelease[],
+  base: Base,
+  retains: boolean,
+): string[] {
+  const deployedTo = new Set(releases.flatMap(({ targets = [] }) => targets));
+  const empty = [...history.hosts].filter(([, { takesFiles, runs }]) => takesFiles && runs.length === 0).map((
+    [member],
+  ) => member);
+  return [...empty, ...retains ? history.away : []].filter((member) => deployedTo.has(member)).filter(
+    leftOutTest(history, base),
+  );
 }
 
 /** A change of files that hosts have begun, but that is not part of the base. */

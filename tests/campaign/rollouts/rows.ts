@@ -119,6 +119,8 @@ a b | v1 R app=1 env=e1; down b; v2 R K app=2; nobuild b; up b; fix b; v2 R K S 
 a b | v1 R app=1 env=e1; v1 K env=stage @a; down b; v2 R K app=2; up b | v1(1,stage) v1(1,e1), retained v1
 a b | v0 R app=0 env=e1; down b; v1 K app=1 @a,b; v2 R K app=2; up b | v2(2,e1) v2(2,e1), retained v2
 a b | v1 R; v2 R nobuild; v2 @a; v3 R; rb; paste | v1 v1, retained v1, exit 0
+a b | v1 app=1 env=e1; v1 K env=stage @a; lose b; v2 K app=2 | v1(1,stage) none, nothing retained, exit 1
+a b | v1 app=1 env=e1 @a,b; lose b; v2 K app=2 | v2(2,e1) v2(2,e1), nothing retained, exit 0
 a b | v0; v1; down b; v2; up b; rb @b | v2 v1, nothing retained, exit 1
 a b | main R app=1 env=e1; main R K app=2 fail=b; main R K env=e2 | main(2,e1) main(2,e1), retained main, exit 1
 a b | v1 R app=1 env=old; v1 R K env=new fail=a; v2 R K app=2 | v1(1,new) v1(1,old), retained v1, exit 1
