@@ -39,13 +39,7 @@ Deno.test("documents: every named file and task exists", async () => {
 });
 
 Deno.test("documents: only the pages that compare versions name an earlier one", () => {
-  const comparing = [
-    "docs/upgrade.md",
-    "docs/reference/protocol.md",
-    // These say with which version a figure was measured.
-    "docs/performance.md",
-    "docs/reference/evidence.md",
-  ];
+  const comparing = ["docs/upgrade.md", "docs/reference/protocol.md"];
   const mentions: string[] = [];
   for (const [path, text] of texts) {
     if (comparing.includes(path)) continue;
