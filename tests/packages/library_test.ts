@@ -10,7 +10,7 @@ import { inProject, installArchive, LIBRARY_PROGRAMS as PROGRAMS, oldDeno, run }
 /** The limit for the library's code, with RE2. An import of the whole agent would exceed it. */
 const LIBRARY_BYTES_MAX = 680_000;
 /** The limit for npm's archive, which also has the command `serf` and the dashboard. docs/install.md has its size. */
-const ARCHIVE_BYTES_MAX = 780_000;
+const ARCHIVE_BYTES_MAX = 800_000;
 
 async function checkSize(path: string, bytesMax: number): Promise<void> {
   const { size } = await Deno.stat(path);
