@@ -109,3 +109,33 @@ Deno.test("overload: a silent host is reported by all members during the overloa
   ok(cluster.runUntil(() => others.every(({ life }) => life.sight("n50") === "failed"), 30_000, 100));
   equal(cluster.countEvents("member-failed"), 99);
 });
+
+/** Runs the cluster while every member is stopped for 200 ms of every 230 ms, as under a CPU quota. */
+function runThrottled(cluster: SerfCluster, forMs: number): void {
+  for (let ms = 0; ms < forMs; ms += 230) {
+    for (const node of cluster.nodes) node.process.blockFor(200);
+    cluster.runFor(230);
+  }
+}
+
+Deno.test("overload: members that lag a little wait for one that is seconds behind", () => {
+  for (const seed of seeds(3, 10)) {
+    const cluster = new SerfCluster({ seed, size: 10, checked: false, traced: false });
+    cluster.formAtOnce();
+    runThrottled(cluster, 20_000);
+    cluster.node(1).process.blockFor(8_500);
+    runThrottled(cluster, 30_000);
+    equal(cluster.countEvents("member-failed"), 0, `seed ${seed}`);
+  }
+});
+
+Deno.test("overload: a lagging member makes fewer periodic push/pulls, but never stops", () => {
+  const pushPulls = (run: (cluster: SerfCluster, forMs: number) => void) => {
+    const cluster = new SerfCluster({ seed: 1, size: 3, checked: false, traced: false });
+    cluster.formAtOnce();
+    run(cluster, 600_000);
+    return cluster.nodes.reduce((sum, { memberlist }) => sum + memberlist.counters.pushPulls, 0);
+  };
+  const ratio = pushPulls(runThrottled) / pushPulls((cluster, forMs) => cluster.runFor(forMs));
+  ok(ratio > 0.6 && ratio < 0.85, `${ratio}`);
+});

@@ -116,7 +116,9 @@ export class IdleStreams {
     this.#isOpening = true;
     this.#triedMs = nowMs;
     this.#failures++;
-    pingOverTcp(this.#parts, node, { timeoutMs: OPEN_TIMEOUT_MS, hold: true }, (_, stream) => {
+    // Giving up too early costs two more connections: the next attempt, and the other member's check for a crash.
+    const timeoutMs = OPEN_TIMEOUT_MS + this.#engine.lag.replySlackMs;
+    pingOverTcp(this.#parts, node, { timeoutMs, hold: true }, (_, stream) => {
       this.#isOpening = false;
       if (stream === undefined) return;
       const lastsMs = RENEWAL_MIN_MS + this.#engine.random.uniform() * RENEWAL_SPREAD_MS;

@@ -102,9 +102,9 @@ export class Prober {
     const target = this.#nextTarget();
     if (target === undefined) return;
     const { awareness, lag, options: { probeIntervalMs, probeTimeoutMs }, metrics } = this.#engine;
-    const deadlineMs = awareness.scaleMs(probeIntervalMs) + 2 * lag.slackMs;
+    const deadlineMs = awareness.scaleMs(probeIntervalMs) + lag.replySlackMs + lag.slackMs;
     if (deadlineMs > probeIntervalMs) metrics.counter("memberlist.degraded.probe", 1);
-    this.#probe.begin(target, { timeoutMs: probeTimeoutMs + lag.slackMs, deadlineMs });
+    this.#probe.begin(target, { timeoutMs: probeTimeoutMs + lag.replySlackMs, deadlineMs });
   }
 
   #onOutcome(outcome: ProbeOutcome): void {

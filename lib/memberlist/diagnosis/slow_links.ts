@@ -32,7 +32,9 @@ export class SlowLinks {
 
   /** Call this method after each probe that the member `name` has answered itself. */
   onRoundTrip(name: string, tookMs: number): void {
-    const { options: { probeTimeoutMs }, table } = this.#engine;
+    const { lag, options: { probeTimeoutMs }, table } = this.#engine;
+    // A process that is short of CPU time reads its acks late, which says nothing about the network.
+    if (lag.slackMs > 0) return;
     const latest = this.#latest;
     if (latest.push({ name, tookMs }) > ACKS) latest.shift();
     if (tookMs <= probeTimeoutMs) {

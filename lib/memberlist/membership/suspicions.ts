@@ -89,7 +89,7 @@ export class Suspicions {
   /** Adjusts the suspicion to the current lag. @returns the time of its next ping, or else of its deadline. */
   #dueMs(suspicion: Suspicion): number {
     const { lag, options, table } = this.#engine;
-    suspicion.extraMs = suspicionMinMs(options.suspicionMult, table.clusterSize, lag.slackMs);
+    suspicion.extraMs = suspicionMinMs(options.suspicionMult, table.clusterSize, lag.replySlackMs);
     const pingMs = options.finalPings ? suspicion.nextPingMs(options.probeTimeoutMs) : Infinity;
     return Math.min(pingMs, suspicion.deadlineMs);
   }

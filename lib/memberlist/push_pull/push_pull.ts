@@ -52,6 +52,9 @@ const SMALL_REPLY_BYTES = 64 * 1024;
  */
 const STARTING_NODES_MAX = 3;
 
+/** A lagging member delays its periodic push/pull by this fraction of the interval. */
+const POSTPONED_INTERVALS = 1 / 2;
+
 /** Knows whether the node table can be trusted, see catch_up.ts. */
 export interface TableReview {
   /** True if this node does not know which of the other nodes are alive. */
@@ -75,6 +78,8 @@ export class PushPull {
   #isRunning = false;
   /** True while the periodic push/pull runs. With a node that cannot be reached, it takes long. */
   #isExchanging = false;
+  /** True if the periodic push/pull was put off because this process lags. That never happens twice in a row. */
+  #isPostponed = false;
   /**
    * The latest large reply of each kind, with its encryption key. If encoding takes too much time, peers receive the
    * stored reply again.
@@ -116,6 +121,8 @@ export class PushPull {
   }
 
   #onTimer(): void {
+    this.#isPostponed = !this.#isPostponed && this.#engine.lag.slackMs > 0;
+    if (this.#isPostponed) return this.#arm(POSTPONED_INTERVALS);
     this.#arm(1);
     // Frees the memory of the stored replies, which can have megabytes.
     this.#lastReplies.clear();

@@ -29,7 +29,7 @@ const LEAD_MAX = 6;
 /** The table is outdated when this part of the alive nodes returned from the dead in one probe interval. */
 const RETURNED_PART = 1 / 4;
 const RETURNED_MIN = 2;
-/** This process was paused if no tick has come for this number of probe intervals. */
+/** This process was paused if no tick has come for this number of probe intervals, plus what its lag explains. */
 const PAUSE_INTERVALS = 3;
 /** The number of push/pulls. After a failure of the whole network, nobody is up to date. */
 const EXCHANGES = 10;
@@ -77,9 +77,9 @@ export class CatchUp implements TableReview {
 
   /** True in the probe timeout after a pause, in which old packets are read. They can come before the next tick. */
   get isResuming(): boolean {
-    const { clock, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
+    const { clock, lag, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#tickMs > PAUSE_INTERVALS * probeIntervalMs) {
+    if (nowMs - this.#tickMs > PAUSE_INTERVALS * probeIntervalMs + lag.replySlackMs) {
       this.#tickMs = nowMs;
       this.#resumedMs = nowMs;
     }

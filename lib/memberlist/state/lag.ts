@@ -14,6 +14,11 @@ const TOLERATED_MS = 25;
 const LAG_MS_MAX = 1_000;
 /** An indirect probe needs four wake-ups of processes, which can all be as late as this one. */
 const SLACK_PER_LAG = 4;
+/**
+ * A timer waits for one time slice of the scheduler, but a peer with a backlog needs several before it answers. Among 100
+ * agents on two cores, acks were often a second late while the prober's own lag was below 75 ms.
+ */
+const SLICES_PER_REPLY = 6;
 /** A delay counts half as much after this time. So full speed returns at most 16 s after an overload. */
 const HALF_LIFE_MS = 3_000;
 
@@ -31,9 +36,14 @@ export class Lag {
     this.#isEnabled = isEnabled;
   }
 
-  /** The time to add to the gossip interval, the probe interval and the probe timeout. 0 on a healthy host. */
+  /** The time to add to this member's own intervals. 0 on a healthy host. */
   get slackMs(): number {
     return this.#isEnabled ? SLACK_PER_LAG * Math.max(0, this.#secondMs - TOLERATED_MS) : 0;
+  }
+
+  /** How much longer to wait for a reply or a refutation. 0 on a healthy host. */
+  get replySlackMs(): number {
+    return Math.min(SLICES_PER_REPLY * this.slackMs, SLACK_PER_LAG * LAG_MS_MAX);
   }
 
   /** Call this when a periodic timer fires, before it is armed again. */
