@@ -43,6 +43,13 @@ export function configText(app: App, present: JsonObject, stopped: readonly stri
   return `${JSON.stringify(config, null, 2)}\n`;
 }
 
+/** The signers file of the handler that deploys the application. @param text the result of {@linkcode configText}. */
+export function signersIn(text: string): string | undefined {
+  const [handler] = listIn(objectIn(JSON.parse(text))["event_handlers"]);
+  const { signers } = objectIn(handler);
+  return typeof signers === "string" ? signers : undefined;
+}
+
 /** @returns the entries with their present keys, and then the other items. */
 function merge(
   entries: readonly Entry[],
@@ -97,7 +104,7 @@ function addressCheck(app: App, process: Process): Entry[] {
   }];
 }
 
-function handlers({ name, processes }: App, stopped: readonly string[]): Entry[] {
+function handlers({ name, processes, signers }: App, stopped: readonly string[]): Entry[] {
   const scripts = scriptDirectory(name);
   const own = processes.map((process) => serviceOf(name, process.name));
   const runs = (script: string) => (handler: JsonObject) =>
@@ -115,7 +122,10 @@ function handlers({ name, processes }: App, stopped: readonly string[]): Entry[]
       retries: 10,
       timeout: "30m",
     },
-    fixed: ({ services }) => ({ services: [...new Set([...own, ...listIn(services).filter(isKept)])] }),
+    fixed: ({ services }) => ({
+      services: [...new Set([...own, ...listIn(services).filter(isKept)])],
+      ...signers !== undefined && { signers: signers || undefined },
+    }),
   }, {
     matches: runs("logs"),
     defaults: { events: [`query:${logsQueryOf(name)}`], command: `${scripts}/logs`, timeout: "10s" },

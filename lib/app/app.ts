@@ -21,6 +21,8 @@ export interface App {
   readonly processes: readonly Process[];
   /** The header Host of its HTTP checks: "" for the default, and undefined for the present one. */
   readonly host?: string | undefined;
+  /** The absolute path of its signers file. "" turns signatures off, and undefined keeps the current setting. */
+  readonly signers?: string | undefined;
 }
 
 /** What the agent asks of systemd. Each step has a socket, which starts it with other rights than the agent's. */

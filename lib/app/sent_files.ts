@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+import { SIGNATURE_FILE } from "../base/signature_name.ts";
 import { AppError } from "./app.ts";
 import { ENV_FILE } from "./env_file.ts";
 import { checkTextSize } from "./saved_text.ts";
@@ -46,6 +47,12 @@ export async function* chunksOf(path: string): AsyncGenerator<Uint8Array> {
 }
 
 function archiveAmong(names: readonly string[]): string {
+  // The agent deletes this file after verifying it. If it is still here, this host was probably forgotten.
+  if (names.includes(SIGNATURE_FILE)) {
+    throw new AppError(
+      `This version has ${SIGNATURE_FILE}, but this host does not verify signatures. Repeat 'serf app add' here with -signers=PATH`,
+    );
+  }
   const archives = names.filter((name) => ARCHIVE_NAME.test(name));
   const other = names.find((name) => name !== ENV_FILE && !archives.includes(name));
   if (other?.endsWith(".zip")) {

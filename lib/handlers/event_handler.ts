@@ -38,6 +38,8 @@ export interface EventHandler {
   readonly onlyIf?: string;
   /** A command that runs after the condition and before any drain. It gets the same files as the script. */
   readonly prepare?: string;
+  /** The path of an allowed-signers file. No command runs unless one of its keys has signed the version. */
+  readonly signers?: string;
 }
 
 /** True if the handler has the filter `user:NAME`. */

@@ -13,7 +13,8 @@ import { commandOf, nameScripts } from "./script_names.ts";
 import { isSerial, nextSerialQueue, ScriptQueue, type ScriptRun } from "./script_queue.ts";
 import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
 import { type RunContext, runHandler, testCondition } from "./handler_run.ts";
-import type { ScriptPlatform, ScriptWatcher } from "./script_runner.ts";
+import { currentSigners, strictestOf, successorOf } from "./handler_successor.ts";
+import type { ScriptWatcher } from "./script_runner.ts";
 import { ScriptStats } from "./script_stats.ts";
 
 /**
@@ -66,7 +67,7 @@ export class EventHandlers {
   readonly #admitter: RunAdmitter;
   readonly #cluster: ClusterView;
   readonly #eventLog: HandlerEventLog;
-  readonly #platform: ScriptPlatform;
+  readonly #platform: RunContext["platform"];
   readonly #logger: Logger;
   readonly #runLines: LogLimiter;
   readonly #metrics: MetricsSink;
@@ -93,7 +94,7 @@ export class EventHandlers {
   constructor(
     handlers: readonly EventHandler[],
     cluster: ClusterView,
-    platform: ScriptPlatform,
+    platform: RunContext["platform"],
     logger: Logger,
     metrics: MetricsSink = NO_METRICS,
     eventLog: HandlerEventLog = NO_EVENT_LOG,
@@ -158,7 +159,7 @@ export class EventHandlers {
         !isBuffered && hashes.get(handler.script) === script.hash
       );
       // The tags have chosen this member before the restart. Now they only choose among handlers with one script.
-      const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? handlers[0];
+      const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? strictestOf(handlers);
       if (handler !== undefined) {
         this.#queueOf(handler.script).isPaused = true;
         this.#enqueue({ ...this.#admitter.admit(event, [handler], true)[0]!, event, saved });
@@ -253,9 +254,7 @@ export class EventHandlers {
       queue.name = this.#nameOf(script);
       queue.undoStarts();
       if (isRemoved(script)) queue.takeAll().forEach((run) => this.#drop(run, "removed"));
-      for (const run of queue.waiting) {
-        run.handler = handlers.find((handler) => haveSameFilters(handler, run.handler)) ?? run.handler;
-      }
+      for (const run of queue.waiting) run.handler = successorOf(run.handler, handlers);
       this.#startWaiting(queue);
       if (queue.isIdle) this.#queues.delete(script);
     }
@@ -427,14 +426,14 @@ export class EventHandlers {
   }
 
   get #context(): RunContext {
-    const self = () => this.#cluster.localMember();
-    return { platform: this.#platform, logger: this.#runLines, self, isStopped: () => this.#isStopped };
+    return {
+      platform: this.#platform,
+      logger: this.#runLines,
+      self: () => this.#cluster.localMember(),
+      isStopped: () => this.#isStopped,
+      signersOf: ({ handler, event }) => currentSigners(handler, event, this.#handlers),
+    };
   }
-}
-
-/** True if two handlers run the same script at the same events. Their other options can differ. */
-function haveSameFilters(a: EventHandler, b: EventHandler): boolean {
-  return a.script === b.script && JSON.stringify(a.filters) === JSON.stringify(b.filters);
 }
 
 /** If the event is a query, tells Serf that this script will not respond. Has no effect after a response. */

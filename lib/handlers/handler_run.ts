@@ -1,27 +1,33 @@
-/** Runs the commands of a handler for one event: `only_if`, `prepare`, and then its script. */
-import type { Logger } from "../base/ports.ts";
+/**
+ * Runs a handler for one event: `only_if`, the signature check, `prepare`, and then the script. Every command starts in
+ * {@linkcode runCommand}, which refuses to start it if a required signature has not been verified.
+ */
+import { errorText } from "../base/error_text.ts";
+import { type Logger, LogLevel } from "../base/ports.ts";
+import { printableLine } from "../base/printable.ts";
 import { explainFailure, lastLinesOf } from "../support/last_line.ts";
-import { prepareFailure } from "./prepare_failure.ts";
-import type { TaggedNode } from "./script_input.ts";
+import { OutputTail } from "../support/output_tail.ts";
+import { prepareFailure, UNVERIFIED_TEXT } from "./prepare_failure.ts";
+import { scriptInput, type TaggedNode } from "./script_input.ts";
 import type { RunEnd, ScriptRun } from "./script_queue.ts";
-import {
-  runScriptFor,
-  type Script,
-  type ScriptOutcome,
-  type ScriptPlatform,
-  type ScriptWatcher,
-} from "./script_runner.ts";
+import { runScriptFor, type Script, type ScriptOutcome, type ScriptWatcher } from "./script_runner.ts";
+import { SignatureError } from "./signatures/signature_error.ts";
+import { type VerificationPlatform, verifyVersion } from "./signatures/verification.ts";
 
 /** So many of the last lines are in the result of a run. */
 const LINES_MAX = 10;
 
+/** `isRefused` is true if the command did not start, because the version is not verified. */
+type CommandOutcome = ScriptOutcome & { readonly isRefused?: boolean };
 type HandlerOutcome = ScriptOutcome & { readonly end: RunEnd };
 
 export interface RunContext {
-  readonly platform: ScriptPlatform;
+  readonly platform: VerificationPlatform;
   readonly logger: Logger;
   self(): TaggedNode;
   isStopped(): boolean;
+  /** The signers file that the current configuration requires for this run, if any. */
+  signersOf(run: ScriptRun): string | undefined;
 }
 
 /** @returns the outcome of the last command that has run, and the same for the watcher of the run. */
@@ -34,7 +40,7 @@ export async function runHandler(context: RunContext, run: ScriptRun): Promise<H
     const end = { ...endOf(condition, handler.onlyIf), hasNotBegun: condition.failure !== "" };
     if (condition.failure !== "" || condition.hasDeclined) return { ...condition, end };
   }
-  if (handler.prepare !== undefined && !isDeployment) {
+  if (!isDeployment && (handler.prepare !== undefined || context.signersOf(run) !== undefined)) {
     const preparation = await prepare(context, run);
     if (preparation.failure !== "") return preparation;
   }
@@ -44,16 +50,60 @@ export async function runHandler(context: RunContext, run: ScriptRun): Promise<H
 }
 
 async function prepare(context: RunContext, run: ScriptRun): Promise<HandlerOutcome> {
-  // A reload can remove the key while the run waits. An empty command succeeds.
   const { prepare: script = "", timeoutMs } = run.handler;
-  const outcome = await runCommand(context, run, { script, timeoutMs, isPreparation: true }, run.watcher);
+  const signers = context.signersOf(run);
+  const refusal = signers === undefined ? undefined : await verify(context, run, signers);
+  const command = { script, timeoutMs, isPreparation: true };
+  const outcome = refusal ??
+    (script === "" ? withoutCommand("") : await runCommand(context, run, command, run.watcher));
   const { failure, lines } = endOf(outcome, script);
   const end = { failure: failure && prepareFailure(failure), lines, hasNotBegun: true };
   return { ...outcome, end };
 }
 
-function endOf({ failure, output }: ScriptOutcome, command: string): RunEnd {
+/** Checks the signature, and records a success on the handler's copy of the files. @returns the refusal, if any. */
+async function verify(
+  context: RunContext,
+  run: ScriptRun,
+  signers: string,
+): Promise<CommandOutcome | undefined> {
+  const { event, watcher } = run;
+  const files = watcher?.files?.();
+  if (watcher === undefined || files === undefined || event.type !== "user") {
+    return refuse(context, run, UNVERIFIED_TEXT);
+  }
+  try {
+    const version = { name: event.name, input: scriptInput(event), directory: files.path };
+    const signer = printableLine(await verifyVersion(version, signers, context.platform, watcher.signal));
+    files.verifiedWith = signers;
+    watcher.onOutput(new TextEncoder().encode(`Signed by ${signer}\n`));
+    context.logger.log(LogLevel.info, `agent: Verified a version of '${event.name}'. Signed by ${signer}`);
+    return undefined;
+  } catch (error) {
+    const prefix = error instanceof SignatureError ? "" : "its signature could not be checked: ";
+    return refuse(context, run, prefix + errorText(error));
+  }
+}
+
+function refuse(
+  { logger, isStopped }: RunContext,
+  { handler, watcher }: ScriptRun,
+  reason: string,
+): CommandOutcome {
+  if (!isStopped()) {
+    logger.log(LogLevel.error, `agent: Refused a version for script '${handler.script}': ${reason}`);
+  }
+  watcher?.onOutput(new TextEncoder().encode(`Refused: ${reason}\n`));
+  return { ...withoutCommand(reason), isRefused: true };
+}
+
+function withoutCommand(failure: string): ScriptOutcome {
+  return { failure, lastLine: "", output: new OutputTail(1), answered: Promise.resolve() };
+}
+
+function endOf({ failure, output, isRefused }: CommandOutcome, command: string): RunEnd {
   return {
+    ...isRefused && { hasNotBegun: true },
     failure: failure && explainFailure(failure, output.bytes(), command),
     lines: () => lastLinesOf(output.bytes(), command, LINES_MAX),
   };
@@ -81,11 +131,17 @@ function runCondition(
 }
 
 function runCommand(
-  { platform, logger, self, isStopped }: RunContext,
-  { event, tags }: ScriptRun,
+  context: RunContext,
+  run: ScriptRun,
   script: Script,
   watcher: ScriptWatcher | undefined,
-): Promise<ScriptOutcome> {
+): Promise<CommandOutcome> {
+  const { platform, logger, self, isStopped, signersOf } = context;
+  const { event, tags } = run;
+  const signers = signersOf(run);
+  if (signers !== undefined && run.watcher?.files?.()?.verifiedWith !== signers) {
+    return Promise.resolve(refuse(context, run, UNVERIFIED_TEXT));
+  }
   const own = self();
   const node = tags === undefined ? own : { name: own.name, tags: new Map([...own.tags, ...tags]) };
   return runScriptFor(event, script, node, platform, logger, isStopped, watcher);

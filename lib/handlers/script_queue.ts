@@ -22,6 +22,13 @@ export interface RunEnd {
 
 export type Admission = "start" | "wait" | "skip";
 
+/** A handler's private copy of the files, for one run. */
+export interface HandlerFiles {
+  readonly path: string;
+  /** The signers file against which this copy was verified. Only handler_run.ts sets it. */
+  verifiedWith?: string;
+}
+
 /** Follows one run. */
 export interface RunWatcher {
   /** Ends the script. */
@@ -33,6 +40,8 @@ export interface RunWatcher {
   admit(): Admission;
   /** Further variables for the script. Asked after `admit` has said `start`. */
   env(): Readonly<Record<string, string>>;
+  /** Asked after `admit` has said `start`. Undefined if the handler takes no files. */
+  files?(): HandlerFiles | undefined;
   /** Called with the process ID of each command of the run. */
   onStart?(pid: number): void;
   /** @param chunk is valid only during the call. */
@@ -55,7 +64,7 @@ export interface ScriptRun {
   readonly tags?: ReadonlyMap<string, string>;
   /** True for a roll-out or a catch-up, which may take minutes. */
   readonly isDeployment?: boolean;
-  /** True to run only the command `prepare`, as a deployment does before its drain. */
+  /** True to only verify the signature and run `prepare`, as a deployment does before its drain. */
   readonly isPreparation?: boolean;
 }
 

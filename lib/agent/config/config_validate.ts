@@ -14,6 +14,7 @@ import { ConfigError, orExplain, orExplainAsync } from "../../support/config_err
 import { readConfigPaths } from "./config_file.ts";
 import { type ConfigValues, DEFAULTS, mergeLayers, OPTION_ENTRIES } from "./config_layer.ts";
 import { findHandlerSlip, parseEventHandler } from "./handler_spec.ts";
+import { checkSigners } from "./signers_check.ts";
 import { resolveLiveOptions } from "./live_options.ts";
 import { readableSecretText, readSecrets } from "./secrets.ts";
 import { findRuleSlip, parseTagTimeouts } from "./tag_timeouts.ts";
@@ -55,6 +56,7 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
   for (const slip of values.eventHandlers.map(findHandlerSlip)) {
     if (slip !== undefined) notice(`Warning: ${slip}`);
   }
+  checkSigners(eventHandlers, platform, notice);
   if (![...values.startJoin, ...values.retryJoin].every(isGiven)) {
     notice("Warning: an empty address to join is ignored");
   }

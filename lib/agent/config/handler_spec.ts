@@ -103,6 +103,17 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
       "'snapshot_path'. Each entry in 'events' must have the form 'user:NAME'.",
     read: (value) => ({ files: booleanOf(value) }),
   },
+  signers: {
+    type: "string",
+    about:
+      "The path of a file that lists public keys, in ssh-keygen's allowed-signers format. The handler runs only if " +
+      "one of these keys has signed the event's name, its payload and all of its files. Requires 'files'. Not " +
+      "available with 'only_if', or on Windows.",
+    read(value) {
+      check(typeof value === "string" && value.trim() !== "", "the path of a file");
+      return { signers: value };
+    },
+  },
   restarts: {
     type: "string",
     about:
@@ -254,6 +265,14 @@ function parseObject(spec: JsonObject): EventHandler {
   }
   if (handler.files && !handler.filters.every(({ kind, name }) => kind === "user" && name !== "")) {
     throw new ConfigError(`${prefix}: 'files' needs 'events' that all have a name, such as ["user:deploy"]`);
+  }
+  if (handler.signers !== undefined && !handler.files) {
+    throw new ConfigError(`${prefix}: 'signers' needs 'files', because the signature is sent as a file`);
+  }
+  if (handler.signers !== undefined && handler.onlyIf !== undefined) {
+    throw new ConfigError(
+      `${prefix}: 'signers' does not go with 'only_if', which would run before the signature is checked. Remove 'only_if'`,
+    );
   }
   if (handler.retries && !handler.retained) {
     throw new ConfigError(`${prefix}: 'retries' needs 'retained', because only a catch-up is repeated`);

@@ -1,5 +1,6 @@
 /** `serf app add` and `serf app remove`. */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE, unitOf } from "../../access/clusters.ts";
+import { configPath, signersIn } from "../../app/agent_config.ts";
 import {
   type App,
   parseApp,
@@ -35,6 +36,7 @@ import { chosenCluster } from "../chosen_agent.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { connectToAgent, connectToStartingAgent, withClient } from "../rpc_options.ts";
 import { requireRootAndSystemd } from "./host_rights.ts";
+import { findSetupProblem, parseSignersFlag } from "./signers.ts";
 
 type Context = CommandContext<Platform>;
 
@@ -45,7 +47,10 @@ const LIKELY_PORT_MIN = 80;
 
 export async function add(context: Context, name: string, processes: readonly string[]): Promise<number> {
   const { flags, platform } = context;
-  const app = parseApp(name, processes, flags.text("host"));
+  const app = {
+    ...parseApp(name, processes, flags.text("host")),
+    signers: parseSignersFlag(flags.text("signers"), platform.files),
+  };
   for (const note of notesOnPorts(app)) platform.ui.err(`${note}\n`);
   if (flags.bool("dry-run") === true) {
     const agent = await findAgentService(agentUnit(chosenCluster(context)), platform);
@@ -62,6 +67,10 @@ export async function add(context: Context, name: string, processes: readonly st
     const [stopped, enabled] = [servicesLostBy(app, platform), disabledServices(app, platform)];
     await orFail(`Error adding ${name}`, addApp(app, agent, platform));
     platform.ui.out(addedText(app, { stopped, enabled, idle: await idleProcesses(app, platform) }));
+    const signers = signersIn(platform.files.readText(configPath(name, agent.unit)));
+    platform.ui.out(deployText(name, signers));
+    const problem = signers && await findSetupProblem(signers, platform);
+    if (problem) platform.ui.err(`Warning: ${problem}\n`);
   }, connectToStartingAgent);
 }
 
@@ -133,8 +142,15 @@ function addedText(
     ...idle.map((process) =>
       `The running version's Procfile has no ${process}, so ${serviceOf(name, process)} does nothing yet.`
     ),
-    `To deploy: serf rollout -retain -auto-rollback -file=app.tar.gz ${name} VERSION\n`,
-  ].join("\n");
+  ].map((line) => `${line}\n`).join("");
+}
+
+function deployText(name: string, signers: string | undefined): string {
+  const deploy = "To deploy: serf rollout -retain -auto-rollback -file=app.tar.gz";
+  if (signers === undefined) return `${deploy} ${name} VERSION\n`;
+  return `It accepts only versions signed by a key in ${signers}, even in a rollback.\n` +
+    `If the running version is unsigned, sign it and run: serf rollout -retain -keep-files -file=serf.sig ${name} VERSION\n` +
+    `${deploy} -file=serf.sig ${name} VERSION\n`;
 }
 
 export async function remove(context: Context, name: string): Promise<number> {

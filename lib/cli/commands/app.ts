@@ -18,7 +18,7 @@ interface Action {
 }
 
 const ACTIONS: ReadonlyMap<string, Action> = new Map([
-  ["add", { run: add, argsMax: Infinity, flags: ["dry-run", "host"] }],
+  ["add", { run: add, argsMax: Infinity, flags: ["dry-run", "host", "signers"] }],
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
   ["logs", { run: logs, argsMax: 1, flags: ["exclude", "n", "node"] }],
@@ -50,6 +50,13 @@ const OWN_FLAGS = [
   ),
   flag("n", "int", `=${DEFAULT_LINES}`, "With 'logs', the number of lines to show."),
   flag("node", "list", "=NAME", "With 'logs', show only this member's logs. May be repeated."),
+  flag(
+    "signers",
+    "text",
+    "=PATH",
+    "With 'add', accept only versions signed by a key in this allowed-signers file. The value is remembered. " +
+      "Pass 'none' to stop requiring signatures.",
+  ),
 ];
 
 export default defineCommand<Platform>({

@@ -128,9 +128,10 @@ function section(title: string, lines: readonly string[]): string {
 }
 
 /** Formats an event handler with its conditions, such as `./backup.sh (role=db, on one member only)`. */
-function describe({ script, tags, once }: EventHandler): string {
+function describe({ script, tags, once, signers }: EventHandler): string {
   const conditions = Array.from(tags, (tag) => tag.join("="));
   if (once) conditions.push("on one member only");
+  if (signers !== undefined) conditions.push("signed versions only");
   return printableLine(script) + (conditions.length === 0 ? "" : ` (${conditions.join(", ")})`);
 }
 
@@ -150,6 +151,12 @@ async function runAll(
   let failures = 0;
   let isInterrupted = false;
   for (const handler of running) {
+    if (handler.signers !== undefined) {
+      const reason = "the test event is not signed. Use 'serf rollout' with a signed version";
+      platform.ui.out(`==> Not running ${printableLine(handler.script)}: ${reason}\n`);
+      failures++;
+      continue;
+    }
     platform.ui.out(`==> Running ${printableLine(handler.script)}\n`);
     const abort = new AbortController();
     const stopListening = platform.onSignal("SIGINT", () => {

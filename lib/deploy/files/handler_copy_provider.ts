@@ -1,5 +1,6 @@
 /** Gives each handler of a run its copy of the files. A run whose handlers take no files costs nothing here. */
 import type { FileSet } from "../../files/file_set.ts";
+import type { HandlerFiles } from "../../handlers/script_queue.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import type { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
 
@@ -45,7 +46,7 @@ export class HandlerCopyProvider {
    * Gives a copy to a handler that is next in its queue. After `wait`, it wakes the queue when the copy is made or has
    * failed.
    */
-  take(): { readonly path: string } | { readonly failure: string } | "wait" {
+  take(): HandlerFiles | { readonly failure: string } | "wait" {
     if (this.#files?.hasCopy) return { path: this.#files.take() };
     if (this.failure !== "") return { failure: this.failure };
     if (!this.#isPreparing) void this.#prepareOne();

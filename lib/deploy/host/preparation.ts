@@ -1,4 +1,4 @@
-/** Runs the command `prepare` of one handler in a roll-out or a catch-up. */
+/** Verifies the signature and runs `prepare` for one handler, in a rollout or a catch-up. */
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
 
@@ -12,7 +12,7 @@ export class Preparation {
   constructor(
     handlers: EventHandlers,
     run: ScriptRun,
-    watcher: Pick<RunWatcher, "signal" | "env" | "onStart" | "onOutput">,
+    watcher: Pick<RunWatcher, "signal" | "env" | "files" | "onStart" | "onOutput">,
   ) {
     handlers.add({
       ...run,

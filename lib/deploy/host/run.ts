@@ -1,7 +1,7 @@
 /** One deployment on this host, from its request to its result. It alone changes its phase: see phases.ts. */
 import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
+import type { Admission, HandlerFiles, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { HandlerCopyProvider } from "../files/handler_copy_provider.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
@@ -31,8 +31,7 @@ interface HandlerTask {
   state: "queued" | "saving" | "ready" | "started" | "ended";
   readonly end: PromiseWithResolvers<RunEnd>;
   result?: RunEnd;
-  /** The directory with its copy of the files. */
-  filesPath?: string;
+  files?: HandlerFiles;
 }
 
 export class Run {
@@ -45,8 +44,8 @@ export class Run {
   readonly #owner: RunOwner;
   readonly #record: RunRecord;
   readonly #tasks: HandlerTask[] = [];
-  /** The directories that `prepare` has got, until the handlers with these commands get them too. */
-  readonly #prepared: { readonly script: string; readonly path: string }[] = [];
+  /** The copies that were verified or prepared. Each stays here until the handler with that script starts. */
+  readonly #prepared: { readonly script: string; readonly copy: HandlerFiles }[] = [];
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
   #phase: RunPhase;
@@ -178,21 +177,27 @@ export class Run {
     if (!this.#isClosed) this.#record.change((run) => ({ ...run, output: this.output.log }));
   }
 
-  /** Runs the command `prepare` of a handler. If that takes files, a copy must be ready. */
+  /** Verifies the signature and runs `prepare`. If the handler takes files, a copy must be ready. */
   async prepare(run: ScriptRun): Promise<Failure | undefined> {
     if (this.#interruption !== undefined) return this.#interruption;
-    const { script, prepare, files } = run.handler;
+    const { script, prepare = "", files } = run.handler;
     const copy = files ? this.files.take() : undefined;
     assert(copy === undefined || copy !== "wait" && "path" in copy, "the files are fetched before prepare");
-    if (copy !== undefined) this.#prepared.push({ script, path: copy.path });
+    if (copy !== undefined) this.#prepared.push({ script, copy });
     this.#preparation = new Preparation(this.#host.handlers, run, {
       signal: this.#scripts.signal,
-      ...this.#withFiles(() => copy?.path),
-      onOutput: (chunk) => this.output.write(chunk, prepare!),
+      ...this.#withFiles(() => copy),
+      onOutput: (chunk) => this.output.write(chunk, prepare),
     });
     const { failure, lines } = await this.#preparation.end;
     if (failure !== "") this.output.lastLines = lines();
     return this.#interruption ?? (failure === "" ? undefined : { ...failureOf(failure), isRefusal: true });
+  }
+
+  /** True if the handler needs a signature, but no verified copy is waiting for it. */
+  isUnverified({ script, signers }: EventHandler): boolean {
+    return signers !== undefined &&
+      !this.#prepared.some((each) => each.script === script && each.copy.verifiedWith === signers);
   }
 
   /** Adds a handler to the run. @returns what its queue needs. */
@@ -202,7 +207,7 @@ export class Run {
     return {
       signal: this.#scripts.signal,
       admit: () => this.#onNext(task),
-      ...this.#withFiles(() => task.filesPath),
+      ...this.#withFiles(() => task.files),
       onOutput: (chunk) => this.output.write(chunk, handler.script),
       onEnd: (end) => this.#onEnd(task, end),
     };
@@ -324,15 +329,16 @@ export class Run {
     this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
   }
 
-  /** Gives a command its environment, and records which process has the copy at `pathOf()`. */
-  #withFiles(pathOf: () => string | undefined): Pick<RunWatcher, "env" | "onStart"> {
+  /** Gives a command its environment, and records which process has the files. */
+  #withFiles(files: () => HandlerFiles | undefined): Pick<RunWatcher, "files" | "env" | "onStart"> {
     return {
+      files,
       env: () => {
-        const path = pathOf();
+        const path = files()?.path;
         return { ...this.env, ...path !== undefined && { SERF_FILES: path } };
       },
       onStart: (pid) => {
-        const path = pathOf();
+        const path = files()?.path;
         if (path !== undefined) this.#host.files.copyUsers.add(path, pid);
       },
     };
@@ -340,8 +346,8 @@ export class Run {
 
   /** The copy of the files that the handler's `prepare` has had, or else a new one. */
   #takeCopy({ script }: EventHandler): ReturnType<HandlerCopyProvider["take"]> {
-    const index = this.#prepared.findIndex((copy) => copy.script === script);
-    return index < 0 ? this.files.take() : this.#prepared.splice(index, 1)[0]!;
+    const index = this.#prepared.findIndex((each) => each.script === script);
+    return index < 0 ? this.files.take() : this.#prepared.splice(index, 1)[0]!.copy;
   }
 
   /** Tells the queue of a handler, in which this run is now the first, whether to start it, skip it, or wait. */
@@ -377,7 +383,7 @@ export class Run {
     if (copy === "wait") return "wait";
     this.#begin([task.handler]);
     if (copy !== undefined && "failure" in copy) return this.#skip(task, copy.failure);
-    if (copy !== undefined) task.filesPath = copy.path;
+    if (copy !== undefined) task.files = copy;
     if (request.trigger !== "event") {
       void this.#saveStart(task);
       return "wait";

@@ -1,6 +1,7 @@
 /** The steps of a roll-out or a catch-up on this host: prepare, drain, run the handlers, restart, and wait for the checks. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
+import { UNVERIFIED_TEXT } from "../../handlers/prepare_failure.ts";
 import type { UserEvent } from "../../serf/events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import type { CheckResult } from "../../services/service_checks.ts";
@@ -69,7 +70,7 @@ export class RunSteps {
     }
     if (this.#unneeded.size > 0 && this.#count(handlers) === 0) return await this.#skip(plan.find(tags));
     this.#noteFailingChecks();
-    const unready = await this.#getReady(handlers, tags);
+    const unready = await this.#getReady(handlers, tags) ?? this.#findUnverified(find());
     if (unready !== undefined) return unready;
     await this.#drain(handlers, plan.isUnused);
     const unneeded = plan.find(tags).filter(({ script }) => this.#unneeded.has(script));
@@ -186,9 +187,11 @@ export class RunSteps {
     return failure;
   }
 
-  /** Runs the commands `prepare`, one after another. */
+  /** Verifies the signatures and runs the `prepare` commands, one handler at a time. */
   async #prepare(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
-    const preparing = handlers.filter(({ prepare }) => prepare !== undefined);
+    const preparing = handlers.filter(({ prepare, signers }) =>
+      prepare !== undefined || signers !== undefined
+    );
     if (preparing.length > 0) this.#run.enter("preparing");
     for (const handler of preparing) {
       const failure = await this.#run.prepare({ handler, event: this.#event, tags });
@@ -197,7 +200,18 @@ export class RunSteps {
     return undefined;
   }
 
-  /** Waits until each handler with `files` has a verified copy. */
+  /**
+   * Stops the run early if a reload or a tag change has added `signers` since the files were prepared. A catch-up is
+   * not recorded, so it starts again with the new handlers.
+   */
+  #findUnverified(handlers: readonly EventHandler[]): Failure | undefined {
+    const run = this.#run;
+    if (!handlers.some((handler) => run.isUnverified(handler))) return undefined;
+    if (run.request.trigger === "rollout") run.recordNotBegun(handlers);
+    return { ...failureOf(UNVERIFIED_TEXT), isRefusal: true };
+  }
+
+  /** Waits until each handler with `files` has an intact copy. */
   async #fetch(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const run = this.#run;
     const count = handlers.filter(({ files }) => files).length;
@@ -245,6 +259,8 @@ export class RunSteps {
     if (handlers.some(({ prepare }) => prepare && !planned.some((each) => each.prepare === prepare))) {
       return failureOf("a reload has changed the handler's prepare");
     }
+    const unverified = this.#findUnverified(handlers);
+    if (unverified !== undefined) return unverified;
     const of = handlers.some(({ restarts }) => restarts === "host") ? "host" : "agent";
     if (boot !== undefined) run.expectRestart({ of, boot, ...run.scope, checkMs, observeMs, restartMs });
     run.enter("waiting");

@@ -32,6 +32,7 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
     [["shop", "web=80/", "-host=https://shop.example.com"], /^-host takes one domain/],
     [["shop", "web=80", "-host=shop.example.com"], /^-host needs a check by HTTP/],
     [["shop", "api-web"], /is no name for a process/],
+    [["shop", "web", "-signers="], /^-signers is empty/],
     [["shop", "web", "release"], /^Leave out release/],
     [["shop", "web", "web=80"], /^Name the process web only once/],
     [["shop", "a=80", "b=80"], /^Two processes have the port 80/],

@@ -1,0 +1,33 @@
+/** Validates the `signers` key across all handlers on a host. */
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import { findSignersProblem } from "../../handlers/signatures/signers_file.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { ConfigError } from "../../support/config_error.ts";
+
+/**
+ * A broken signers file is only a warning. The agent must still start, and it refuses every version until the file is fixed.
+ * @throws {ConfigError} on Windows.
+ */
+export function checkSigners(
+  handlers: readonly EventHandler[],
+  platform: Pick<Platform, "files" | "runtime">,
+  notice: (text: string) => void,
+): void {
+  const paths = new Set(handlers.flatMap(({ signers }) => signers ?? []));
+  if (paths.size === 0) return;
+  if (platform.runtime.os === "windows") {
+    throw new ConfigError(
+      "'signers' is not supported on Windows. Verify the files in the handler's command instead",
+    );
+  }
+  for (const path of paths) {
+    const problem = findSignersProblem(path, platform.files);
+    if (problem !== undefined) notice(`Warning: ${problem}`);
+  }
+  const unsigned = handlers.filter(({ files, signers }) => files && signers === undefined);
+  for (const name of new Set(unsigned.flatMap(({ filters }) => filters.map((filter) => filter.name)))) {
+    notice(
+      `Warning: a handler for 'user:${name}' accepts unsigned files from any member. Add 'signers' to it too`,
+    );
+  }
+}

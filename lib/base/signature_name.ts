@@ -1,0 +1,2 @@
+/** The name of the file that carries a version's signature. Both the agent and `serf app` look for it. */
+export const SIGNATURE_FILE = "serf.sig";

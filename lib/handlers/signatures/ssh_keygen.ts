@@ -1,0 +1,90 @@
+/** Verifies an SSH signature by running `ssh-keygen -Y`, and explains why a signature was rejected. */
+import { SIGNATURE_FILE } from "../../base/signature_name.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { readableOutput } from "../../support/last_line.ts";
+import { OutputTail } from "../../support/output_tail.ts";
+import { SignatureError } from "./signature_error.ts";
+import type { SignatureFile } from "./signature_file.ts";
+import { principalsFor, type SignersFile } from "./signers_file.ts";
+
+/** `ssh-keygen` normally takes milliseconds. This limit keeps a hung process from blocking the handler's queue. */
+const TIMEOUT_MS = 60_000;
+const OUTPUT_BYTES_MAX = 4_096;
+const COMMAND_NOT_FOUND = "exit status 127";
+
+// All values are passed as environment variables, so the shell never interprets them.
+const CHECK = 'check-novalidate -s "$SIGNATURE" -n "$NAMESPACE"';
+const FIND = 'find-principals -s "$SIGNATURE" -f "$SIGNERS"';
+const VERIFY = 'verify -s "$SIGNATURE" -n "$NAMESPACE" -f "$SIGNERS" -I "$PRINCIPAL"';
+
+export interface SignatureCheck extends SignatureFile {
+  readonly platform: Pick<Platform, "clock" | "runScript">;
+  /** A file that contains only the signature. */
+  readonly signaturePath: string;
+  readonly namespace: string;
+  readonly signers: SignersFile;
+  readonly signal: AbortSignal;
+}
+
+interface Result {
+  /** Undefined on success. */
+  readonly failure: string | undefined;
+  readonly output: string;
+}
+
+/** @returns the principal that signed the manifest. @throws {SignatureError} if no allowed key did. */
+export async function findSigner(check: SignatureCheck): Promise<string> {
+  const { namespace, signature, signers } = check;
+  const intact = await sshKeygen(CHECK, check);
+  if (intact.failure !== undefined) throw new SignatureError(explainRejection(intact, namespace));
+  const listed = principalsFor(signature, signers);
+  if (listed.length === 0) {
+    const cause = `it was signed with a key that is not in ${signers.path}`;
+    throw new SignatureError(
+      signers.warning === undefined
+        ? `${cause}. Sign it with a listed key`
+        : `${cause}, and ${signers.warning}`,
+    );
+  }
+  // Only `find-principals` knows the names in a certificate. But it stops at the first line that has the key.
+  const found = await sshKeygen(FIND, check);
+  const named = found.failure === undefined ? found.output.split("\n").filter((line) => line !== "") : [];
+  for (const principal of new Set([...named, ...listed])) {
+    if ((await sshKeygen(VERIFY, check, principal)).failure === undefined) return principal;
+  }
+  throw new SignatureError(
+    `${signers.path} does not allow this key to sign for ${namespace}. Use another key, or check the key's options and expiry date`,
+  );
+}
+
+function explainRejection({ failure, output }: Result, namespace: string): string {
+  if (failure === COMMAND_NOT_FOUND || /(?:unknown|illegal|invalid) option/.test(output)) {
+    return `this host needs ssh-keygen to verify ${SIGNATURE_FILE}. Install the OpenSSH client, version 8.2 or later`;
+  }
+  if (output.includes("namespace does not match")) {
+    return `${SIGNATURE_FILE} was signed for another name. Sign it with the namespace ${namespace}`;
+  }
+  if (output.includes("Could not verify signature")) {
+    return `${SIGNATURE_FILE} was changed after it was signed. Create it again, and sign it with the namespace ${namespace}`;
+  }
+  const detail = output.trim().split("\n").at(-1) || failure;
+  return `ssh-keygen could not check ${SIGNATURE_FILE}: ${detail}. Make sure that the agent's user can run ssh-keygen`;
+}
+
+async function sshKeygen(args: string, check: SignatureCheck, principal = ""): Promise<Result> {
+  const { platform, manifest, signaturePath, namespace, signers, signal } = check;
+  const timeout = new AbortController();
+  const timer = new Timer(() => timeout.abort(new Error("ssh-keygen timed out")));
+  const abort = AbortSignal.any([signal, timeout.signal]);
+  const output = new OutputTail(OUTPUT_BYTES_MAX);
+  platform.clock.arm(timer, TIMEOUT_MS);
+  const { failure } = await platform.runScript(`exec ssh-keygen -Y ${args}`, {
+    env: { SIGNATURE: signaturePath, NAMESPACE: namespace, SIGNERS: signers.path, PRINCIPAL: principal },
+    input: manifest,
+    onOutput: (chunk) => output.write(chunk),
+    abort,
+  }).finally(() => platform.clock.disarm(timer));
+  abort.throwIfAborted();
+  return { failure, output: readableOutput(output.bytes(), []) };
+}

@@ -1,0 +1,251 @@
+/**
+ * Every way to start a handler with `signers`. The fake `ssh-keygen` accepts any well-formed signature, so a forged
+ * version here has a file that its manifest does not match. tests/e2e/signatures_test.ts uses the real program.
+ */
+import { createHash } from "node:crypto";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { defineCommand } from "./commands.ts";
+import { FILE_HANDLER } from "./file_fleet.ts";
+import { bytesOf, startLed } from "./fleet.ts";
+
+const KEY = "AAAAC3Nz";
+const OPEN = { ...FILE_HANDLER, prepare: "build" };
+const SIGNED = { ...OPEN, signers: "/signers" };
+const UNVERIFIED = /^h1 failed .*not signed/;
+
+/** Lets the agent read the handlers' copies through the same ports as on a real host. */
+function setUp(host, handlers) {
+  const { files, largeFiles } = host;
+  const { disk } = largeFiles;
+  const nameOf = (path) => path.slice(disk.path.length + 1);
+  files.set("/signers", `ci ssh-ed25519 ${KEY}\n`);
+  files.listDirectory = (path) => Array.from(disk.filesIn(path).keys(), (name) => ({ name }));
+  files.remove = (path) => Promise.resolve(disk.files.delete(nameOf(path)));
+  host.openInput = (path) => {
+    largeFiles.inputs.set(path, disk.files.get(nameOf(path)));
+    return largeFiles.openInput(path);
+  };
+  host.builds = defineCommand(host, "build", () => ({ ms: 2_000 }));
+  host.behave = (payload) => ({
+    ms: payload === "slow" && host.name === "h1" ? 30_000 : 1_000,
+    outcome: "works",
+  });
+  host.configure({ eventHandlers: handlers });
+}
+
+/** Only h1 has the given handlers. h2 accepts anything, so it can supply forged files, like a compromised member. */
+function start(handlers = [SIGNED]) {
+  return startLed(2, ([h1, h2]) => {
+    setUp(h1, handlers);
+    setUp(h2, [OPEN]);
+  });
+}
+
+/** The payload `forged` gets a file that differs from the signed one. */
+async function send(fleet, payload, node, options = {}) {
+  const [leader] = fleet.hosts;
+  const sum = (text) => createHash("sha256").update(text).digest("hex");
+  const contents = Object.entries({
+    app: payload === "forged" ? "malware" : "code",
+    "serf.sig": `${sum(`${payload}\n`)}  -\n${sum("code")}  app\n` +
+      `-----BEGIN SSH SIGNATURE-----\n${KEY}\n-----END SSH SIGNATURE-----\n`,
+  });
+  const upload = leader.agent.deployments.files.upload("deploy");
+  await upload.announce(contents.map(([name, text]) => ({ name, bytes: text.length })));
+  for (const [name, text] of contents) await upload.append(name, bytesOf(text));
+  const files = await fleet.until(upload.finish("deploy", payload));
+  const filterNodes = node === undefined ? [] : [node];
+  const [result] = await fleet.rollOut(leader, payload, { observe: "0s", files, filterNodes, ...options });
+  upload.close();
+  return result;
+}
+
+async function emit(fleet, payload, coalesce = false) {
+  fleet.hosts[0].agent.userEvent("deploy", bytesOf(payload), coalesce);
+  await fleet.pass(200);
+}
+
+/** Calls `work` once, as soon as the condition holds. */
+function when(host, isDue, work) {
+  host.after(20, () => isDue() ? work() : when(host, isDue, work));
+}
+
+/** The commands that ran on a host for this payload. */
+function commandsFor(host, payload) {
+  const count = (calls, name) => calls.filter((call) => call.payload === payload).map(() => name);
+  return [...count(host.builds, "build"), ...count(host.runs, "deploy")];
+}
+
+async function catchUp(fleet, payload) {
+  const [leader, h1] = fleet.hosts;
+  await fleet.until(h1.agent.leave());
+  h1.agent.shutdown();
+  await send(fleet, payload, undefined, { retain: true });
+  await h1.start(leader);
+}
+
+/** Leaves an event with this payload waiting in the queue of h1. */
+async function queueEvent(fleet, payload) {
+  await send(fleet, "slow", "h2");
+  await send(fleet, payload, "h2");
+  await emit(fleet, "slow");
+  await fleet.reach(() => fleet.hosts[1].payloads.includes("slow"));
+  await emit(fleet, payload);
+}
+
+const TRIGGERS = {
+  "a rollout": (fleet, payload) => send(fleet, payload, "h1"),
+  "a catch-up": catchUp,
+  async "a rollback"(fleet, payload, leader, h1) {
+    h1.reload(OPEN);
+    await send(fleet, payload, "h1");
+    await send(fleet, "v2", "h1");
+    h1.reload(SIGNED);
+    h1.builds.length = h1.runs.length = 0;
+    await fleet.finish(await fleet.planRollback(leader, { filterNodes: ["h1"] }));
+  },
+  async "a retry"(fleet, payload, _leader, h1) {
+    h1.reload({ ...SIGNED, retries: 5 });
+    h1.files.delete("/signers");
+    await catchUp(fleet, payload);
+    await fleet.reach(() => h1.log.some((line) => line.includes("open /signers")));
+    h1.files.set("/signers", `ci ssh-ed25519 ${KEY}\n`);
+  },
+  async "a plain event"(fleet, payload) {
+    await send(fleet, payload, "h2");
+    await emit(fleet, payload);
+  },
+  async "a coalesced event"(fleet, payload) {
+    await send(fleet, payload, "h2");
+    await emit(fleet, payload, true);
+  },
+  async "an event restored from disk"(fleet, payload, leader, h1) {
+    await queueEvent(fleet, payload);
+    await h1.restart("agent", 100, leader);
+  },
+  async "an event that waits during a reload"(fleet, payload, _leader, h1) {
+    h1.reload(OPEN);
+    await queueEvent(fleet, payload);
+    h1.reload(SIGNED);
+  },
+  async "an event that waits while a reload also changes the events"(fleet, payload, _leader, h1) {
+    h1.reload(OPEN);
+    await queueEvent(fleet, payload);
+    h1.reload({ ...SIGNED, events: ["user:deploy", "user:other"] });
+  },
+  async "an event that waits while a reload adds an unsigned twin for other hosts"(
+    fleet,
+    payload,
+    _leader,
+    h1,
+  ) {
+    await queueEvent(fleet, payload);
+    h1.reload({ ...OPEN, tags: { role: "staging" } }, SIGNED);
+  },
+};
+
+for (const [name, trigger] of Object.entries(TRIGGERS)) {
+  Deno.test(`signers: ${name} runs a signed version, and no command for a forged one`, async () => {
+    for (const [payload, commands] of [["v1", ["build", "deploy"]], ["forged", []]]) {
+      const [fleet, leader, h1] = await start();
+      await trigger(fleet, payload, leader, h1);
+      await fleet.pass(45_000);
+      deepEqual(commandsFor(h1, payload), commands, h1.log.join("\n"));
+      equal(
+        h1.log.some((line) => line.includes("app differs from the file that was signed")),
+        payload === "forged",
+      );
+    }
+  });
+}
+
+Deno.test("signers: a host that refuses a version never drains, with or without prepare", async () => {
+  for (const handler of [SIGNED, { ...FILE_HANDLER, signers: "/signers" }]) {
+    const [fleet, leader, h1] = await start([handler]);
+    equal(await send(fleet, "v1", "h1"), "h1 ok");
+    await fleet.pass(1_000);
+    const dns = fleet.watchDns(leader);
+    match(await send(fleet, "forged", "h1"), /^h1 failed .*app differs/);
+    deepEqual([dns.least, h1.payloads], [2, ["v1"]]);
+  }
+});
+
+Deno.test("signers: a reload that adds the key stops a rollout that waits in the queue", async () => {
+  for (const events of [["user:deploy"], ["user:deploy", "user:other"]]) {
+    const [fleet, , h1] = await start([FILE_HANDLER]);
+    await send(fleet, "slow", "h2");
+    await emit(fleet, "slow");
+    h1.after(15_000, () => h1.reload({ ...FILE_HANDLER, events, signers: "/signers" }));
+    match(await send(fleet, "forged", "h1"), UNVERIFIED);
+    deepEqual(h1.payloads, ["slow"]);
+  }
+});
+
+Deno.test("signers: a reload during the download applies to prepare, even if it renames the command", async () => {
+  for (const command of ["deploy", "deploy --new"]) {
+    const [fleet, , h1] = await start([OPEN]);
+    const { files } = h1.largeFiles.disk;
+    files.set = (path, bytes) => {
+      if (path.endsWith("/app")) h1.reload({ ...SIGNED, command });
+      return Map.prototype.set.call(files, path, bytes);
+    };
+    match(await send(fleet, "forged", "h1"), /^h1 failed .*app differs/);
+    deepEqual(commandsFor(h1, "forged"), []);
+  }
+});
+
+Deno.test("signers: a reload during prepare stops a rollout before its drain, and an event before its handler", async () => {
+  const [fleet, leader, h1] = await start([OPEN]);
+  await send(fleet, "forged", "h2");
+  await fleet.pass(1_000);
+  const dns = fleet.watchDns(leader);
+  when(h1, () => h1.builds.length === 1, () => h1.reload(SIGNED));
+  match(await send(fleet, "forged", "h1"), UNVERIFIED);
+  equal(dns.least, 2);
+  h1.reload(OPEN);
+  when(h1, () => h1.builds.length === 2, () => h1.reload(SIGNED));
+  await emit(fleet, "forged");
+  await fleet.pass(10_000);
+  deepEqual(commandsFor(h1, "forged"), ["build", "build"]);
+});
+
+Deno.test("signers: a handler that a reload or a tag change adds during the drain does not run", async () => {
+  const added = { ...FILE_HANDLER, command: "deploy more", signers: "/signers" };
+  for (
+    const change of [
+      (h1) => h1.reload(FILE_HANDLER, added),
+      (h1) => h1.agent.setTags(new Map([["role", "a"]]), []),
+    ]
+  ) {
+    const [fleet, , h1] = await start([FILE_HANDLER, { ...added, tags: { role: "a" } }]);
+    when(h1, () => !h1.isInDns, () => change(h1));
+    match(await send(fleet, "forged", "h1"), UNVERIFIED);
+    deepEqual(h1.payloads, []);
+  }
+});
+
+Deno.test("signers: a verification counts only for the signers file that it used", async () => {
+  for (const [signers, result] of [["/signers", /^h1 ok/], ["/other", UNVERIFIED]]) {
+    const [fleet, , h1] = await start();
+    when(h1, () => !h1.isInDns, () => h1.reload({ ...SIGNED, signers }));
+    match(await send(fleet, "v1", "h1"), result);
+  }
+});
+
+Deno.test("signers: an event that was queued before its handler took files does not run", async () => {
+  const [fleet, , h1] = await start([{ command: "deploy", events: ["user:deploy"] }]);
+  await queueEvent(fleet, "forged");
+  h1.reload(SIGNED);
+  await fleet.pass(45_000);
+  deepEqual(commandsFor(h1, "forged"), []);
+  ok(h1.log.some((line) => line.includes("not signed")));
+});
+
+Deno.test("signers: a rollback to a version without files is refused", async () => {
+  const [fleet, leader, h1] = await start([{ ...FILE_HANDLER, files: false }]);
+  await fleet.rollOut(leader, "v0", { filterNodes: ["h1"] });
+  h1.reload(SIGNED);
+  await send(fleet, "v1", "h1");
+  match((await fleet.finish(await fleet.planRollback(leader, { filterNodes: ["h1"] })))[0], UNVERIFIED);
+  deepEqual(h1.payloads, ["v0", "v1"]);
+});
