@@ -175,6 +175,7 @@ Deno.test("signers: a reload that adds the key stops a rollout that waits in the
     const [fleet, , h1] = await start([FILE_HANDLER]);
     await send(fleet, "slow", "h2");
     await emit(fleet, "slow");
+    await fleet.pass(3_000);
     h1.after(15_000, () => h1.reload({ ...FILE_HANDLER, events, signers: "/signers" }));
     match(await send(fleet, "forged", "h1"), UNVERIFIED);
     deepEqual(h1.payloads, ["slow"]);
