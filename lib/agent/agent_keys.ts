@@ -4,7 +4,7 @@ import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { KeyManager, KeyResult } from "../serf/keys/key_manager.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import type { AgentSettings } from "./config/agent_config.ts";
-import type { NextStart } from "../health/next_start.ts";
+import type { NextStart } from "../report/next_start.ts";
 import { keyFingerprint } from "./diagnosis/key_fingerprint.ts";
 import type { PacedTrial } from "./diagnosis/paced_trial.ts";
 

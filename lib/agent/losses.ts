@@ -1,8 +1,8 @@
 /** Counts the events that an agent has missed, or has not passed on, for its report, its metrics and its history. */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
-import { ARRIVED_LATE } from "../health/history/entry.ts";
-import type { LossKind, LossReport } from "../health/loss_report.ts";
+import { ARRIVED_LATE } from "../history/entry.ts";
+import type { LossKind, LossReport } from "../report/loss_report.ts";
 import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { DroppedRun, DroppedRuns } from "../handlers/dropped_runs.ts";

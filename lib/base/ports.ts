@@ -240,7 +240,7 @@ export interface CorePorts {
   readonly metrics?: MetricsSink;
   readonly observer?: MemberObserver | undefined;
   /**
-   * Creates the agent report (lib/health/report.ts) that another agent requests. If missing, no report is sent.
+   * Creates the agent report (lib/report/report.ts) that another agent requests. If missing, no report is sent.
    * @param request 1 to `ASK_BYTES_MAX` bytes. Every host that can send gossip can also send a request.
    * @returns the report, or null for no report. Valid until the next call. A report of more than `ANSWER_BYTES_MAX` bytes
    *   is not sent.

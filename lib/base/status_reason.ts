@@ -1,4 +1,4 @@
-/** Why a member has its status, as far as this node has seen it. lib/health/reason_text.ts has the sentences. */
+/** Why a member has its status, as far as this node has seen it. lib/report/reason_text.ts has the sentences. */
 
 export type ReasonKind =
   /** The member has announced that it is alive. */

@@ -12,7 +12,7 @@ import { type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import type { EventHandler } from "../handlers/event_handler.ts";
 import type { AdmittedRun, EventHandlers, RunAdmitter } from "../handlers/event_handlers.ts";
 import { sourceOf } from "../handlers/event_source.ts";
-import type { DeploymentReport } from "../health/deployments.ts";
+import type { DeploymentReport } from "../report/deployments.ts";
 import type { Platform } from "../platform/platform.ts";
 import { isNewer } from "../serf/event_log/newest_events.ts";
 import type { UserEvent } from "../serf/events.ts";

@@ -2,7 +2,7 @@
 import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
-import type { HandlerReport } from "../health/report.ts";
+import type { HandlerReport } from "../report/report.ts";
 import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { type ClusterView, localShare } from "./chosen_member.ts";

@@ -2,7 +2,7 @@
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
-import type { HandlerReport } from "../health/report.ts";
+import type { HandlerReport } from "../report/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
 
 /** The failures of this many events are remembered. Other members choose their names. */

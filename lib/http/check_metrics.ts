@@ -1,8 +1,8 @@
 /** Metrics about the checks and the deployments of an agent, and about the services of its cluster. */
 import { COPY_STATES } from "../base/service_copy.ts";
-import type { AgentReport } from "../health/report.ts";
-import type { ServiceCheck } from "../health/service_checks.ts";
-import { clusterServices, type FailedRuns, type Service } from "../health/services.ts";
+import type { AgentReport } from "../report/report.ts";
+import type { ServiceCheck } from "../report/service_checks.ts";
+import { clusterServices, type FailedRuns, type Service } from "../report/services.ts";
 import type { Labelled, Metrics } from "./metric_text.ts";
 
 /** The maximum number of services that have metrics. Other members choose their names. */

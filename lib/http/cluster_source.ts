@@ -7,10 +7,10 @@
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Deployed, RetainedValue } from "../deploy/model/inventory.ts";
-import type { Diagnosis } from "../health/finding.ts";
-import type { ClusterHistory } from "../health/history/schema.ts";
-import type { AgentReport } from "../health/report.ts";
-import type { Services } from "../health/services.ts";
+import type { Diagnosis } from "../doctor/finding.ts";
+import type { ClusterHistory } from "../history/schema.ts";
+import type { AgentReport } from "../report/report.ts";
+import type { Services } from "../report/services.ts";
 
 /** The network coordinate of a member. The distance between two coordinates is a round-trip time in seconds. */
 export const COORDINATE = objectOf({

@@ -1,6 +1,6 @@
 import { keyFingerprint } from "../agent/diagnosis/key_fingerprint.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
-import type { AgentReport } from "../health/report.ts";
+import type { AgentReport } from "../report/report.ts";
 import type { KeyRequestResult } from "../rpc/key_result.ts";
 import type { KeyUse } from "./cluster_source.ts";
 

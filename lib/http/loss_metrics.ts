@@ -1,6 +1,6 @@
 /** Metrics about the events that an agent has missed, or has not passed on. */
 import type { Losses } from "../agent/losses.ts";
-import { LOSS_KINDS } from "../health/loss_report.ts";
+import { LOSS_KINDS } from "../report/loss_report.ts";
 import type { Metrics } from "./metric_text.ts";
 
 export function lossMetrics(losses: Losses): Metrics {

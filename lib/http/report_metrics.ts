@@ -1,5 +1,5 @@
-import { encryptionOf } from "../health/encryption.ts";
-import type { AgentReport, HandlerReport, MemberReport } from "../health/report.ts";
+import { encryptionOf } from "../report/encryption.ts";
+import type { AgentReport, HandlerReport, MemberReport } from "../report/report.ts";
 import { checkMetrics, deployedMetrics, serviceMetrics } from "./check_metrics.ts";
 import { type Labelled, metricsText } from "./metric_text.ts";
 

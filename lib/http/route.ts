@@ -1,6 +1,6 @@
 import type { Schema } from "../base/schema.ts";
-import type { Diagnosis } from "../health/finding.ts";
-import type { ClusterHistory } from "../health/history/schema.ts";
+import type { Diagnosis } from "../doctor/finding.ts";
+import type { ClusterHistory } from "../history/schema.ts";
 import type { RpcCommand } from "../rpc/commands.ts";
 import type { ClusterSource, KeyUse } from "./cluster_source.ts";
 import { HttpError } from "./http_error.ts";

@@ -1,9 +1,9 @@
 import { encodeBase64 } from "../base/go_base64.ts";
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
-import { DIAGNOSIS } from "../health/finding.ts";
-import { CLUSTER_HISTORY } from "../health/history/schema.ts";
-import { MEMBER, type MemberReport, REPORT } from "../health/report.ts";
-import { SERVICES } from "../health/services.ts";
+import { DIAGNOSIS } from "../doctor/finding.ts";
+import { CLUSTER_HISTORY } from "../history/schema.ts";
+import { MEMBER, type MemberReport, REPORT } from "../report/report.ts";
+import { SERVICES } from "../report/services.ts";
 import { COORDINATE, KEYS } from "./cluster_source.ts";
 import { HttpError } from "./http_error.ts";
 import { openApiDocument } from "./openapi.ts";

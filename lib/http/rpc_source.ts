@@ -4,10 +4,10 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { encodeBase64 } from "../base/go_base64.ts";
 import type { Clock } from "../base/ports.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
-import type { Diagnosis } from "../health/finding.ts";
-import type { ClusterHistory } from "../health/history/schema.ts";
-import type { AgentReport } from "../health/report.ts";
-import { clusterServices, type Services } from "../health/services.ts";
+import type { Diagnosis } from "../doctor/finding.ts";
+import type { ClusterHistory } from "../history/schema.ts";
+import type { AgentReport } from "../report/report.ts";
+import { clusterServices, type Services } from "../report/services.ts";
 import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";
 import { isUnsupported } from "../rpc/rpc_error.ts";
 import type {

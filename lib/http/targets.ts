@@ -2,8 +2,8 @@
 import { joinHostPort, parseIp } from "../base/address.ts";
 import { splitHostPort } from "../base/host_port.ts";
 import { listOf, mapOf, objectOf, type Of, TEXT } from "../base/schema.ts";
-import type { MemberReport } from "../health/report.ts";
-import { servicesOf } from "../health/services.ts";
+import type { MemberReport } from "../report/report.ts";
+import { servicesOf } from "../report/services.ts";
 import { HttpError } from "./http_error.ts";
 import { portNumber, refuseOthers, single, tagFilter } from "./parameters.ts";
 

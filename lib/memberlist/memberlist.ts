@@ -310,7 +310,7 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Requests an agent report (lib/health/report.ts) from `node`, over TCP.
+   * Requests an agent report (lib/report/report.ts) from `node`, over TCP.
    * @param request 1 to {@linkcode ASK_BYTES_MAX} bytes.
    * @param done called once, after this method has returned. Never called if the transport is closed first. `answer` is
    *   the report, valid only during the call. If `error` and `answer` are both undefined, the agent is alive, but has

@@ -112,14 +112,14 @@ export const RPC_COMMANDS = {
   "report": {
     role: "guest",
     since: "1.0.0",
-    ...json(async () => (await import("../health/report.ts")).REPORT, "Report"),
+    ...json(async () => (await import("../report/report.ts")).REPORT, "Report"),
   },
   /** True to check many links between members, false to check only a few. */
   "diagnose": {
     role: "guest",
     since: "1.0.0",
     request: single("All", flag),
-    ...json(async () => (await import("../health/finding.ts")).DIAGNOSIS, "Diagnosis"),
+    ...json(async () => (await import("../doctor/finding.ts")).DIAGNOSIS, "Diagnosis"),
   },
   /**
    * The ages of the oldest and of the newest wanted entry, in milliseconds, a member or "", and whether the client
@@ -134,7 +134,7 @@ export const RPC_COMMANDS = {
       member: ["Member", text],
       skipsUnknown: ["SkipsUnknown", flag],
     }),
-    ...json(async () => (await import("../health/history/schema.ts")).CLUSTER_HISTORY, "History"),
+    ...json(async () => (await import("../history/schema.ts")).CLUSTER_HISTORY, "History"),
   },
   /** A refused reload has an error, and its reasons in `faults`. */
   "reload": {
@@ -162,7 +162,7 @@ export const RPC_COMMANDS = {
     role: "guest",
     since: "1.3.0",
     request: single("Name", text),
-    ...json(async () => (await import("../health/services.ts")).SERVICES, "Services"),
+    ...json(async () => (await import("../report/services.ts")).SERVICES, "Services"),
   },
   /** The reply has the key. */
   "invitation": {

@@ -1,5 +1,5 @@
 /** The interface between the RPC server and the agent. `Agent` implements it; tests use a small fake. */
-import type { ClusterHistory } from "../health/history/schema.ts";
+import type { ClusterHistory } from "../history/schema.ts";
 import type { ReloadResult } from "../agent/config/agent_config.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import type { Senders } from "../handlers/event_source.ts";
@@ -8,11 +8,11 @@ import type { Losses } from "../agent/losses.ts";
 import type { Coordinate } from "../coordinate/coordinate.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import type { Logger, LogLevel } from "../base/ports.ts";
-import type { Diagnosis } from "../health/finding.ts";
+import type { Diagnosis } from "../doctor/finding.ts";
 import type { RetainedValues } from "../deploy/retained/retained_values.ts";
 import type { Deployments } from "../deploy/deployments.ts";
-import type { Services } from "../health/services.ts";
-import type { AgentReport } from "../health/report.ts";
+import type { Services } from "../report/services.ts";
+import type { AgentReport } from "../report/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
 import type { ListedMember } from "../serf/members/member.ts";

@@ -1,7 +1,7 @@
 /** One check of an agent: its runs, its state, and the explanation of its failure. */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
-import type { CheckStatus, Explanation, ServiceCheck } from "../health/service_checks.ts";
+import type { CheckStatus, Explanation, ServiceCheck } from "../report/service_checks.ts";
 import { CheckRunner } from "./check_runner.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import type { CheckState } from "./check_state.ts";

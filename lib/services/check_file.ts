@@ -5,7 +5,7 @@ import { type Logger, LogLevel } from "../base/ports.ts";
 import { listOf, NUMBER, objectOf, type Of, repair } from "../base/schema.ts";
 import { StateFile } from "../base/state_file.ts";
 import { Timer } from "../base/timer_heap.ts";
-import { DRAIN, SERVICE_CHECK } from "../health/service_checks.ts";
+import { DRAIN, SERVICE_CHECK } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 

@@ -1,5 +1,5 @@
 /** Decides from the results of a check whether its tags exist. */
-import { type CheckStatus, STEADY_MS } from "../health/service_checks.ts";
+import { type CheckStatus, STEADY_MS } from "../report/service_checks.ts";
 
 /** A check flaps if it has begun to fail this often in {@linkcode FLAP_MEMORY_MS}. */
 const FLAP_THRESHOLD = 3;

@@ -3,7 +3,7 @@ import { type Address, joinHostPort, parseIp, sameIp } from "../base/address.ts"
 import { attempt } from "../base/attempt.ts";
 import { portsOf, type ServiceCopy } from "../base/service_copy.ts";
 import { isLoopback } from "../base/special_addresses.ts";
-import type { ClosedCopy } from "../health/service_checks.ts";
+import type { ClosedCopy } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import { connectionFault, endpointOf } from "./probes.ts";

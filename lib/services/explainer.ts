@@ -4,7 +4,7 @@ import { errorText } from "../base/error_text.ts";
 import { formatGoDuration } from "../base/go_duration.ts";
 import { decodeProcessLine, PROCESS_LINE_START } from "../base/process_line.ts";
 import { Timer } from "../base/timer_heap.ts";
-import type { Explanation } from "../health/service_checks.ts";
+import type { Explanation } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
 import { readableOutput } from "../support/last_line.ts";
 import { OutputTail } from "../support/output_tail.ts";

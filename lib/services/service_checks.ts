@@ -2,7 +2,7 @@
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { portsOf, type ServiceCopy, tagsOf } from "../base/service_copy.ts";
-import { type CheckChange, flapText, HOLD_TEXT, type ServiceCheck } from "../health/service_checks.ts";
+import { type CheckChange, flapText, HOLD_TEXT, type ServiceCheck } from "../report/service_checks.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { Check } from "./check.ts";
 import { CheckFile, type CheckFilePlatform, type ChecksReport } from "./check_file.ts";

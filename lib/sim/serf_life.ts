@@ -2,7 +2,7 @@
 import type { Address } from "../base/address.ts";
 import type { JoinFailure } from "../base/errors.ts";
 import type { CorePorts, Storage } from "../base/ports.ts";
-import { MemberHistory } from "../health/member_history.ts";
+import { MemberHistory } from "../report/member_history.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
 import type { MemberlistOptions } from "../memberlist/options.ts";

@@ -2,7 +2,7 @@
  * Creates the entries of the timeline, which shows what happened in the cluster. Similar events within a few seconds
  * share an entry.
  */
-import type { MemberReport } from "../health/report.ts";
+import type { MemberReport } from "../report/report.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";
 import { countText } from "./format.ts";
 

@@ -1,6 +1,6 @@
 /** Stores the selected member and the filters in the page's address, so that a view can be shared and reloaded, and Back works. */
 import { useCallback, useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { STATUS_RANK } from "../health/trouble.ts";
+import { STATUS_RANK } from "../report/trouble.ts";
 
 /** What the user has chosen to see. Each field can be "". */
 export interface View {

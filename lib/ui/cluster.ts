@@ -2,9 +2,9 @@
  * Stores the state of the cluster for the page. Each event changes this state. The page also requests regular reports,
  * because events do not contain everything.
  */
-import type { Diagnosis, Finding } from "../health/finding.ts";
-import type { ClusterHistory } from "../health/history/schema.ts";
-import type { AgentReport, MemberReport } from "../health/report.ts";
+import type { Diagnosis, Finding } from "../doctor/finding.ts";
+import type { ClusterHistory } from "../history/schema.ts";
+import type { AgentReport, MemberReport } from "../report/report.ts";
 import type { MemberCoordinate, SourceEvent } from "../http/cluster_source.ts";
 import { type Announced, changeText } from "./member_change.ts";
 import { type Activity, activityOf, rememberedActivities, updatesOf, withReceived } from "./activity.ts";

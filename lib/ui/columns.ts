@@ -1,5 +1,5 @@
 /** Chooses the columns of the table of members, and their widths. */
-import type { MemberReport } from "../health/report.ts";
+import type { MemberReport } from "../report/report.ts";
 import type { SortKey } from "./filter.ts";
 import { type HostVersions, versionsText } from "./host_versions.tsx";
 

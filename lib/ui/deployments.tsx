@@ -2,7 +2,7 @@
 import type { Deployed, Deployment, FailedRun, LastRelease, RunGroup } from "../deploy/model/inventory.ts";
 import type { RolloutView } from "../deploy/model/progress.ts";
 import { runText, takenBackText, versionText } from "../deploy/model/run_text.ts";
-import type { Finding } from "../health/finding.ts";
+import type { Finding } from "../doctor/finding.ts";
 import { isTold } from "./faults.ts";
 import { clockText } from "./format.ts";
 import { Icon } from "./icons.tsx";

@@ -1,6 +1,6 @@
 /** Tells one fault once. A failed run also makes its handler or its check fail, and the doctor reports each. */
-import type { Finding, FindingCode } from "../health/finding.ts";
-import { type FindingGroup, groupAlike } from "../health/finding_groups.ts";
+import type { Finding, FindingCode } from "../doctor/finding.ts";
+import { type FindingGroup, groupAlike } from "../doctor/finding_groups.ts";
 
 const ECHO_CODES: readonly FindingCode[] = ["handler-failed", "check-failing", "service-down"];
 

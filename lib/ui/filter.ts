@@ -1,8 +1,8 @@
 /** Sorts the members that the table shows, and offers their tags as filters. */
-import type { Finding } from "../health/finding.ts";
-import { termsOf } from "../health/member_filter.ts";
-import type { MemberReport } from "../health/report.ts";
-import { STATUS_RANK } from "../health/trouble.ts";
+import type { Finding } from "../doctor/finding.ts";
+import { termsOf } from "../report/member_filter.ts";
+import type { MemberReport } from "../report/report.ts";
+import { STATUS_RANK } from "../report/trouble.ts";
 
 /**
  * The columns by which the table can be sorted. Sorted by `status`, the table begins with the members that have

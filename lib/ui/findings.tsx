@@ -1,8 +1,8 @@
 /** Shows the findings: the problems that the agent has found in the cluster. */
 import type { ComponentChildren } from "preact";
-import type { Diagnosis } from "../health/finding.ts";
-import type { FindingGroup } from "../health/finding_groups.ts";
-import { isAllClear, verdictOf } from "../health/verdict.ts";
+import type { Diagnosis } from "../doctor/finding.ts";
+import type { FindingGroup } from "../doctor/finding_groups.ts";
+import { isAllClear, verdictOf } from "../doctor/verdict.ts";
 import type { ClusterState } from "./cluster.ts";
 import { type Faults, splitCause } from "./faults.ts";
 import { ageText, countText } from "./format.ts";

@@ -1,5 +1,5 @@
 /** The first line of the page: the agent that serves it, and the connection to it. */
-import { encryptionOf, type EncryptionState } from "../health/encryption.ts";
+import { encryptionOf, type EncryptionState } from "../report/encryption.ts";
 import type { ClusterState } from "./cluster.ts";
 import { clockText } from "./format.ts";
 import { Icon } from "./icons.tsx";

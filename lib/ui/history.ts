@@ -1,5 +1,5 @@
 /** The history of one member, from the agent's report and from the events that the page has received. */
-import type { MemberReport } from "../health/report.ts";
+import type { MemberReport } from "../report/report.ts";
 import { type Activity, type ActivityKind, isMessage, MERGE_MS, STATUS_KINDS } from "./activity.ts";
 
 export interface HistoryEntry {

@@ -4,9 +4,9 @@
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import { printableLine } from "../base/printable.ts";
-import { filterMembers } from "../health/member_filter.ts";
-import { stateOf } from "../health/service_state.ts";
-import { clusterServices } from "../health/services.ts";
+import { filterMembers } from "../report/member_filter.ts";
+import { stateOf } from "../report/service_state.ts";
+import { clusterServices } from "../report/services.ts";
 import { useView } from "./address.ts";
 import { ClusterFeed, type ClusterState, INITIAL } from "./cluster.ts";
 import { Deployments, failedRollouts } from "./deployments.tsx";

@@ -1,6 +1,6 @@
 /** The map of the cluster. The distance between two members on the map is an estimate of their round-trip time. */
 import { useMemo, useRef, useState } from "preact/hooks";
-import type { MemberReport } from "../health/report.ts";
+import type { MemberReport } from "../report/report.ts";
 import type { MemberCoordinate } from "../http/cluster_source.ts";
 import { countText, roundTripText, shortName } from "./format.ts";
 import { Icon } from "./icons.tsx";

@@ -1,7 +1,7 @@
 /** The panel with the problems and the history of one member. */
 import { useEffect, useRef } from "preact/hooks";
-import type { Finding } from "../health/finding.ts";
-import type { MemberReport } from "../health/report.ts";
+import type { Finding } from "../doctor/finding.ts";
+import type { MemberReport } from "../report/report.ts";
 import type { Activity } from "./activity.ts";
 import { faultsOf } from "./faults.ts";
 import { FindingEntry } from "./findings.tsx";

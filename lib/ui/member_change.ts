@@ -1,6 +1,6 @@
 /** Says what the event `member-update` has changed. The event has only the new tags and address. */
-import type { MemberReport } from "../health/report.ts";
-import { listNames } from "../health/text.ts";
+import type { MemberReport } from "../report/report.ts";
+import { listNames } from "../base/human_text.ts";
 
 export type Announced = Pick<MemberReport, "address" | "tags">;
 

@@ -1,6 +1,6 @@
 /** Keeps the page's list of members, from reports and events. */
 import { repair } from "../base/schema.ts";
-import { type AgentReport, MEMBER, type MemberReport } from "../health/report.ts";
+import { type AgentReport, MEMBER, type MemberReport } from "../report/report.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";
 
 export function membersOf({ members }: AgentReport): Map<string, MemberReport> {

@@ -1,6 +1,6 @@
 /** A row of the table of members. */
-import type { Finding } from "../health/finding.ts";
-import type { MemberReport } from "../health/report.ts";
+import type { Finding } from "../doctor/finding.ts";
+import type { MemberReport } from "../report/report.ts";
 import type { Column } from "./columns.ts";
 import { ageText, NONE, roundTripText } from "./format.ts";
 import { type HostVersion, VersionList, versionsText } from "./host_versions.tsx";

@@ -1,6 +1,6 @@
 /** The table of members. It renders only the rows that can be seen. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { MemberReport } from "../health/report.ts";
+import type { MemberReport } from "../report/report.ts";
 import { type Column, columnsWithin, gridOf } from "./columns.ts";
 import { type Problems, type Sort, type SortKey, toggleTag } from "./filter.ts";
 import type { HostVersions } from "./host_versions.tsx";

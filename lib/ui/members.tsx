@@ -1,7 +1,7 @@
 /** The part of the page with the filters and the table of members. */
 import { useMemo, useState } from "preact/hooks";
-import { filterMembers } from "../health/member_filter.ts";
-import type { MemberReport } from "../health/report.ts";
+import { filterMembers } from "../report/member_filter.ts";
+import type { MemberReport } from "../report/report.ts";
 import { columnsFor } from "./columns.ts";
 import { type Problems, type Sort, sortMembers, tagChoices, toggleTag } from "./filter.ts";
 import { numberText } from "./format.ts";

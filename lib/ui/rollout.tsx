@@ -4,7 +4,7 @@ import type { FailedRun } from "../deploy/model/inventory.ts";
 import type { HostResult, RolloutView, RunningHost } from "../deploy/model/progress.ts";
 import { requesterText, versionText } from "../deploy/model/run_text.ts";
 import { filesText } from "../files/file_set.ts";
-import { rollbackCommand } from "../health/deployments.ts";
+import { rollbackCommand } from "../report/deployments.ts";
 import { countText, numberText, shortDuration } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";
 import { MemberLink, type OnMember } from "./member_links.tsx";

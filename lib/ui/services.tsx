@@ -1,7 +1,7 @@
 /** The services of the cluster, and the copies of a member that have no tag. */
-import { SERVICE_TERM, termsOf } from "../health/member_filter.ts";
-import type { MemberReport } from "../health/report.ts";
-import { type Level, levelOf, LEVELS, type ServiceState } from "../health/service_state.ts";
+import { SERVICE_TERM, termsOf } from "../report/member_filter.ts";
+import type { MemberReport } from "../report/report.ts";
+import { type Level, levelOf, LEVELS, type ServiceState } from "../report/service_state.ts";
 import { toggleTag } from "./filter.ts";
 import { numberText } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";

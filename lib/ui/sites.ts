@@ -1,5 +1,5 @@
 /** Finds the sites of a cluster: groups of members with short round trips between them. */
-import type { MemberReport } from "../health/report.ts";
+import type { MemberReport } from "../report/report.ts";
 import type { MemberCoordinate } from "../http/cluster_source.ts";
 import { distance, meanOf } from "./projection.ts";
 

@@ -1,10 +1,10 @@
 /** Creates entries of the timeline from what the agents remember. */
-import { type EntryKind, lastMsOf, OTHER_NAMES } from "../health/history/entry.ts";
-import { isEvent } from "../health/history/event_share.ts";
-import { SPREAD_MS } from "../health/history/reports.ts";
-import { type ClusterHistory, type Incident, isCertain } from "../health/history/schema.ts";
-import { tellHistory } from "../health/history/story.ts";
-import { eventName } from "../health/history/tally.ts";
+import { type EntryKind, lastMsOf, OTHER_NAMES } from "../history/entry.ts";
+import { isEvent } from "../history/event_share.ts";
+import { SPREAD_MS } from "../history/reports.ts";
+import { type ClusterHistory, type Incident, isCertain } from "../history/schema.ts";
+import { tellHistory } from "../history/story.ts";
+import { eventName } from "../history/tally.ts";
 import {
   ACTIVITIES_MAX,
   type Activity,

@@ -1,7 +1,7 @@
 /** Polls the versions and roll-outs. No event announces them, and each request makes the agent call all members. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deployed } from "../deploy/model/inventory.ts";
-import type { AgentReport } from "../health/report.ts";
+import type { AgentReport } from "../report/report.ts";
 import { get, RequestError } from "./api.ts";
 
 /** The shortest pause between two requests during a roll-out. */

@@ -12,18 +12,20 @@
 import { ROOT } from "../../tests/lab/root.ts";
 
 /** The layers of the core, from the lowest to the highest. All code in them must be synchronous. */
-const ENGINE = ["base", "wire", "health", "coordinate", "memberlist", "serf"];
-const CORE = [...ENGINE, "sim"];
+const ENGINE = ["base", "wire", "report", "coordinate", "memberlist", "serf"];
+const CORE = [...ENGINE, "sim", "doctor", "history"];
 /** The agent, and the layers of its parts. */
-const AGENT = ["support", "services", "handlers", "files", "deploy", "agent"];
+const AGENT = ["support", "services", "handlers", "files", "deploy", "doctor", "history", "agent"];
 
 /** The layers that each layer may import, besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
   wire: ["base"],
-  health: ["base"],
+  report: ["base"],
+  doctor: ["base", "report"],
+  history: ["base", "report", "doctor"],
   coordinate: ["base", "wire"],
-  memberlist: ["base", "wire", "health"],
+  memberlist: ["base", "wire", "report"],
   serf: ENGINE,
   sim: ENGINE,
   dns: ["base", "memberlist", "serf"],
@@ -36,13 +38,13 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   deploy: [...ENGINE, "support", "services", "handlers", "files"],
   agent: [...ENGINE, "access", ...AGENT],
   rpc: [...ENGINE, "access", ...AGENT],
-  http: ["base", "wire", "health", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],
+  http: ["base", "wire", "report", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],
   library: [...ENGINE, ...AGENT, "rpc"],
   testing: [...CORE, ...AGENT, "library"],
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
   app: ["base", "access", "support"],
   cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon", "app"],
-  ui: ["base", "health", "files", "deploy", "http"],
+  ui: ["base", "report", "doctor", "history", "files", "deploy", "http"],
 };
 
 /** The folders of the project. Each may import those before it, but none after it. */

@@ -1,10 +1,10 @@
 /** What `serf status`, `serf services`, the doctor and the metrics say about services, on a member that has none. */
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { statusText } from "../../lib/cli/health/status_text.ts";
-import { WatchScreen } from "../../lib/cli/health/watch_screen.ts";
-import { diagnoseWithoutLinks, examine } from "../../lib/health/diagnose.ts";
-import { stateOf } from "../../lib/health/service_state.ts";
-import { clusterServices } from "../../lib/health/services.ts";
+import { statusText } from "../../lib/cli/diagnostics/status_text.ts";
+import { WatchScreen } from "../../lib/cli/diagnostics/watch_screen.ts";
+import { diagnoseWithoutLinks, examine } from "../../lib/doctor/diagnose.ts";
+import { stateOf } from "../../lib/report/service_state.ts";
+import { clusterServices } from "../../lib/report/services.ts";
 import { reportMetrics } from "../../lib/http/report_metrics.ts";
 import { CHECK, Fleet, type FleetHost, HANDLER } from "./deploy/fleet.ts";
 import { retain, scenario, webHosts } from "./rollouts/fleets.ts";

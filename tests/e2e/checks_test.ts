@@ -10,7 +10,7 @@ import {
   withAgents,
 } from "../lab/agents.ts";
 import { testOurs } from "../lab/binaries.ts";
-import type { ServiceCheck } from "../../lib/health/service_checks.ts";
+import type { ServiceCheck } from "../../lib/report/service_checks.ts";
 import { RunningChild } from "../support/running_child.ts";
 
 /** Waits until the agent lists exactly these tags of the member `web1`. */

@@ -9,7 +9,7 @@ import {
   withAgents,
 } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
-import type { Diagnosis } from "../../lib/health/finding.ts";
+import type { Diagnosis } from "../../lib/doctor/finding.ts";
 import { FreezableDisk } from "../support/freezable_disk.ts";
 import { MemberProgram, type Runtime, RUNTIMES } from "../support/member_runtimes.ts";
 import { CAN_MOUNT } from "../support/namespaces.ts";

@@ -2,7 +2,7 @@
 import { deepEqual, match } from "../support/assert.ts";
 import { Doctor } from "../support/doctor.ts";
 import { type FaultCluster, type Step, testFaults } from "../lab/faults/fault_cluster.ts";
-import type { ClusterHistory } from "../../lib/health/history/schema.ts";
+import type { ClusterHistory } from "../../lib/history/schema.ts";
 
 const LEFT = ["o01", "o03", "o05"];
 const RIGHT = ["o02", "o04", "o06"];

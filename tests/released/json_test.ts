@@ -3,7 +3,7 @@ import { deepEqual, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../lab/agents.ts";
 import { lostFields } from "./fields.ts";
 import { testReleased } from "./released.ts";
-import type { Finding } from "../../lib/health/finding.ts";
+import type { Finding } from "../../lib/doctor/finding.ts";
 
 Deno.test("released: a renamed, removed or changed field is found", () => {
   const before = { a: 1, list: [{ name: "x", b: "" }] };

@@ -6,7 +6,7 @@ import type { LinkConditions } from "../../lib/sim/faults.ts";
 import type { Reporter } from "../../lib/agent/diagnosis/reporter.ts";
 import type { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { SeededRandom } from "../../lib/base/seeded_random.ts";
-import type { Diagnosis, Finding } from "../../lib/health/finding.ts";
+import type { Diagnosis, Finding } from "../../lib/doctor/finding.ts";
 import { seeds, sized } from "../support/size.ts";
 
 const MEMBERS = 50;

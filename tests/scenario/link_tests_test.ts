@@ -1,6 +1,6 @@
 /** Link checks between simulated members: Serf.testLink(). */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import type { LinkTest } from "../../lib/health/report.ts";
+import type { LinkTest } from "../../lib/report/report.ts";
 import { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import { CutKind } from "../../lib/sim/faults.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";

@@ -1,6 +1,6 @@
 /** What simulated members remember about each other. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import type { MemberPast } from "../../lib/health/member_history.ts";
+import type { MemberPast } from "../../lib/report/member_history.ts";
 import { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import { CutKind } from "../../lib/sim/faults.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";

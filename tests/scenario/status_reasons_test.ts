@@ -1,6 +1,6 @@
 /** Why a member has its status, from what happens in a cluster to the text in the report and in the history. */
 import { equal, match, ok } from "../support/assert.ts";
-import { reasonText } from "../../lib/health/reason_text.ts";
+import { reasonText } from "../../lib/report/reason_text.ts";
 import { MEMBER_STATUS_NAMES } from "../../lib/serf/members/member.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 

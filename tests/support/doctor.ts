@@ -3,7 +3,7 @@ import { deepEqual, ok } from "./assert.ts";
 import { eventually, runCommand } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 import type { FaultCluster } from "../lab/faults/fault_cluster.ts";
-import type { Diagnosis, Finding } from "../../lib/health/finding.ts";
+import type { Diagnosis, Finding } from "../../lib/doctor/finding.ts";
 
 /** The time limit for a fault that the agents must observe for a while. A loss of packets must last for minutes. */
 const OBSERVE_MS = 420_000;

@@ -2,7 +2,7 @@
 import type { Locator, Page } from "playwright-core";
 import { deepEqual, equal } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
-import { diagnoseWithoutLinks } from "../../lib/health/diagnose.ts";
+import { diagnoseWithoutLinks } from "../../lib/doctor/diagnose.ts";
 import { withServices } from "../lab/dashboard/example_cluster.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
 import { eventually, PATIENCE_MS } from "../lab/waiting.ts";

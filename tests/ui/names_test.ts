@@ -2,7 +2,7 @@
 import type { Page } from "playwright-core";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
 import { withExamplePage } from "../../scripts/build/example_page.ts";
-import { removalAdvice } from "../../lib/health/advice.ts";
+import { removalAdvice } from "../../lib/doctor/advice.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 
 const NAME = "a`reboot`\u202eb\x1b";

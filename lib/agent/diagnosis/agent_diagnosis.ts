@@ -2,8 +2,8 @@
 import type { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { Schema } from "../../base/schema.ts";
-import { type Outsider, separateClusters } from "../../health/rules/separate_clusters.ts";
-import type { Diagnosis } from "../../health/finding.ts";
+import { type Outsider, separateClusters } from "../../doctor/rules/separate_clusters.ts";
+import type { Diagnosis } from "../../doctor/finding.ts";
 import type { GossipTransport, Platform } from "../../platform/platform.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
@@ -18,9 +18,9 @@ import { guestView } from "../../base/guest_view.ts";
 import type { Deployments } from "../../deploy/deployments.ts";
 import { surveyedDeployments } from "./surveyed_deployments.ts";
 import { findDefaultFiles } from "../../deploy/status/default_files.ts";
-import { versionsDiffer } from "../../deploy/status/versions_differ.ts";
-import { type AgentReport, type Refusal, REPORT } from "../../health/report.ts";
-import { REFUSAL_MS } from "../../health/refusals.ts";
+import { versionsDiffer } from "./versions_differ.ts";
+import { type AgentReport, type Refusal, REPORT } from "../../report/report.ts";
+import { REFUSAL_MS } from "../../doctor/refusals.ts";
 import { DEPLOYED } from "../../deploy/model/inventory.ts";
 
 /** The time for names and answers together. The rest of a diagnosis takes at least as long. */

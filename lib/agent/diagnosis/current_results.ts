@@ -1,6 +1,6 @@
 /** Selects the test results in a report that count for the present diagnosis. */
-import type { AgentReport, LinkTest, MemberReport } from "../../health/report.ts";
-import { isFaulty } from "../../health/report_index.ts";
+import type { AgentReport, LinkTest, MemberReport } from "../../report/report.ts";
+import { isFaulty } from "../../doctor/report_index.ts";
 
 /** Packets that were on their way arrive within this time after the failure of their sender. */
 const UNDERWAY_MS = 3_000;

@@ -15,11 +15,11 @@
  */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
-import type { Facts } from "../../health/finding.ts";
-import { median } from "../../health/median.ts";
-import type { AgentReport, MemberReport } from "../../health/report.ts";
-import { isFaulty } from "../../health/report_index.ts";
-import { troubleOf } from "../../health/trouble.ts";
+import type { Facts } from "../../doctor/finding.ts";
+import { median } from "../../base/median.ts";
+import type { AgentReport, MemberReport } from "../../report/report.ts";
+import { isFaulty } from "../../doctor/report_index.ts";
+import { troubleOf } from "../../report/trouble.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import { newPartOf, withBestTests } from "./current_results.ts";
 import type { Peers } from "./peers.ts";

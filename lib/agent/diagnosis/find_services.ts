@@ -1,6 +1,6 @@
 /** Lists the services of the cluster, and asks the members of one service why their copies fail. */
-import type { AgentReport } from "../../health/report.ts";
-import { clusterServices, type ListedCopy, type Services } from "../../health/services.ts";
+import type { AgentReport } from "../../report/report.ts";
+import { clusterServices, type ListedCopy, type Services } from "../../report/services.ts";
 import type { Peers } from "./peers.ts";
 
 /** The maximum number of members that are asked, all at the same time. */

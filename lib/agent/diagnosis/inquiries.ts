@@ -1,18 +1,18 @@
 /** Answers what people ask an agent about its cluster: its report, the services, a diagnosis and the history. */
 import type { DiskReport } from "../../deploy/status/host_report.ts";
-import type { Diagnosis } from "../../health/finding.ts";
-import type { ClusterHistory } from "../../health/history/schema.ts";
-import type { MemberHistory } from "../../health/member_history.ts";
-import type { NextStart } from "../../health/next_start.ts";
-import type { AgentReport } from "../../health/report.ts";
+import type { Diagnosis } from "../../doctor/finding.ts";
+import type { ClusterHistory } from "../../history/schema.ts";
+import type { MemberHistory } from "../../report/member_history.ts";
+import type { NextStart } from "../../report/next_start.ts";
+import type { AgentReport } from "../../report/report.ts";
 import {
   type ConfigWarning,
   type SilentName,
   SLIPS_MAX,
   type UnboundCopy,
   type UnknownName,
-} from "../../health/setup_report.ts";
-import type { Services } from "../../health/services.ts";
+} from "../../report/setup_report.ts";
+import type { Services } from "../../report/services.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { ListPacer } from "../../support/list_pacer.ts";
@@ -29,10 +29,10 @@ import { bridgeWith } from "../config/container_bridges.ts";
 import { attempt } from "../../base/attempt.ts";
 import { unixPath } from "../../base/host_port.ts";
 import type { Logger } from "../../base/ports.ts";
-import type { ClosedCopy } from "../../health/service_checks.ts";
+import type { ClosedCopy } from "../../report/service_checks.ts";
 
-export type { NextStart, StartFault } from "../../health/next_start.ts";
-export { type ConfigWarning, SLIP_LENGTH_MAX } from "../../health/setup_report.ts";
+export type { NextStart, StartFault } from "../../report/next_start.ts";
+export { type ConfigWarning, SLIP_LENGTH_MAX } from "../../report/setup_report.ts";
 
 /**
  * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the

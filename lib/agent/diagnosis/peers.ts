@@ -1,7 +1,7 @@
 /** Measures links to other members, and asks their agents for reports. */
 import { setNewest } from "../../base/newest_entries.ts";
-import type { MemberHistory } from "../../health/member_history.ts";
-import type { AgentReport, LinkTest } from "../../health/report.ts";
+import type { MemberHistory } from "../../report/member_history.ts";
+import type { AgentReport, LinkTest } from "../../report/report.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { decodeReport, encodeRequest } from "./report_exchange.ts";

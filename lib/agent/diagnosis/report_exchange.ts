@@ -2,8 +2,8 @@
  * Encodes requests and reports between agents as JSON. protocol.md C.15 describes the messages that contain the JSON.
  */
 import { repair } from "../../base/schema.ts";
-import { type AgentReport, REPORT } from "../../health/report.ts";
-import { hasJustPassed, type ServiceCheck } from "../../health/service_checks.ts";
+import { type AgentReport, REPORT } from "../../report/report.ts";
+import { hasJustPassed, type ServiceCheck } from "../../report/service_checks.ts";
 import { ANSWER_BYTES_MAX, ASK_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
 

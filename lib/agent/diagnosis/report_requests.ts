@@ -1,6 +1,6 @@
 /** The requests for reports of one diagnosis. It remembers why they have failed. */
-import type { AgentReport, LinkTest } from "../../health/report.ts";
-import { isRefusal } from "../../health/rules/failed_requests.ts";
+import type { AgentReport, LinkTest } from "../../report/report.ts";
+import { isRefusal } from "../../doctor/rules/failed_requests.ts";
 import type { Peers } from "./peers.ts";
 
 export class ReportRequests {

@@ -4,10 +4,10 @@ import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Clock } from "../../base/ports.ts";
 import { wallMsAt } from "../../base/wall_time.ts";
-import type { DeploymentReport } from "../../health/deployments.ts";
-import type { LossReport } from "../../health/loss_report.ts";
-import type { MemberHistory } from "../../health/member_history.ts";
-import { reasonText } from "../../health/reason_text.ts";
+import type { DeploymentReport } from "../../report/deployments.ts";
+import type { LossReport } from "../../report/loss_report.ts";
+import type { MemberHistory } from "../../report/member_history.ts";
+import { reasonText } from "../../report/reason_text.ts";
 import {
   type AgentReport,
   type Join,
@@ -17,9 +17,9 @@ import {
   type Standstill,
   STANDSTILL_MEMORY_MS,
   STANDSTILLS_MAX,
-} from "../../health/report.ts";
-import type { SETUP_FIELDS } from "../../health/setup_report.ts";
-import type { SlowWrite } from "../../health/slow_write.ts";
+} from "../../report/report.ts";
+import type { SETUP_FIELDS } from "../../report/setup_report.ts";
+import type { SlowWrite } from "../../report/slow_write.ts";
 import type { Timings } from "../../memberlist/options.ts";
 import { MEMBER_STATUS_NAMES } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";

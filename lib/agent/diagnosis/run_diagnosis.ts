@@ -1,9 +1,9 @@
 /** Searches for problems in the cluster: collects facts within a time limit, and applies the doctor's rules to them. */
-import type { SurveyedDeployment } from "../../health/causes/surveyed.ts";
-import { diagnoseWithoutLinks, examine } from "../../health/diagnose.ts";
-import type { Diagnosis, Facts } from "../../health/finding.ts";
-import type { AgentReport } from "../../health/report.ts";
-import { overdueAgents, publishedServices, uncheckedAgents } from "../../health/unchecked.ts";
+import type { SurveyedDeployment } from "../../doctor/causes/surveyed.ts";
+import { diagnoseWithoutLinks, examine } from "../../doctor/diagnose.ts";
+import type { Diagnosis, Facts } from "../../doctor/finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+import { overdueAgents, publishedServices, uncheckedAgents } from "../../doctor/unchecked.ts";
 import { RELEASE } from "../../version.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { type DiagnosingAgent, FactCollector, type Ports } from "./fact_collector.ts";

@@ -1,5 +1,5 @@
 /** Gives a survey the form in which the doctor's rules read it. */
-import type { SurveyedDeployment } from "../../health/causes/surveyed.ts";
+import type { SurveyedDeployment } from "../../doctor/causes/surveyed.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { Deployed } from "../../deploy/model/inventory.ts";
 import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";

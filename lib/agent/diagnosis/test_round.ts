@@ -1,6 +1,6 @@
 /** One round of a diagnosis: other agents are asked to run tests, and then for a report with the results. */
 import type { Clock } from "../../base/ports.ts";
-import type { AgentReport } from "../../health/report.ts";
+import type { AgentReport } from "../../report/report.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { ReportRequests } from "./report_requests.ts";
 

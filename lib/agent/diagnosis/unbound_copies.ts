@@ -3,7 +3,7 @@ import { type Address, parseIp, sameIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { portsOf, type ServiceCopy } from "../../base/service_copy.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
-import type { UnboundCopy } from "../../health/setup_report.ts";
+import type { UnboundCopy } from "../../report/setup_report.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { CheckSpec } from "../../services/check_spec.ts";
 import { endpointOf } from "../../services/probes.ts";

@@ -1,11 +1,11 @@
 /** Finds out what happened in a cluster. It asks several members, because any one of them can have been cut off. */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
-import { type Entry, isOwn, lastMsOf } from "../../health/history/entry.ts";
-import { isEvent } from "../../health/history/event_share.ts";
-import { mergeHistories } from "../../health/history/merge.ts";
-import { LEARNING_MS, type Witness } from "../../health/history/reports.ts";
-import type { ClusterHistory, Happenings, Incident } from "../../health/history/schema.ts";
+import { type Entry, isOwn, lastMsOf } from "../../history/entry.ts";
+import { isEvent } from "../../history/event_share.ts";
+import { mergeHistories } from "../../history/merge.ts";
+import { LEARNING_MS, type Witness } from "../../history/reports.ts";
+import type { ClusterHistory, Happenings, Incident } from "../../history/schema.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { parseJson } from "../diagnosis/report_exchange.ts";

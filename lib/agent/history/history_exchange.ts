@@ -1,7 +1,7 @@
 /** Agents ask each other for a part of their histories in JSON. protocol.md C.15 describes the messages that carry it. */
-import { type Entry, fromArray, toArray } from "../../health/history/entry.ts";
-import { isEvent, limitEvents } from "../../health/history/event_share.ts";
-import type { Witness } from "../../health/history/reports.ts";
+import { type Entry, fromArray, toArray } from "../../history/entry.ts";
+import { isEvent, limitEvents } from "../../history/event_share.ts";
+import type { Witness } from "../../history/reports.ts";
 import { ANSWER_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { encodeText } from "../../wire/text.ts";
 import { fittingCount } from "../../base/fitting_count.ts";

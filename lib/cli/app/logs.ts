@@ -12,7 +12,7 @@ import {
 import { attempt } from "../../base/attempt.ts";
 import { printableLine } from "../../base/printable.ts";
 import { readStored } from "../../base/schema.ts";
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { QueryRecord } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";

@@ -1,18 +1,18 @@
 import { sleep } from "../../support/timing.ts";
-import { diagnoseWithoutLinks } from "../../health/diagnose.ts";
-import type { Diagnosis } from "../../health/finding.ts";
-import type { AgentReport } from "../../health/report.ts";
-import { withAgeWarning } from "../../health/unchecked.ts";
+import { diagnoseWithoutLinks } from "../../doctor/diagnose.ts";
+import type { Diagnosis } from "../../doctor/finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+import { withAgeWarning } from "../../doctor/unchecked.ts";
 import { RELEASE } from "../../version.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
-import { hashicorpReport, withEitherAgent } from "../health/agent_reports.ts";
-import { doctorText, linksText } from "../health/doctor_text.ts";
-import { foreignDiagnosis } from "../health/foreign_diagnosis.ts";
+import { hashicorpReport, withEitherAgent } from "../diagnostics/agent_reports.ts";
+import { doctorText, linksText } from "../diagnostics/doctor_text.ts";
+import { foreignDiagnosis } from "../diagnostics/foreign_diagnosis.ts";
 import { paintFor } from "../paint.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
 import { connectToAgent, FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
-import { type CopyResults, tryCopies, withCopyResults } from "../health/published_copies.ts";
+import { type CopyResults, tryCopies, withCopyResults } from "../diagnostics/published_copies.ts";
 
 /** The exit codes that monitoring systems expect: https://www.monitoring-plugins.org/doc/guidelines.html */
 const ExitCode = { healthy: 0, warning: 1, error: 2, notChecked: 3 } as const;

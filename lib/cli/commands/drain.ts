@@ -1,5 +1,5 @@
 import { printableLine } from "../../base/printable.ts";
-import type { AgentReport } from "../../health/report.ts";
+import type { AgentReport } from "../../report/report.ts";
 import { isUnsupported } from "../../rpc/rpc_error.ts";
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";

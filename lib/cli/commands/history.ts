@@ -1,8 +1,8 @@
 import { periodOf } from "../../agent/history/point_in_time.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
-import { withEitherAgent } from "../health/agent_reports.ts";
-import { historyText } from "../health/history_text.ts";
+import { withEitherAgent } from "../diagnostics/agent_reports.ts";
+import { historyText } from "../diagnostics/history_text.ts";
 import { paintFor } from "../paint.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";

@@ -1,6 +1,6 @@
 import { printableLine } from "../../base/printable.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
-import { ageText } from "../../health/text.ts";
+import { ageText } from "../../base/human_text.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
 import { orFailIfOlder } from "../newer_command.ts";

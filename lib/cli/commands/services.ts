@@ -1,12 +1,12 @@
 import { joinHostPort } from "../../base/address.ts";
 import { printableLine } from "../../base/printable.ts";
 import { DEFAULT_WEIGHT } from "../../base/service_copy.ts";
-import { failedRunsText, partOf, stateOf, textOf } from "../../health/service_state.ts";
-import type { FailedRuns, ListedCopy, Services } from "../../health/services.ts";
-import { listNames } from "../../health/text.ts";
+import { failedRunsText, partOf, stateOf, textOf } from "../../report/service_state.ts";
+import type { FailedRuns, ListedCopy, Services } from "../../report/services.ts";
+import { listNames } from "../../base/human_text.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
-import { withEitherAgent } from "../health/agent_reports.ts";
-import { serviceLines } from "../health/services_text.ts";
+import { withEitherAgent } from "../diagnostics/agent_reports.ts";
+import { serviceLines } from "../diagnostics/services_text.ts";
 import { columnize, goJson, type JsonValue, nameCell, readFormat } from "../output.ts";
 import { type Paint, paintFor, quotedLines } from "../paint.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";

@@ -1,11 +1,11 @@
-import type { AgentReport } from "../../health/report.ts";
+import type { AgentReport } from "../../report/report.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
-import { withEitherAgent } from "../health/agent_reports.ts";
+import { withEitherAgent } from "../diagnostics/agent_reports.ts";
 import { paintFor } from "../paint.ts";
-import { statusText } from "../health/status_text.ts";
-import { hashicorpQuestions, OWN_QUESTIONS, type Questions, watchStatus } from "../health/watch.ts";
+import { statusText } from "../diagnostics/status_text.ts";
+import { hashicorpQuestions, OWN_QUESTIONS, type Questions, watchStatus } from "../diagnostics/watch.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 

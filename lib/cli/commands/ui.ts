@@ -2,8 +2,8 @@ import { AccessTokens } from "../../access/access_tokens.ts";
 import { resolveListenAddress } from "../../agent/config/address_choice.ts";
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { splitHostPort, unixPath, withLoopback } from "../../base/host_port.ts";
-import type { Diagnosis } from "../../health/finding.ts";
-import { withAgeWarning } from "../../health/unchecked.ts";
+import type { Diagnosis } from "../../doctor/finding.ts";
+import { withAgeWarning } from "../../doctor/unchecked.ts";
 import { HttpServer, type HttpServerOptions } from "../../http/http_server.ts";
 import { RpcSource } from "../../http/rpc_source.ts";
 import { Visitors } from "../../http/visitors.ts";
@@ -12,8 +12,8 @@ import { RpcClient } from "../../rpc/rpc_client.ts";
 import { RELEASE } from "../../version.ts";
 import { type CommandContext, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
-import { hashicorpReport } from "../health/agent_reports.ts";
-import { foreignDiagnosis } from "../health/foreign_diagnosis.ts";
+import { hashicorpReport } from "../diagnostics/agent_reports.ts";
+import { foreignDiagnosis } from "../diagnostics/foreign_diagnosis.ts";
 import { interruptible } from "../interruptible.ts";
 import {
   adviseOnConnection,

@@ -9,8 +9,8 @@ import { absentTexts, hasNothingToDo, type Outcome } from "../../deploy/model/ou
 import type { HostResult, RolloutPlan, WayBack } from "../../deploy/model/progress.ts";
 import { presentText, versionText } from "../../deploy/model/run_text.ts";
 import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
-import { rollbackCommand } from "../../health/deployments.ts";
-import { ageText, listNames } from "../../health/text.ts";
+import { rollbackCommand } from "../../report/deployments.ts";
+import { ageText, listNames } from "../../base/human_text.ts";
 import { shortPayload } from "./retained_text.ts";
 
 /** What the user has typed. */

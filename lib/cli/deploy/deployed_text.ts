@@ -5,7 +5,7 @@ import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { RolloutView } from "../../deploy/model/progress.ts";
 import { runText, takenBackText, versionText } from "../../deploy/model/run_text.ts";
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { columnize, nameCell } from "../output.ts";
 import type { Paint } from "../paint.ts";
 import { outputLines } from "./rollout_text.ts";

@@ -4,7 +4,7 @@ import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutView } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
-import { ageText, listNames } from "../../health/text.ts";
+import { ageText, listNames } from "../../base/human_text.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { sleep } from "../../support/timing.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";

@@ -5,7 +5,7 @@ import type { FailedRun } from "../../deploy/model/inventory.ts";
 import { absentTexts, MINORITY_TEXT } from "../../deploy/model/outcome.ts";
 import type { HostResult, RolloutPlan, RunningHost } from "../../deploy/model/progress.ts";
 import { versionText } from "../../deploy/model/run_text.ts";
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { type Paint, quotedLines } from "../paint.ts";
 
 const STATUS_TEXT = { ok: "ok     ", failed: "FAILED ", unknown: "UNKNOWN" } as const;

@@ -10,7 +10,7 @@ import { isLoopback } from "../../base/special_addresses.ts";
 import type { FileSet } from "../../files/file_set.ts";
 import type { FileSets, KeptSets } from "../../files/file_sets.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { AwaitedReport } from "../../health/deployments.ts";
+import type { AwaitedReport } from "../../report/deployments.ts";
 import type { Serf } from "../../serf/serf.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { type RetainedEntry, versionIn } from "../model/entry.ts";

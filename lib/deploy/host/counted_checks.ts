@@ -3,7 +3,7 @@
  * drained.
  */
 import { portsOf } from "../../base/service_copy.ts";
-import type { ServiceCheck } from "../../health/service_checks.ts";
+import type { ServiceCheck } from "../../report/service_checks.ts";
 import type { CheckSpec } from "../../services/check_spec.ts";
 import type { HostServices } from "../../services/host_services.ts";
 import { covers } from "../../services/targets.ts";

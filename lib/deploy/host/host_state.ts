@@ -4,7 +4,7 @@
  */
 import { shellWord } from "../../base/shell_command.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { DeployedVersion, FailedRun, UndeployedService } from "../../health/deployments.ts";
+import type { DeployedVersion, FailedRun, UndeployedService } from "../../report/deployments.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Tags } from "../../services/check_spec.ts";
 import { usesOf } from "../files/set_policy.ts";

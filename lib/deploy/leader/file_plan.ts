@@ -1,5 +1,5 @@
 /** What files add to the plan of a roll-out. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { CHANGES } from "../files/calls.ts";
 import { newestSet } from "../files/set_policy.ts";
 import type { SetSearch } from "../files/set_search.ts";

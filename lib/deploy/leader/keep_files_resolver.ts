@@ -1,6 +1,6 @@
 /** `-keep-files`: chooses the _base_, which is the version that gives a roll-out the files that it does not name. */
 import { attempt } from "../../base/attempt.ts";
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base, CommandUpload } from "../files/command_upload.ts";
 import { versionIn } from "../model/entry.ts";

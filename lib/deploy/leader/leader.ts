@@ -6,7 +6,7 @@
  * agents ever lead one.
  */
 import { type Logger, LogLevel } from "../../base/ports.ts";
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { CommandUpload } from "../files/command_upload.ts";
 import { decodeLeaseId } from "../leases/lease.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";

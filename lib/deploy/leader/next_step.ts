@@ -2,7 +2,7 @@
  * The four rules of a roll-out: spare, proof, evidence and turns. Each decision is a function of what the leader has
  * seen. deploy.md states the rules for users.
  */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";
 import { isAtWork, isOpen } from "../model/phases.ts";
 import type { SkippedHost } from "../model/progress.ts";

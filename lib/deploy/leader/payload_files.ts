@@ -3,7 +3,7 @@
  * records which files `-file` has named, and these belong to its payload. The functions are pure.
  */
 import { isFileName } from "../../files/file_set.ts";
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base } from "../files/command_upload.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";

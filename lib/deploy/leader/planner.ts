@@ -1,5 +1,5 @@
 /** Makes the plan of a roll-out or a rollback from the answers of the members. Planning changes no state. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import type { RolloutPlan, Version } from "../model/progress.ts";
 import { amountOf, isRollback, type Settings } from "../model/request.ts";

@@ -1,5 +1,5 @@
 /** Prepares the hosts for the retention of a roll-out's payload. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { OrderedEvent } from "../model/entry.ts";
 import { MINORITY_TEXT } from "../model/outcome.ts";
 import { MARK_CURRENT } from "../peers/calls.ts";

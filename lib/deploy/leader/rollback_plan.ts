@@ -1,5 +1,5 @@
 /** Turns the decisions of the folder `rollback` into the plan of a rollback, and into that of `-auto-rollback`. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";
 import type { Origin, RolloutPlan, WayBack } from "../model/progress.ts";

@@ -1,7 +1,7 @@
 /** Decides what a rollback takes back, and where it goes. In doubt, it tells the user what runs, and what to type. */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { rollbackToCommand } from "../model/advised_command.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import type { TakeBack } from "../model/release.ts";

@@ -1,4 +1,4 @@
-/** Writes the commands that advice suggests. lib/health/deployments.ts writes the one for a plain rollback. */
+/** Writes the commands that advice suggests. lib/report/deployments.ts writes the one for a plain rollback. */
 import { attempt } from "../../base/attempt.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { looksLikeFlag, shellWord } from "../../base/shell_command.ts";

@@ -1,5 +1,5 @@
 /** Sums up the results of a roll-out as counts, remarks and an exit code. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, SkippedHost } from "./progress.ts";
 
 export const MINORITY_TEXT =

@@ -1,5 +1,5 @@
 /** Describes a run, for the commands and the dashboard. So this file must work in a browser. */
-import { ageText, listNames } from "../../health/text.ts";
+import { ageText, listNames } from "../../base/human_text.ts";
 import type { FailedRun, RunGroup, RunSummary } from "./inventory.ts";
 import type { PresentVersion } from "./progress.ts";
 

@@ -1,5 +1,5 @@
 /** Finds what a refusal tells the user: the versions that run now, and the earlier ones that a rollback can name. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { PresentVersion } from "../model/progress.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease, type PastRun } from "../model/release.ts";

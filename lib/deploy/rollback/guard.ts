@@ -1,5 +1,5 @@
 /** Checks the finished plan of a rollback. It only refuses, and never chooses. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import type { KnownRelease, TakeBack } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, type VersionIdentity } from "../model/version_identity.ts";

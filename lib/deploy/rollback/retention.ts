@@ -1,5 +1,5 @@
 /** Decides whether a rollback retains the version that its hosts go to. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted } from "./history.ts";
 import type { Routes } from "./routes.ts";

@@ -1,5 +1,5 @@
 /** Decides where each host goes in a rollback, and what becomes of the retained value. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";

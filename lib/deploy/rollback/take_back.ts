@@ -1,5 +1,5 @@
 /** Chooses what a rollback takes back. In doubt, it throws a `Refusal`. */
-import { listNames } from "../../health/text.ts";
+import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { byRevision, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
 import type { Revision } from "../model/revision.ts";

@@ -1,7 +1,7 @@
 /** Tells the doctor what this host has installed, why its last runs have failed, and what its disk has. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { DeploymentReport } from "../../health/deployments.ts";
-import type { Installation, KeptSet, RunFailure } from "../../health/installations.ts";
+import type { DeploymentReport } from "../../report/deployments.ts";
+import type { Installation, KeptSet, RunFailure } from "../../report/installations.ts";
 import type { DiskRoom } from "../../platform/platform.ts";
 import type { FileSupport } from "../files/open_store.ts";
 import { usesOf } from "../files/set_policy.ts";

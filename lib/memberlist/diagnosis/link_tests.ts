@@ -16,7 +16,7 @@
  * The acks change neither the health score nor the network coordinates.
  */
 import { Timer } from "../../base/timer_heap.ts";
-import type { LinkTest } from "../../health/report.ts";
+import type { LinkTest } from "../../report/report.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { encodePing, pingFrom } from "../messages/messages.ts";
 import type { AckSink } from "../state/ack_registry.ts";

@@ -37,7 +37,7 @@ const FAILURES: ReadonlyMap<number, string> = new Map([
 ]);
 
 /**
- * Limits the rate of agent reports (lib/health/report.ts) that are sent to other agents. Above the limit, the ping that
+ * Limits the rate of agent reports (lib/report/report.ts) that are sent to other agents. Above the limit, the ping that
  * requests a report gets an ack with an empty report. Then the other agent can ask again later.
  */
 const REPORTS_BURST = 20;

@@ -32,7 +32,7 @@ export interface Ping {
   /** Only over TCP: true if the receiver should keep the connection open. HashiCorp's agents ignore the field. */
   hold: boolean;
   /**
-   * Only over TCP: a request for an agent report (lib/health/report.ts), at most {@linkcode ASK_BYTES_MAX} bytes. Empty
+   * Only over TCP: a request for an agent report (lib/report/report.ts), at most {@linkcode ASK_BYTES_MAX} bytes. Empty
    * if no report is requested. HashiCorp's agents ignore the field.
    */
   ask: Uint8Array;

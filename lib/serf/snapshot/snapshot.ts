@@ -9,7 +9,7 @@ import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel, type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../../base/ports.ts";
 import { StateFile } from "../../base/state_file.ts";
 import { Timer } from "../../base/timer_heap.ts";
-import { NOT_A_SNAPSHOT } from "../../health/report.ts";
+import { NOT_A_SNAPSHOT } from "../../report/report.ts";
 import { encodeText } from "../../wire/text.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";

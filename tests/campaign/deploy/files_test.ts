@@ -1,6 +1,6 @@
 /** Files that travel with roll-outs, on whole agents. */
 import { deployedLines } from "../../../lib/cli/deploy/deployed_text.ts";
-import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { FILE_HANDLER, keptBy, LITTLE_ROOM, planWith, seen, send, startWithFiles } from "./file_fleet.ts";
 import { bytesOf, HANDLER } from "./fleet.ts";

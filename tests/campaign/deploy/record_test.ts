@@ -1,5 +1,5 @@
 /** A host knows what it runs, and is in DNS only when it should be. Whole agents, in virtual time. */
-import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { bytesOf, CHECK, Fleet, HANDLER, startLed } from "./fleet.ts";
 

@@ -1,5 +1,5 @@
 /** Handlers with `restarts`. Whole agents, in virtual time. */
-import { tellHistory } from "../../../lib/health/history/story.ts";
+import { tellHistory } from "../../../lib/history/story.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { HANDLER, startLed } from "./fleet.ts";
 

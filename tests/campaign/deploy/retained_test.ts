@@ -1,5 +1,5 @@
 /** Retained events among whole agents, in virtual time. See docs/deploy.md. */
-import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { bytesOf, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
 import { seeds, sized } from "../../support/size.ts";

@@ -1,7 +1,7 @@
 /** Roll-outs among whole agents, in virtual time. See docs/deploy.md. */
 import { progressText } from "../../../lib/cli/deploy/rollout_text.ts";
-import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
-import { tellHistory } from "../../../lib/health/history/story.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
+import { tellHistory } from "../../../lib/history/story.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { bytesOf, CHECK, Fleet, type FleetHost, HANDLER } from "./fleet.ts";
 import { absentTexts } from "../../../lib/deploy/model/outcome.ts";

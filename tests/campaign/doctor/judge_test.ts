@@ -1,6 +1,6 @@
 import { deepEqual } from "../../support/assert.ts";
 import { judge, type Truth } from "../../lab/doctor/judge.ts";
-import type { Finding, FindingCode } from "../../../lib/health/finding.ts";
+import type { Finding, FindingCode } from "../../../lib/doctor/finding.ts";
 
 function finding(code: FindingCode, members: readonly string[], text = ""): Finding {
   return { code, members: [...members], text, severity: "error", evidence: [], advice: "" };

@@ -1,7 +1,7 @@
 /** A host that is slow for a moment must not hide its problems from the doctor. */
 import type { Machine } from "../../lab/doctor/machine.ts";
 import { CONFIG_DIRECTORY } from "../../lab/doctor/machine.ts";
-import { verdictOf } from "../../../lib/health/verdict.ts";
+import { verdictOf } from "../../../lib/doctor/verdict.ts";
 import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { codesOf, Site } from "./site.ts";

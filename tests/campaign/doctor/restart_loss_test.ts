@@ -1,6 +1,6 @@
 /** Pings that are lost while an agent restarts say nothing about the network. */
 import type { Machine } from "../../lab/doctor/machine.ts";
-import { verdictOf } from "../../../lib/health/verdict.ts";
+import { verdictOf } from "../../../lib/doctor/verdict.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { Site } from "./site.ts";
 

@@ -3,8 +3,8 @@ import { encodeQuery } from "../../lab/dns_client.ts";
 import { DNS_OPTIONS, keepAsking, reload, rename, rollOut } from "../../lab/doctor/service_faults.ts";
 import { WEB_CHECK, WEB_FILE, WEB_HANDLER } from "../../lab/doctor/world.ts";
 import { HIDDEN } from "../../../lib/base/guest_view.ts";
-import { tellHistory } from "../../../lib/health/history/story.ts";
-import { ownStateOf } from "../../../lib/health/own_state.ts";
+import { tellHistory } from "../../../lib/history/story.ts";
+import { ownStateOf } from "../../../lib/doctor/own_state.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { codesOf, Site } from "./site.ts";
 

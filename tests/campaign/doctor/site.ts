@@ -4,7 +4,7 @@ import type { Machine } from "../../lab/doctor/machine.ts";
 import { askDoctor } from "../../lab/doctor/run.ts";
 import { DNS_OPTIONS, SERVICE_FAULTS } from "../../lab/doctor/service_faults.ts";
 import { DoctorWorld } from "../../lab/doctor/world.ts";
-import type { Diagnosis } from "../../../lib/health/finding.ts";
+import type { Diagnosis } from "../../../lib/doctor/finding.ts";
 
 export class Site extends DoctorWorld {
   /** Runs the DNS server and the doctor. */

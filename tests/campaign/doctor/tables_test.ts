@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "../../support/assert.ts";
 import type { FaultName } from "../../lab/doctor/plan.ts";
 import type { DoctorOutcome } from "../../lab/doctor/run.ts";
-import type { Finding } from "../../../lib/health/finding.ts";
+import type { Finding } from "../../../lib/doctor/finding.ts";
 import { mistakesOf, tablesOf } from "../../../scripts/measure/evidence/doctor.ts";
 
 /** A run with the faults `crashed` and `paused`, or with the first one only. */

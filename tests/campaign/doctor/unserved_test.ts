@@ -1,6 +1,6 @@
 /** A service that nothing serves is never "No problems found", even if each copy was taken out on purpose. */
 import type { Machine } from "../../lab/doctor/machine.ts";
-import { verdictOf } from "../../../lib/health/verdict.ts";
+import { verdictOf } from "../../../lib/doctor/verdict.ts";
 import { deepEqual } from "../../support/assert.ts";
 import { Site } from "./site.ts";
 import { reload } from "../../lab/doctor/service_faults.ts";

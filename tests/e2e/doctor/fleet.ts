@@ -3,7 +3,7 @@ import { deepEqual, ok } from "../../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
 import { OURS } from "../../lab/binaries.ts";
 import { contradictionsOf } from "../../lab/doctor/contradictions.ts";
-import type { Diagnosis } from "../../../lib/health/finding.ts";
+import type { Diagnosis } from "../../../lib/doctor/finding.ts";
 import { BridgedHosts, quoted } from "../../support/bridged_hosts.ts";
 import type { RunningChild } from "../../support/running_child.ts";
 import { CAN_SANDBOX, Sandbox } from "../../support/sandbox.ts";

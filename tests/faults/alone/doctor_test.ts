@@ -9,7 +9,7 @@ import { CpuQuota } from "../../support/cpu_quota.ts";
 import { CAN_FILTER, Firewall } from "../../lab/network/firewall.ts";
 import type { LabAgent } from "../../lab/network/lab_agent.ts";
 import { CAN_MOUNT, SmallDisk } from "../../support/namespaces.ts";
-import type { Diagnosis, FindingCode } from "../../../lib/health/finding.ts";
+import type { Diagnosis, FindingCode } from "../../../lib/doctor/finding.ts";
 import { type FaultCluster, type Step, testFaults } from "../../lab/faults/fault_cluster.ts";
 
 const MEMBERS = ["o01", "o02", "o03", "o04", "o05", "o06", "o07", "o08", "o09", "h01"];

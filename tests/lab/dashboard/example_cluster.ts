@@ -1,8 +1,8 @@
 /** A cluster in memory, for tests of the HTTP server and of the dashboard: three sites, flapping and failed members. */
-import type { Diagnosis, Finding } from "../../../lib/health/finding.ts";
-import type { ClusterHistory, Incident } from "../../../lib/health/history/schema.ts";
-import { clusterServices } from "../../../lib/health/services.ts";
-import type { AgentReport, MemberReport } from "../../../lib/health/report.ts";
+import type { Diagnosis, Finding } from "../../../lib/doctor/finding.ts";
+import type { ClusterHistory, Incident } from "../../../lib/history/schema.ts";
+import { clusterServices } from "../../../lib/report/services.ts";
+import type { AgentReport, MemberReport } from "../../../lib/report/report.ts";
 import type { ClusterSource, MemberCoordinate, SourceEvent } from "../../../lib/http/cluster_source.ts";
 import { type ServiceCopy, tagsOf } from "../../../lib/base/service_copy.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";

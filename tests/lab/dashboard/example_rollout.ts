@@ -1,7 +1,7 @@
 /** A roll-out in the cluster of example_cluster.ts. */
 import type { Deployed, RunGroup } from "../../../lib/deploy/model/inventory.ts";
 import type { RolloutView } from "../../../lib/deploy/model/progress.ts";
-import type { AgentReport } from "../../../lib/health/report.ts";
+import type { AgentReport } from "../../../lib/report/report.ts";
 
 /** An agent cuts the lists of a view at this length. */
 const VIEWED_MAX = 24;

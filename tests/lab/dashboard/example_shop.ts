@@ -2,8 +2,8 @@
 import { type ServiceCopy, tagsOf } from "../../../lib/base/service_copy.ts";
 import type { Deployed, Deployment } from "../../../lib/deploy/model/inventory.ts";
 import type { RolloutView } from "../../../lib/deploy/model/progress.ts";
-import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
-import type { AgentReport, MemberReport } from "../../../lib/health/report.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
+import type { AgentReport, MemberReport } from "../../../lib/report/report.ts";
 import type { Example, ExampleSource } from "./example_cluster.ts";
 import { exampleRollout } from "./example_rollout.ts";
 

@@ -1,5 +1,5 @@
 /** Two rules that hold for every finding, whatever the fault is. They read only what the user sees. */
-import type { Diagnosis, Finding } from "../../../lib/health/finding.ts";
+import type { Diagnosis, Finding } from "../../../lib/doctor/finding.ts";
 
 /** These findings say that the member does not answer. */
 const SILENT = [

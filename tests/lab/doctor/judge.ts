@@ -1,5 +1,5 @@
 /** Decides which findings of the doctor are right, and which faults it has missed. */
-import type { Finding, Remark } from "../../../lib/health/finding.ts";
+import type { Finding, Remark } from "../../../lib/doctor/finding.ts";
 import type { ExpectedFindings, FindingPattern } from "./expected.ts";
 
 /** A finding or a note. */

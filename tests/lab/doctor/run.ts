@@ -1,7 +1,7 @@
 /** One run of the doctor's campaign: a cluster with faults, one diagnosis, and the verdict. It depends on its seed only. */
 import { shuffle } from "../../../lib/base/sampling.ts";
-import type { Diagnosis } from "../../../lib/health/finding.ts";
-import { hostOf } from "../../../lib/health/text.ts";
+import type { Diagnosis } from "../../../lib/doctor/finding.ts";
+import { hostOf } from "../../../lib/base/human_text.ts";
 import type { Machine } from "./machine.ts";
 import { judge, type Statement, type Truth, type Verdict } from "./judge.ts";
 import { doctorPlanOf, type FaultName } from "./plan.ts";

@@ -1,8 +1,8 @@
 /** One run of the history's campaign: a cluster with incidents, one question, and the verdict. It depends only on its seed. */
 import { shuffle } from "../../../lib/base/sampling.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
-import type { ClusterHistory } from "../../../lib/health/history/schema.ts";
-import { tellHistory } from "../../../lib/health/history/story.ts";
+import type { ClusterHistory } from "../../../lib/history/schema.ts";
+import { tellHistory } from "../../../lib/history/story.ts";
 import type { Machine } from "../doctor/machine.ts";
 import { doctorPlanOf } from "../doctor/plan.ts";
 import { askDoctor } from "../doctor/run.ts";

@@ -35,7 +35,7 @@ import { MemoryFilePorts } from "../files/memory_disk.ts";
 import { FakeFiles } from "./fake_files.ts";
 // An RPC client loads these on demand, which would take real time.
 import "../../../lib/rpc/json_result.ts";
-import "../../../lib/health/history/schema.ts";
+import "../../../lib/history/schema.ts";
 
 /** What a {@linkcode FakePlatform} contains. */
 export interface FakeWorld {

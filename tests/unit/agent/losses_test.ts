@@ -2,8 +2,8 @@
 import { AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
-import { tellHistory } from "../../../lib/health/history/story.ts";
-import { ownStateOf } from "../../../lib/health/own_state.ts";
+import { tellHistory } from "../../../lib/history/story.ts";
+import { ownStateOf } from "../../../lib/doctor/own_state.ts";
 import { processMetrics } from "../../../lib/http/process_metrics.ts";
 import { connectClient } from "../../../lib/library/client.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";

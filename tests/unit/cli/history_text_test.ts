@@ -1,7 +1,7 @@
 /** The output of `serf history`. */
 import { equal, match, ok } from "../../support/assert.ts";
-import type { ClusterHistory } from "../../../lib/health/history/schema.ts";
-import { historyText } from "../../../lib/cli/health/history_text.ts";
+import type { ClusterHistory } from "../../../lib/history/schema.ts";
+import { historyText } from "../../../lib/cli/diagnostics/history_text.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent } from "./fake_agent.ts";
 

@@ -10,10 +10,10 @@ import type {
 } from "../../../lib/http/cluster_source.ts";
 import { repair } from "../../../lib/base/schema.ts";
 import type { HistoryPeriod } from "../../../lib/agent/history/history_exchange.ts";
-import type { Diagnosis } from "../../../lib/health/finding.ts";
-import type { ClusterHistory } from "../../../lib/health/history/schema.ts";
-import { servicesOf } from "../../../lib/health/services.ts";
-import { type AgentReport, MEMBER, type MemberReport } from "../../../lib/health/report.ts";
+import type { Diagnosis } from "../../../lib/doctor/finding.ts";
+import type { ClusterHistory } from "../../../lib/history/schema.ts";
+import { servicesOf } from "../../../lib/report/services.ts";
+import { type AgentReport, MEMBER, type MemberReport } from "../../../lib/report/report.ts";
 
 export function fakeMemberReport(name: string, overrides: Partial<MemberReport> = {}): MemberReport {
   return {

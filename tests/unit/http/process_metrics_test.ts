@@ -1,7 +1,7 @@
 /** Tests the metrics about an agent's process. */
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
-import type { Finding } from "../../../lib/health/finding.ts";
+import type { Finding } from "../../../lib/doctor/finding.ts";
 import { processMetrics } from "../../../lib/http/process_metrics.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { FakePlatform } from "../agent/fake_platform.ts";

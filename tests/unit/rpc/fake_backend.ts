@@ -6,18 +6,18 @@ import { type Clock, type Logger, LogLevel } from "../../../lib/base/ports.ts";
 import type { Timer } from "../../../lib/base/timer_heap.ts";
 import { formatLogLine } from "../../../lib/agent/log/log_format.ts";
 import { LogRing } from "../../../lib/agent/log/log_ring.ts";
-import type { ClusterHistory } from "../../../lib/health/history/schema.ts";
+import type { ClusterHistory } from "../../../lib/history/schema.ts";
 import type { HistoryPeriod } from "../../../lib/agent/history/history_exchange.ts";
 import type { Coordinate } from "../../../lib/coordinate/coordinate.ts";
-import type { Diagnosis } from "../../../lib/health/finding.ts";
-import type { AgentReport } from "../../../lib/health/report.ts";
+import type { Diagnosis } from "../../../lib/doctor/finding.ts";
+import type { AgentReport } from "../../../lib/report/report.ts";
 import type { RpcBackend } from "../../../lib/rpc/rpc_backend.ts";
 import type { SerfEvent } from "../../../lib/serf/events.ts";
 import type { KeyResult } from "../../../lib/serf/keys/key_manager.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import type { QuerySink, RunningQuery } from "../../../lib/serf/queries/query_collector.ts";
 import type { QueryParams } from "../../../lib/serf/queries/query_sender.ts";
-import { fakeReport } from "../health/fake_reports.ts";
+import { fakeReport } from "../doctor/fake_reports.ts";
 import { FakeRetained, NOTHING_DEPLOYED } from "../http/fake_source.ts";
 
 /** The time of all log lines: 2026/11/23 03:44:02. */

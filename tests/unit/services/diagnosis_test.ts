@@ -1,10 +1,10 @@
 /** What status, doctor, history and the metrics say about checks. */
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { decodeReport, encodeReport } from "../../../lib/agent/diagnosis/report_exchange.ts";
-import { statusText } from "../../../lib/cli/health/status_text.ts";
-import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
-import { tellHistory } from "../../../lib/health/history/story.ts";
-import { verdictOf } from "../../../lib/health/verdict.ts";
+import { statusText } from "../../../lib/cli/diagnostics/status_text.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
+import { tellHistory } from "../../../lib/history/story.ts";
+import { verdictOf } from "../../../lib/doctor/verdict.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";
 import { DB, ended, Host, WEB } from "./host.ts";
 

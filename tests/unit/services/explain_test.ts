@@ -1,8 +1,8 @@
 /** The key `explain` of a check: when its command runs, its bounds, and who sees its output. */
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { guestView, HIDDEN } from "../../../lib/base/guest_view.ts";
-import { statusText } from "../../../lib/cli/health/status_text.ts";
-import { REPORT } from "../../../lib/health/report.ts";
+import { statusText } from "../../../lib/cli/diagnostics/status_text.ts";
+import { REPORT } from "../../../lib/report/report.ts";
 import { ended, Host, WEB } from "./host.ts";
 
 const TRACEBACK = ["Traceback (most recent call last):", '  File "/srv/shop/app.py"', "KeyError: 'URL'"];

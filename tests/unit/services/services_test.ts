@@ -1,7 +1,7 @@
 /** Several copies of a service, drains of single ones, and what other members know about them. */
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
-import { diagnoseWithoutLinks } from "../../../lib/health/diagnose.ts";
-import { stateOf } from "../../../lib/health/service_state.ts";
+import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
+import { stateOf } from "../../../lib/report/service_state.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";
 import { targetsOf } from "../../../lib/http/targets.ts";
 import { DB, ended, Host, WEB } from "./host.ts";

@@ -1,6 +1,6 @@
-import type { MemberReport } from "../../../lib/health/report.ts";
-import { filterMembers } from "../../../lib/health/member_filter.ts";
-import type { Finding } from "../../../lib/health/finding.ts";
+import type { MemberReport } from "../../../lib/report/report.ts";
+import { filterMembers } from "../../../lib/report/member_filter.ts";
+import type { Finding } from "../../../lib/doctor/finding.ts";
 import { problemsOf, type SortKey, sortMembers, tagChoices, toggleTag } from "../../../lib/ui/filter.ts";
 import { exampleCluster } from "../../lab/dashboard/example_cluster.ts";
 import { deepEqual, equal } from "../../support/assert.ts";

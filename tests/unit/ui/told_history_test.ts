@@ -1,4 +1,4 @@
-import type { ClusterHistory, Incident } from "../../../lib/health/history/schema.ts";
+import type { ClusterHistory, Incident } from "../../../lib/history/schema.ts";
 import type { Activity } from "../../../lib/ui/activity.ts";
 import { withHistory } from "../../../lib/ui/told_history.ts";
 import { deepEqual, equal } from "../../support/assert.ts";

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok } from "../../../support/assert.ts";
 import { reportingCluster } from "../../../support/reporting_cluster.ts";
-import { diagnose } from "../../../../lib/health/diagnose.ts";
+import { diagnose } from "../../../../lib/doctor/diagnose.ts";
 import { Reporter } from "../../../../lib/agent/diagnosis/reporter.ts";
 import { SerfCluster } from "../../../../lib/sim/serf_cluster.ts";
 

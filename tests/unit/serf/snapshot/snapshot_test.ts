@@ -3,7 +3,7 @@ import { Address } from "../../../../lib/base/address.ts";
 import { NO_METRICS } from "../../../../lib/base/metrics.ts";
 import { type Logger, LogLevel } from "../../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
-import { NOT_A_SNAPSHOT } from "../../../../lib/health/report.ts";
+import { NOT_A_SNAPSHOT } from "../../../../lib/report/report.ts";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import type { ListedMember, MemberEventType } from "../../../../lib/serf/members/member.ts";
 import { Snapshot } from "../../../../lib/serf/snapshot/snapshot.ts";

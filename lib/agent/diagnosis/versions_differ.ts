@@ -1,0 +1,123 @@
+/** The doctor's rule for a roll-out that was neither finished nor taken back. */
+import { advise } from "../../doctor/advice.ts";
+import { rollbackCommand } from "../../report/deployments.ts";
+import type { Finding } from "../../doctor/finding.ts";
+import { durationText, listNames } from "../../base/human_text.ts";
+import { rolloutCommand } from "../../deploy/model/advised_command.ts";
+import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
+import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
+import { type DefaultFiles, installsSameFiles } from "../../deploy/status/default_files.ts";
+
+/** A canary may run this long without a warning. */
+const CANARY_MS = 600_000;
+const FINDINGS_MAX = 16;
+const EVIDENCE_MAX = 8;
+
+/**
+ * Returns a finding for each deployment that has different versions on different hosts. It skips a deployment during a
+ * roll-out, and a canary for a short time afterwards.
+ * @param findings a failed run or a bad release among them explains the difference, and has its own remedy.
+ */
+export function versionsDiffer(
+  { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
+  findings: readonly Finding[],
+  defaultFiles: DefaultFiles,
+): Finding[] {
+  const isRolledOut = (deployment: Deployment) =>
+    rollouts.some(({ name, end, ageMs }) =>
+      name === deployment.name && (end === undefined || ageMs < CANARY_MS && mayBeCanary(deployment))
+    );
+  const explained = new Set(findings.map(({ deployment }) => deployment));
+  return deployments.filter(({ name }) => !explained.has(name)).flatMap((deployment) =>
+    unfinishedRollback(deployment, rollouts) ??
+      (isRolledOut(deployment) ? [] : findingOf(deployment, defaultFiles))
+  ).slice(0, FINDINGS_MAX);
+}
+
+/** A rollback has failed before it reached all hosts. Nobody has wanted this difference, so it is no canary. */
+function unfinishedRollback(
+  { name, runs, lastRelease }: Deployment,
+  rollouts: Deployed["rollouts"],
+): Finding | undefined {
+  if (!lastRelease?.isTakenBack) return undefined;
+  const [last] = rollouts.filter((each) => each.name === name).sort((a, b) => a.ageMs - b.ageMs);
+  const end = last?.rollback === undefined ? last?.autoRollback?.end : last.end;
+  const isRunning = rollouts.some((each) => each.name === name && each.end === undefined);
+  const members = runs.filter((group) => group.version !== undefined && !group.hasNotBegun)
+    .filter((group) => isCompatible(identityOf(group), identityOf(lastRelease)))
+    .flatMap((group) => group.members).sort();
+  if (isRunning || end === undefined || end.exitCode === 0 || members.length === 0) return undefined;
+  return {
+    code: "versions-differ",
+    severity: "warning",
+    text: `The rollback of \`${name}\` has not reached ${listNames(members)}.`,
+    evidence: [`'${lastRelease.version}' was taken back, but still runs there.`],
+    advice: advise`Finish the rollback: \`${rollbackCommand(name)}\`.`,
+    members,
+  };
+}
+
+/** False if the last release was cut, or has ended and was meant for all hosts. Then nobody has wanted a difference. */
+function mayBeCanary({ lastRelease, runs }: Deployment): boolean {
+  if (lastRelease === undefined || lastRelease.isTakenBack) return true;
+  // A host that is still at work can remove the difference.
+  if (runs.some(({ state }) => state !== "ok" && state !== "failed")) return true;
+  return lastRelease.end !== "cut" && (lastRelease.end === undefined || lastRelease.isSelection !== false);
+}
+
+/** Hosts whose version is unknown are left out. */
+function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[] {
+  const { name, runs, catchingUp, retained, lastRelease } = deployment;
+  const counted = new Set(catchingUp);
+  const groups = runs.map((group) => ({
+    ...group,
+    version: group.label ?? group.version,
+    hasDefaultFiles: installsSameFiles(defaultFiles, name, group),
+    members: group.members.filter((member) => counted.has(member)),
+  }))
+    .filter(({ version, members }) => version !== undefined && members.length > 0);
+  // A new host catches up with the retained version late, although that can be the earlier one.
+  const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
+  const others = groups.filter(({ version }) => version !== newest?.version);
+  if (newest === undefined || others.length === 0) return [];
+  // Hosts that lack the retained version are about to catch up.
+  if (newest.ageMs < CANARY_MS && (mayBeCanary(deployment) || lastRelease?.isRetained)) return [];
+  const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
+    others[0]!;
+  const flags = ["-skip-current", ...retained ? ["-retain"] : []];
+  const finish = newest.hasDefaultFiles ? rolloutCommand(flags, name, newest) : undefined;
+  const finishText = finish === undefined
+    ? "To finish, repeat the roll-out with -skip-current."
+    : advise`To finish, run \`${finish}\`.`;
+  // A host that has caught up with the earlier version has come after the roll-out, which is no reason to undo that.
+  const isNewHost = lastRelease?.isSelection === false &&
+    others.every(({ way, ageMs }) => way === "catch-up" && ageMs < newest.ageMs);
+  const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];
+  return [{
+    code: "versions-differ",
+    severity: "warning",
+    text: `The hosts have different versions of \`${name}\`, and no roll-out runs: ${listNames(versions)}.`,
+    evidence: [
+      ...releaseEvidence(deployment, isNewHost),
+      ...groups.map(({ version, state, members, ageMs, isRetained }) =>
+        `'${version}' ${state === "failed" ? "failed" : "began"} on ${listNames(members)} ${
+          durationText(ageMs)
+        } ago.` +
+        (isRetained ? " It is retained." : "")
+      ),
+    ].slice(0, EVIDENCE_MAX),
+    advice: isNewHost ? finishText : finishText + advise` To go back, run \`${rollbackCommand(name)}\`.`,
+    members: groups.filter(({ version }) => version !== earlier.version).flatMap(({ members }) => members),
+  }];
+}
+
+function releaseEvidence({ lastRelease }: Deployment, isNewHost: boolean): string[] {
+  if (lastRelease?.end === "cut") {
+    return [
+      `The roll-out of '${lastRelease.version}' was cut by a restart of its leader ${lastRelease.from}, and does not resume.`,
+    ];
+  }
+  return isNewHost
+    ? [`'${lastRelease!.version}' was not retained, so new hosts install the retained version.`]
+    : [];
+}

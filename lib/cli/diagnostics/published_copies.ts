@@ -1,0 +1,74 @@
+/** `serf doctor -service`: connects from this host to the copies of a service, as its clients would. */
+import { advise } from "../../doctor/advice.ts";
+import type { Diagnosis, Finding } from "../../doctor/finding.ts";
+import type { MemberReport } from "../../report/report.ts";
+import { unreachableCopyText } from "../../doctor/rules/services.ts";
+import { type ListedCopy, servicesOf } from "../../report/services.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { connectionFault } from "../../services/probes.ts";
+import { CommandFailure } from "../command.ts";
+
+/** Linux sends the first packet of a connection three times within this time. */
+const CONNECT_MS = 3_500;
+/** All are tried at once, and a process often may have only 1024 open files. */
+const COPIES_MAX = 512;
+
+export interface CopyResults {
+  readonly findings: readonly Finding[];
+  /** Says how many copies were tried. */
+  readonly summary: string;
+}
+
+/** @throws {CommandFailure} if no member has the service. */
+export async function tryCopies(
+  name: string,
+  members: readonly MemberReport[],
+  platform: Pick<Platform, "dialStream">,
+): Promise<CopyResults> {
+  const [service] = servicesOf(members, name).services;
+  if (service === undefined) {
+    throw new CommandFailure(`No member has the service '${name}'. 'serf services' lists them`);
+  }
+  const tried = service.copies.filter(({ state, port }) => state === "passing" && port !== undefined).slice(
+    0,
+    COPIES_MAX,
+  );
+  const faults = await Promise.all(
+    tried.map(({ address, port }) =>
+      connectionFault({ host: address.replace(/^\[|\]$/g, ""), port: port! }, CONNECT_MS, platform)
+    ),
+  );
+  const findings = tried.flatMap((copy, i) =>
+    faults[i] === "" ? [] : unreachableCopy(name, copy, faults[i]!)
+  );
+  const reached = `This host has connected to ${
+    tried.length - findings.length
+  } of ${service.passing} published copies of ${name}.`;
+  const rest = tried.length < service.passing
+    ? ` It tries only copies whose tag is a port, and at most ${COPIES_MAX}.`
+    : "";
+  return { findings, summary: reached + rest };
+}
+
+/** Where the member itself has found a closed copy, its finding stays, because it says more. */
+export function withCopyResults(diagnosis: Diagnosis, { findings, summary }: CopyResults): Diagnosis {
+  const known = new Set(diagnosis.findings.map(({ text }) => text));
+  return {
+    ...diagnosis,
+    findings: [...diagnosis.findings, ...findings.filter(({ text }) => !known.has(text))],
+    remarks: [...diagnosis.remarks ?? [], { code: "service-tried", text: summary, members: [] }],
+  };
+}
+
+function unreachableCopy(service: string, { member, address, port }: ListedCopy, fault: string): Finding {
+  return {
+    code: "service-unreachable",
+    severity: "warning",
+    text: unreachableCopyText(service, member, `${address}:${port}`),
+    evidence: [`From this host: ${fault}.`],
+    advice: fault.includes("refused")
+      ? advise`Let the service listen on TCP port ${port!} of ${address}. If it does, a firewall rejects the port.`
+      : advise`Open TCP port ${port!} in the firewalls between this host and ${member}. If it is open, the service is overloaded, or the route is broken.`,
+    members: [member],
+  };
+}

@@ -1,0 +1,68 @@
+/** Describes the fault of a host: the code, the text and the details of its finding. */
+import type { FindingCode } from "../finding.ts";
+import { flapText, isFlapping, STEADY_MS } from "../../report/service_checks.ts";
+import { durationText } from "../../base/human_text.ts";
+import type { BrokenRun, HostFault } from "./host_faults.ts";
+
+export function codeOf(fault: HostFault): FindingCode {
+  const run = headlineRun(fault);
+  if (run !== undefined) return run.retained ? "retained-failed" : "rollout-failed";
+  return flaps(fault) ? "check-flapping" : "check-failing";
+}
+
+export function flaps(fault: HostFault): boolean {
+  return headlineRun(fault) === undefined && isFlapping(fault.checks[0]!);
+}
+
+export function faultText(fault: HostFault, hosts: string): string {
+  const { report, checks: [check] } = fault;
+  const run = headlineRun(fault);
+  if (flaps(fault)) return `The check \`${check!.name}\` flaps on ${hosts}.`;
+  if (run === undefined) {
+    const duration = durationText(Math.max(0, report.writtenAtMs - check!.sinceMs));
+    return `The check \`${check!.name}\` has failed on ${hosts} for ${duration}: ${reasonOf(fault)}.`;
+  }
+  const subject = run.retained
+    ? `The last run of the event \`${run.name}\``
+    : `The last roll-out of \`${run.name}\``;
+  return run.details?.passedAtMs === undefined
+    ? `${subject} has failed on ${hosts}: ${reasonOf(fault)}.`
+    : `${subject} has failed on ${hosts}, because its checks did not pass in time. They pass now.`;
+}
+
+/** The run that a finding is about. That of a name which is not retained yields to a failing check. */
+export function headlineRun({ run, checks }: HostFault): BrokenRun | undefined {
+  return run?.retained || checks.length === 0 ? run : undefined;
+}
+
+export function reasonOf(fault: HostFault): string {
+  return withoutStop(headlineRun(fault)?.failure ?? fault.checks[0]!.reason);
+}
+
+export function detailsOf(fault: HostFault): string[] {
+  const { report, run, checks } = fault;
+  if (flaps(fault)) {
+    const { falls, sinceMs } = checks[0]!;
+    const duration = durationText(Math.max(0, report.writtenAtMs - sinceMs));
+    return [
+      `It has begun to fail at least ${falls} times within ten minutes, and has now passed for ${duration}. ` +
+      `This warning ends after ${durationText(STEADY_MS)}.`,
+    ];
+  }
+  if (run === undefined) return checks[0]!.delayMs === 0 ? [] : [`${flapText(checks[0]!.delayMs)}.`];
+  const age = durationText(Math.max(0, report.writtenAtMs - run.atMs));
+  const told = reasonOf(fault);
+  return [
+    ...run.failure.includes(told) ? [] : [`It has failed: ${withoutStop(run.failure)}.`],
+    ...run.retained?.isKeptOut ? ["The host stays out of DNS, because it has never served."] : [],
+    ...checks.filter(({ reason }) => !told.includes(withoutStop(reason)))
+      .map(({ name, reason }) => `The check \`${name}\` fails: ${withoutStop(reason)}.`),
+    `The run of \`${run.name}\` began ${age} ago, and is ${
+      run.retained?.isRepeated ? "" : "not "
+    }repeated by itself.`,
+  ];
+}
+
+export function withoutStop(text: string): string {
+  return text.replace(/\.$/, "");
+}

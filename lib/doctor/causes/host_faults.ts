@@ -1,0 +1,184 @@
+/** Joins the symptoms of one fault on one host: a failed run, and the checks that fail because of it. */
+import type { FailedRun } from "../../report/deployments.ts";
+import type { Installation, RunFailure } from "../../report/installations.ts";
+import type { AgentReport } from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import type { ServiceCheck } from "../../report/service_checks.ts";
+import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
+
+/** A failed roll-out is reported for this time, unless it counts as the failure of a retained name. */
+const FAILED_ROLLOUT_MS = 3_600_000;
+/** With less room, a disk explains a failed run. The agent itself takes no files below 32 MB. */
+const ROOM_BYTES_MIN = 50_000_000;
+/** With less room, even small writes are about to fail. */
+const FULL_DISK_BYTES = 1_000_000;
+/** Two times in a report can differ by this much for the same moment. */
+const ROUNDING_MS = 100;
+
+export interface BrokenRun {
+  readonly name: string;
+  readonly atMs: number;
+  readonly failure: string;
+  /** Only if the name is retained, and the host lags behind or has a broken version. */
+  readonly retained: FailedRun | undefined;
+  /** Agents before version 1.6.0 report none. */
+  readonly details: RunFailure | undefined;
+}
+
+/** It has a run, or exactly one check. */
+export interface HostFault {
+  readonly report: AgentReport;
+  readonly run: BrokenRun | undefined;
+  readonly checks: readonly ServiceCheck[];
+  /** The name of the run, or the one that has deployed the service last. */
+  readonly deployment: SurveyedDeployment | undefined;
+  readonly installation: Installation | undefined;
+  /** The ids that the hosts report for the files of the retained version. There is one, unless they disagree. */
+  readonly retainedFiles: readonly string[];
+}
+
+/** @param checks those of the host that fail or flap without an excuse. */
+export function faultsOn(
+  facts: ReportIndex,
+  report: AgentReport,
+  checks: readonly ServiceCheck[],
+): HostFault[] {
+  const faultOf = (name: string | undefined, run: BrokenRun | undefined, own: readonly ServiceCheck[]) => ({
+    report,
+    run,
+    checks: own,
+    deployment: deploymentNamed(facts, name),
+    installation: installationOn(report, name),
+    retainedFiles: retainedFilesOf(facts, name),
+  });
+  // A host that waits for files has a finding of its own, which explains that nothing could be started there.
+  const awaited = (report.awaitedFiles ?? []).map(({ name }) => name);
+  const runs = brokenRuns(facts, report).filter(({ name, details }) =>
+    !(details?.hasNotBegun && awaited.includes(name))
+  );
+  const unexplained = checks.filter((check) => awaited.length === 0 || !hasNeverPassed(check));
+  const byRun = Map.groupBy(unexplained, (check) => runs.find((run) => explains(report, run, check)));
+  return [
+    ...(byRun.get(undefined) ?? []).map((check) =>
+      faultOf(deployerOf(facts, report, Object.keys(check.tags))?.name, undefined, [check])
+    ),
+    ...runs.map((run) => faultOf(run.name, run, byRun.get(run) ?? [])),
+  ];
+}
+
+export function brokenRuns(facts: ReportIndex, report: AgentReport): BrokenRun[] {
+  const { failedRuns = [], installations = [] } = report;
+  const ofRetained = failedRuns.map((run): BrokenRun => {
+    const details = installationOn(report, run.name)?.failure;
+    return { ...run, retained: run, details: details?.atMs === run.atMs ? details : undefined };
+  });
+  const ofOthers = installations.flatMap(({ name, failure: details }): BrokenRun[] => {
+    if (!details?.isRollout || failedRuns.some((run) => run.name === name)) return [];
+    if (refusedRuns(facts, report).some((run) => run.name === name)) return [];
+    const isNews = lacksRoom(report) || isCurrent(deploymentNamed(facts, name), report, details);
+    return isNews
+      ? [{ name, atMs: details.atMs, failure: details.failure, retained: undefined, details }]
+      : [];
+  });
+  return [...ofRetained, ...ofOthers];
+}
+
+/** The roll-outs that a command `prepare` has refused on this host before any host began them. They have broken nothing. */
+export function refusedRuns(facts: ReportIndex, report: AgentReport): (RunFailure & { name: string })[] {
+  if (lacksRoom(report)) return [];
+  return (report.installations ?? []).flatMap(({ name, failure }) => {
+    if (!failure?.isRollout || !failure.isRefused) return [];
+    const hasBegun = deploymentNamed(facts, name)?.runs.some(({ version, isLastRelease }) =>
+      isLastRelease && version === failure.version
+    );
+    return hasBegun ? [] : { ...failure, name };
+  });
+}
+
+/** Since the start of the agent. */
+export function hasNeverPassed({ runs, failures }: ServiceCheck): boolean {
+  return runs === failures;
+}
+
+export function lacksRoom({ freeBytes = Infinity }: AgentReport): boolean {
+  return freeBytes < ROOM_BYTES_MIN;
+}
+
+/** A very small disk, such as a tmpfs for the snapshot alone, is full only if less than a tenth of it is free. */
+export function isDiskFull({ freeBytes = Infinity, diskBytes = Infinity }: AgentReport): boolean {
+  return freeBytes < FULL_DISK_BYTES && freeBytes <= diskBytes / 10;
+}
+
+/** True if all failing checks have failed before the run began, although the run before it had succeeded. */
+export function precedesRun({ run, checks, installation }: HostFault): boolean {
+  if (run === undefined || !installation?.hasWayBack || run.details?.followsFailure) return false;
+  return checks.some(({ status }) => status === "failing") && !hasFailedSinceRun(run, checks);
+}
+
+/** True if a check has begun to fail during the run, or after it. */
+export function hasFailedSinceRun(run: BrokenRun, checks: readonly ServiceCheck[]): boolean {
+  return checks.some(({ status, sinceMs }) => status === "failing" && sinceMs >= run.atMs - ROUNDING_MS);
+}
+
+export function installationOn(report: AgentReport, name: string | undefined): Installation | undefined {
+  return report.installations?.find((each) => each.name === name);
+}
+
+/** For how long the host has had the fault. */
+export function faultAgeMs({ report, run, checks }: HostFault): number {
+  return report.writtenAtMs - Math.min(run?.atMs ?? Infinity, ...checks.map(({ sinceMs }) => sinceMs));
+}
+
+function retainedFilesOf({ reports }: ReportIndex, name: string | undefined): string[] {
+  const sets = reports.flatMap(({ keptSets = [] }) => keptSets).filter((set) =>
+    set.name === name && set.isRetained
+  );
+  return [...new Set(sets.map(({ files }) => files))];
+}
+
+function deploymentNamed({ facts }: ReportIndex, name: string | undefined): SurveyedDeployment | undefined {
+  return facts.deployments?.find((each) => each.name === name);
+}
+
+/** False if the failed roll-out is old, was taken back, was followed by another release, or is a rollback that has worked late. */
+function isCurrent(
+  deployment: SurveyedDeployment | undefined,
+  { writtenAtMs }: AgentReport,
+  { version, atMs, failedAtMs, passedAtMs }: RunFailure,
+): boolean {
+  if (writtenAtMs - failedAtMs > FAILED_ROLLOUT_MS) return false;
+  const release = deployment?.release;
+  if (release === undefined) return true;
+  const isGone = release.isTakenBack && !deployment!.runs.some(({ isLastRelease }) => isLastRelease);
+  if (isGone && passedAtMs !== undefined) return false;
+  return release.version === version ? !release.isTakenBack : release.ageMs > writtenAtMs - atMs;
+}
+
+/** An agent that does not tell the services of a name still quotes the check in the failure of its run. */
+function explains(report: AgentReport, { name, failure, details }: BrokenRun, check: ServiceCheck): boolean {
+  const installation = installationOn(report, name);
+  if (installation === undefined) return check.reason !== "" && failure.includes(check.reason);
+  return deploys(installation, check) && !(details?.hasNotBegun && details.isRollout);
+}
+
+function deploys({ services }: Installation, { tags }: ServiceCheck): boolean {
+  return services.some((service) => Object.hasOwn(tags, service));
+}
+
+/** Among the names that deploy the service, the one with the newest release. One without a version only restarts it. */
+export function deployerOf(
+  facts: ReportIndex,
+  report: AgentReport,
+  services: readonly string[],
+): SurveyedDeployment | undefined {
+  const ageMsOf = ({ release }: SurveyedDeployment) => release?.ageMs ?? Number.MAX_VALUE;
+  const hasVersion = (deployment: SurveyedDeployment) => {
+    const runs = runsOn(deployment, report.name);
+    return Boolean(runs?.version || runs?.files);
+  };
+  return (report.installations ?? []).filter((each) =>
+    each.services.some((service) => services.includes(service))
+  )
+    .flatMap(({ name }) => deploymentNamed(facts, name) ?? []).filter(hasVersion)
+    .sort((a, b) => ageMsOf(a) - ageMsOf(b))[0];
+}

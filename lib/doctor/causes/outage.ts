@@ -1,0 +1,41 @@
+/** Decides whether a service without a passing copy is an error. */
+import type { ReportIndex } from "../report_index.ts";
+import type { Part, ServiceState } from "../../report/service_state.ts";
+import { hasNeverPassed } from "./host_faults.ts";
+
+/** A restart of the only copy ends within this time. */
+const OUTAGE_MS = 30_000;
+
+/** True if the service has served, and has had no copy for 30 s, while no roll-out is at work on it. */
+export function isOutageLasting(facts: ReportIndex, { name, parts }: ServiceState): boolean {
+  if (parts.some(({ condition }) => condition === "deploying" || condition === "restarting")) return false;
+  const losses = parts.flatMap((part) => lossesOf(facts, name, part));
+  return losses.some(({ hasServed }) => hasServed) && losses.every(({ ageMs }) => ageMs >= OUTAGE_MS);
+}
+
+/** Since when a copy is away. A member that was not asked tells nothing. */
+function lossesOf(facts: ReportIndex, service: string, part: Part): { ageMs: number; hasServed: boolean }[] {
+  const { member, condition } = part;
+  if (condition === "down" || condition === "left") {
+    return [{ ageMs: facts.self.writtenAtMs - facts.member(member)!.statusAtMs, hasServed: true }];
+  }
+  const report = facts.reportOf(member);
+  if (report === undefined) return [];
+  const { writtenAtMs, drainedAtMs, drains = [], serviceChecks = [], installations = [], lastReload } =
+    report;
+  if (condition === "drained") {
+    const own = drains.filter(({ target }) => target.split("=")[0] === service);
+    const sinceMs = Math.min(drainedAtMs ?? Infinity, ...own.map(({ sinceMs }) => sinceMs));
+    return [{ ageMs: writtenAtMs - sinceMs, hasServed: true }];
+  }
+  // A restart of the agent resets the counts of a check. A deployment tells more, unless a reload has added the check.
+  const wasDeployed = !lastReload?.keys.includes("checks") &&
+    installations.some(({ services, succeededAtMs, hasWayBack }) =>
+      services.includes(service) && (succeededAtMs !== undefined || hasWayBack)
+    );
+  return serviceChecks.filter(({ tags, status }) => Object.hasOwn(tags, service) && status === "failing")
+    .map((check) => ({
+      ageMs: writtenAtMs - check.sinceMs,
+      hasServed: wasDeployed || !hasNeverPassed(check),
+    }));
+}

@@ -1,0 +1,317 @@
+/** Chooses one remedy for a fault from the evidence. At most one alternative follows it. */
+import { advise } from "../advice.ts";
+import { rollbackCommand } from "../../report/deployments.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { durationText, listNames } from "../../base/human_text.ts";
+import { type HostFault, installationOn, isDiskFull, lacksRoom, precedesRun } from "./host_faults.ts";
+import { suspectChange } from "./last_change.ts";
+import { processAdvice, processOf } from "./process_remedy.ts";
+import { repairCommand, retainedCommand } from "./repair_command.ts";
+import { isReleaseAtFault, type Spread, spreadOf } from "./spread.ts";
+import { runsOn } from "./surveyed.ts";
+import { hasRecoveredWithOthers, haveFailedTogether } from "./timing.ts";
+
+export const REPAIR_ADVICE =
+  "Repair the service, or correct the check. Its tags return by themselves when it passes.";
+
+export const SHARED_ADVICE = "Repair what the copies share, such as a database.";
+
+const FLAP_ADVICE =
+  "`serf history` has the reasons. Repair the service, or raise `timeout` or `threshold` of the check, and reload.";
+
+const MINUTE_MS = 60_000;
+/** Checks that pass later than this after the start of a run were repaired, and not slow. */
+const SLOW_START_MS_MAX = 15 * MINUTE_MS;
+
+export interface Remedy {
+  /** `shared` is something that all copies need. `unknown` if the evidence points to none of them. */
+  readonly culprit: "release" | "shared" | "host" | "unknown";
+  /** Why it was chosen, in whole sentences. */
+  readonly reasons: readonly string[];
+  readonly advice: string;
+  /** For a release or a shared cause: all hosts on which it fails, also those that were not asked. */
+  readonly members?: readonly string[];
+}
+
+type Rule = (fault: HostFault, spread: Spread, facts: ReportIndex) => Remedy | undefined;
+
+/** The rules that know a cause come before those that infer it from the other hosts. */
+const RULES: readonly Rule[] = [
+  stoppedProcess,
+  fullDisk,
+  notBegun,
+  endedOutage,
+  slowStart,
+  takesNoFiles,
+  killedProcess,
+  changedHost,
+  brokenBefore,
+  sharedCause,
+  toldProcess,
+  firstToFail,
+  badRelease,
+  badHost,
+];
+
+export function remedyFor(facts: ReportIndex, fault: HostFault): Remedy {
+  const spread = spreadOf(facts, fault);
+  for (const rule of RULES) {
+    const remedy = rule(fault, spread, facts);
+    if (remedy !== undefined) return remedy;
+  }
+  return { culprit: "unknown", reasons: [], advice: generalAdvice(fault) };
+}
+
+function stoppedProcess(fault: HostFault, _spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const state = processOf(fault.checks)?.state;
+  if (state !== "stopped" && state !== "disabled") return undefined;
+  return { culprit: "host", reasons: [], advice: processAdvice(facts, fault)! };
+}
+
+function fullDisk(fault: HostFault): Remedy | undefined {
+  const { report, run } = fault;
+  if (!(run === undefined ? isDiskFull(report) : lacksRoom(report))) return undefined;
+  return {
+    culprit: "host",
+    reasons: [`${report.name} has only ${Math.floor(report.freeBytes! / 1e6)} MB free on its disk.`],
+    advice: roomAdvice(fault),
+  };
+}
+
+function notBegun(fault: HostFault): Remedy | undefined {
+  if (!fault.run?.details?.hasNotBegun) return undefined;
+  return {
+    culprit: "host",
+    reasons: ["No handler has started, so the host has kept its version."],
+    advice: `Remove the cause of this error. ${thenText(fault)}`,
+  };
+}
+
+/** Checks that pass late were not slow if the version has started in time before, or if other hosts came back with them. */
+function endedOutage(fault: HostFault, _spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const { report, run, deployment } = fault;
+  if (run?.details?.passedAtMs === undefined) return undefined;
+  const { passedAtMs, hasSucceededBefore, isRollout } = run.details;
+  if (!hasSucceededBefore && !hasRecoveredWithOthers(facts, fault, passedAtMs)) return undefined;
+  const isRollback = isRollout && deployment?.release?.isTakenBack &&
+    !runsOn(deployment, report.name)?.isLastRelease;
+  const reasons = [
+    hasSucceededBefore
+      ? "This version has passed in time before."
+      : "Hosts outside the run began to pass at the same moment.",
+  ];
+  return isRollback
+    ? {
+      culprit: "shared",
+      reasons,
+      advice: advise`Nothing fails any more. Finish the rollback: \`${rollbackCommand(run.name)}\`.`,
+    }
+    : { culprit: "host", reasons, advice: `Nothing fails any more. ${thenText(fault)}` };
+}
+
+function slowStart(fault: HostFault): Remedy | undefined {
+  const details = fault.run?.details;
+  if (details?.passedAtMs === undefined) return undefined;
+  const neededMs = details.passedAtMs - details.atMs;
+  if (neededMs < 0 || neededMs > SLOW_START_MS_MAX) {
+    return { culprit: "host", reasons: [], advice: `Nothing fails any more. ${thenText(fault)}` };
+  }
+  const flag = `-check-timeout=${Math.max(1, Math.ceil(2 * neededMs / MINUTE_MS))}m`;
+  const command = repairCommand(fault)?.replace("serf rollout", `serf rollout ${flag}`);
+  return {
+    culprit: "host",
+    reasons: [`They began to pass ${durationText(neededMs)} after the start of the run.`],
+    advice: advise`Repeat the roll-out with more time for the checks: \`${command ?? flag}\`.`,
+  };
+}
+
+/** A host with other services can have a handler that needs no files. */
+function takesNoFiles(fault: HostFault, { same }: Spread, facts: ReportIndex): Remedy | undefined {
+  const { report, deployment, installation } = fault;
+  if (installation?.takesFiles !== false || !runsOn(deployment, report.name)?.files) return undefined;
+  const { name, services } = installation;
+  const peers = same.serving.flatMap((member) => facts.reportOf(member) ?? [])
+    .flatMap((peer) => installationOn(peer, name) ?? [])
+    .filter((peer) => peer.services.join() === services.join());
+  if (peers.length === 0 || !peers.every(({ takesFiles }) => takesFiles)) return undefined;
+  return {
+    culprit: "host",
+    reasons: [`The handler on ${report.name} takes no files, but the version has some.`],
+    advice:
+      advise`Add \`"files": true\` to the handler of user:${name} on ${report.name}, and run \`serf reload\` there. ` +
+      thenText(fault),
+  };
+}
+
+function killedProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const state = processOf(fault.checks)?.state;
+  if (state !== "killed" && state !== "out-of-memory") return undefined;
+  const alternative = rollbackAlternative("If the release needs too much memory", fault, spread, facts);
+  return { culprit: "host", reasons: [], advice: processAdvice(facts, fault) + alternative };
+}
+
+/** An edit of the checks ends no process, and a process that runs has started at the boot. */
+function changedHost(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const change = suspectChange(fault);
+  const state = processOf(fault.checks)?.state;
+  if (change === undefined) return undefined;
+  if (state === "exited" || state === "running" && change.kind === "boot") return undefined;
+  const advice = change.kind === "reload"
+    ? "The check has failed since the reload. Correct or undo that edit, and run `serf reload` again."
+    : "The service has not passed since the boot. Start it, and let it start at each boot, as with `systemctl enable --now`.";
+  const alternative = rollbackAlternative("If that does not help", fault, spread, facts);
+  return { culprit: "host", reasons: [change.text], advice: advice + alternative };
+}
+
+function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undefined {
+  if (!precedesRun(fault) || same.serving.length + other.serving.length === 0) return undefined;
+  return {
+    culprit: "host",
+    reasons: [
+      `The service had failed on ${fault.report.name} before this run began.`,
+    ],
+    // The run has replaced the process of an application, so the earlier fault may be gone, and this may be another one.
+    advice: hostAdvice(fault) + (processOf(fault.checks) === undefined ? "" : logAlternative(fault)),
+  };
+}
+
+function logAlternative({ run }: HostFault): string {
+  return advise` If its log shows a fault of the new version, take that back: \`${
+    rollbackCommand(run!.name)
+  }\`.`;
+}
+
+function sharedCause(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const { same, other, unproven } = spread;
+  if (same.serving.length + other.serving.length + unproven.length > 0) return undefined;
+  if (!isReleaseAtFault(fault, spread) || !haveFailedTogether(facts, fault, same.failing)) return undefined;
+  return {
+    culprit: "shared",
+    reasons: [
+      "It had passed on all hosts. They got it at different times, but have failed at the same moment.",
+    ],
+    advice: SHARED_ADVICE + rollbackAlternative("If nothing shared has failed", fault, spread, facts),
+    members: same.failing,
+  };
+}
+
+/** A release that has passed, and that nothing compares badly with, is only one of the causes that the log can show. */
+function toldProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const advice = processAdvice(facts, fault);
+  const isWorseThanOthers = spread.other.serving.length > 0 && isReleaseAtFault(fault, spread);
+  if (advice === undefined || fault.run !== undefined || isWorseThanOthers) return undefined;
+  const alternative = rollbackAlternative("If the release is the cause", fault, spread, facts);
+  return { culprit: "host", reasons: worksElsewhereTexts(fault, spread), advice: advice + alternative };
+}
+
+/** One failure does not justify a change of the whole fleet while the other hosts with that version pass. */
+function firstToFail(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  const { same, unproven } = spread;
+  if (same.failing.length > 1 || same.serving.length > 0 || unproven.length === 0) return undefined;
+  return {
+    culprit: "host",
+    reasons: [unprovenText(fault, unproven)],
+    advice: hostAdvice(fault) + rollbackAlternative("If another host fails too", fault, spread, facts),
+  };
+}
+
+function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
+  if (!isReleaseAtFault(fault, spread)) return undefined;
+  const { same, other, unproven } = spread;
+  const comparison = other.serving.length === 0
+    ? ""
+    : `, while another version serves on ${listNames(other.serving)}`;
+  const advice = hasWayBack(fault, spread, facts)
+    ? advise`Take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`
+    : "There is no earlier version to go back to. Roll out a corrected one.";
+  return {
+    culprit: "release",
+    reasons: [
+      unproven.length > 0 ? unprovenText(fault, unproven) : `It works on no host that has it${comparison}.`,
+    ],
+    // A single host proves little.
+    advice: same.failing.length > 1
+      ? advice + sharedAlternative(spread)
+      : `${advice} ${hostAlternative(fault)}`,
+    members: same.failing,
+  };
+}
+
+function badHost(fault: HostFault, spread: Spread): Remedy | undefined {
+  const reasons = worksElsewhereTexts(fault, spread);
+  return reasons.length === 0 ? undefined : { culprit: "host", reasons, advice: hostAdvice(fault) };
+}
+
+/** That does not prove a fault of the host: a bad job or request breaks only the copy that receives it. */
+function worksElsewhereTexts(fault: HostFault, { same: { serving } }: Spread): string[] {
+  if (serving.length === 0) return [];
+  return [`${versionText(fault)} works on ${listNames(serving)}.`];
+}
+
+/** Without a record of the releases, a failed run can be the fault of either. */
+function generalAdvice(fault: HostFault): string {
+  const { run, deployment } = fault;
+  if (run === undefined || deployment?.release !== undefined || !run.retained) return hostAdvice(fault);
+  return advise`If the version is at fault, take it back: \`${rollbackCommand(run.name)}\`. ` +
+    hostAlternative(fault);
+}
+
+function hostAdvice(fault: HostFault): string {
+  const { report, run, checks } = fault;
+  if (lacksRoom(report)) return roomAdvice(fault);
+  if (run !== undefined) return advise`Repair ${report.name}. ` + thenText(fault);
+  if (checks[0]!.falls) return FLAP_ADVICE;
+  const command = repairCommand(fault);
+  if (command === undefined) return REPAIR_ADVICE;
+  return advise`Repair the service on ${report.name}, or deploy it there again: \`${command}\`.`;
+}
+
+function roomAdvice(fault: HostFault): string {
+  const next = fault.run === undefined ? "If the service does not return then, restart it." : thenText(fault);
+  return advise`Free space on ${fault.report.name}. ` + next;
+}
+
+function rollbackAlternative(
+  condition: string,
+  fault: HostFault,
+  spread: Spread,
+  facts: ReportIndex,
+): string {
+  if (!isReleaseAtFault(fault, spread) || !hasWayBack(fault, spread, facts)) return "";
+  return ` ${condition}, ` + advise`take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`;
+}
+
+/** A copy that passes shows that what the copies share works. */
+function sharedAlternative({ other, unproven }: Spread): string {
+  return other.serving.length + unproven.length > 0
+    ? ""
+    : " If something that the copies share has failed, such as a database, repair that instead.";
+}
+
+function versionText({ report, deployment }: HostFault): string {
+  const version = runsOn(deployment, report.name)?.version;
+  return version ? `\`${deployment!.name} ${version}\`` : `The version of ${report.name}`;
+}
+
+function unprovenText(fault: HostFault, unproven: readonly string[]): string {
+  return `${versionText(fault)} passes on ${listNames(unproven)}, but not for long enough to prove anything.`;
+}
+
+function hostAlternative(fault: HostFault): string {
+  const command = retainedCommand(fault);
+  return "If the host is at fault, repair it" +
+    (command === undefined ? " instead." : advise`, and give it the retained version: \`${command}\`.`);
+}
+
+/** After a roll-out that has not begun, no host need have its files any more, so no command is safe to name. */
+function thenText(fault: HostFault): string {
+  const { hasNotBegun, isRollout } = fault.run?.details ?? {};
+  const command = hasNotBegun ? isRollout ? undefined : retainedCommand(fault) : repairCommand(fault);
+  return command === undefined ? "Then repeat the roll-out." : advise`Then run \`${command}\`.`;
+}
+
+/** A host without an earlier version follows the others. */
+function hasWayBack({ deployment }: HostFault, { other }: Spread, { reports }: ReportIndex): boolean {
+  return other.serving.length > 0 ||
+    reports.some((report) => installationOn(report, deployment!.name)?.hasWayBack);
+}

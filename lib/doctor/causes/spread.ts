@@ -1,0 +1,86 @@
+/** Compares a host that has a fault with the other hosts of its service. */
+import type { ReportIndex } from "../report_index.ts";
+import { isFlapping } from "../../report/service_checks.ts";
+import { faultAgeMs, hasFailedSinceRun, type HostFault, precedesRun } from "./host_faults.ts";
+import { runsOn, type SurveyedRuns } from "./surveyed.ts";
+import { checksOn, hasJustRecovered, servicesOf, unprovenHosts } from "./timing.ts";
+
+/** A release that fails everywhere is at fault if that has begun within this time. */
+export const FRESH_RELEASE_MS = 3_600_000;
+/** The reports and the survey are some seconds apart. */
+const SURVEY_MS = 10_000;
+
+interface Hosts {
+  readonly serving: readonly string[];
+  readonly failing: readonly string[];
+}
+
+export interface Spread {
+  /** The hosts with the version of the faulty host, and those with other versions. */
+  readonly same: Hosts;
+  readonly other: Hosts;
+  /** They pass with the same version, but not for long enough to prove it. `same.serving` lacks them. */
+  readonly unproven: readonly string[];
+}
+
+/** Hosts that deploy, are drained or lack the service count as neither serving nor failing. */
+export function spreadOf(
+  facts: ReportIndex,
+  fault: HostFault,
+): Spread {
+  const { report, deployment } = fault;
+  const services = servicesOf(fault);
+  const statesOn = (member: string) =>
+    (facts.member(member)?.copies ?? []).filter(({ service, isAtWork }) =>
+      services.includes(service) && !isAtWork
+    )
+      .map(({ state }) => state);
+  const own = runsOn(deployment, report.name);
+  const isSame = ({ version, files }: SurveyedRuns) => version === own?.version && files === own.files;
+  const groups = own === undefined ? [] : deployment!.runs;
+  const peers = new Set(groups.filter(isSame).flatMap(({ members }) => members));
+  const hasJustFailed = (member: string) =>
+    peers.has(member) && hasJustRecovered(facts.reportOf(member), fault);
+  // A service that crashes again and again passes most of the time. If its run has failed here, one crash there is enough.
+  const flapsOn = (member: string) =>
+    checksOn(facts.reportOf(member), fault).some(isFlapping) ||
+    fault.run !== undefined && hasJustFailed(member);
+  const hostsOf = (groups: readonly SurveyedRuns[]): Hosts => {
+    const hosts = groups.flatMap(({ members, state }) =>
+      members.map((member) => {
+        const states = statesOn(member);
+        const fails = state === "failed" || states.includes("failing") || flapsOn(member);
+        const passes = services.length === 0 || states.includes("passing");
+        return { member, fails, serves: !fails && passes && state === "ok" };
+      })
+    );
+    return {
+      serving: hosts.filter(({ serves }) => serves).map(({ member }) => member).sort(),
+      failing: hosts.filter(({ fails }) => fails).map(({ member }) => member).sort(),
+    };
+  };
+  const { serving, failing } = hostsOf(groups.filter(isSame));
+  const tooNew = unprovenHosts(facts, fault, serving, failing);
+  const unproven = serving.filter((member) => tooNew.includes(member) || hasJustFailed(member));
+  return {
+    same: { serving: serving.filter((member) => !unproven.includes(member)), failing },
+    other: hostsOf(groups.filter((group) => !isSame(group))),
+    unproven,
+  };
+}
+
+/**
+ * True if the last release fails on all hosts that have it, and either other versions serve, or it has failed everywhere
+ * soon after its roll-out.
+ */
+export function isReleaseAtFault(fault: HostFault, { same, other }: Spread): boolean {
+  const { report, deployment, installation, run } = fault;
+  const release = deployment?.release;
+  if (release === undefined || !runsOn(deployment, report.name)?.isLastRelease) return false;
+  if (!(release.version || release.files) || same.serving.length > 0 || precedesRun(fault)) return false;
+  const delayMs = release.ageMs - faultAgeMs(fault);
+  // What failed before the release has another cause, unless that was an earlier bad version, or the lack of any.
+  const isOlder = delayMs < -SURVEY_MS && !(run !== undefined && hasFailedSinceRun(run, fault.checks));
+  if (isOlder && installation?.hasWayBack && !run?.details?.followsFailure) return false;
+  return other.serving.length > 0 || other.failing.length === 0 && delayMs <= FRESH_RELEASE_MS;
+}

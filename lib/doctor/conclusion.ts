@@ -1,0 +1,57 @@
+/** What a rule about links returns: its findings, and the observations that later rules need not explain again. */
+import type { LinkState } from "./culprits.ts";
+import type { Finding } from "./finding.ts";
+import type { LinkTest } from "../report/report.ts";
+
+/** What the rules have established so far. */
+export interface Explained {
+  /** Members with a known problem that explains every failed ping from or to them. */
+  readonly faultyMembers: ReadonlySet<string>;
+  /** Members that lose packets. The loss explains a failed test of their links, so that does not prove a blocked port. */
+  readonly lossyMembers: ReadonlySet<string>;
+  /** Members whose firewall limits UDP. The limit explains their lost UDP packets. */
+  readonly limitedMembers: ReadonlySet<string>;
+  /** Failed tests whose cause is known, and is not the network. */
+  readonly tests: ReadonlySet<LinkTest>;
+  /** Links that are certainly broken, although both ends reach other members. One rule reports them for all protocols. */
+  readonly brokenLinks: ReadonlySet<LinkState>;
+}
+
+/** What one rule adds to {@linkcode Explained}. */
+export type Explanation = {
+  readonly [Kind in keyof Explained]?: Explained[Kind] extends ReadonlySet<infer Item> ? readonly Item[]
+    : never;
+};
+
+export interface Conclusion {
+  readonly findings: readonly Finding[];
+  readonly explains?: Explanation;
+}
+
+export const NOTHING_EXPLAINED: Explained = {
+  faultyMembers: new Set(),
+  lossyMembers: new Set(),
+  limitedMembers: new Set(),
+  tests: new Set(),
+  brokenLinks: new Set(),
+};
+
+export function withExplanation(known: Explained, more: Explanation): Explained {
+  const union = <Item>(old: ReadonlySet<Item>, added: readonly Item[] = []) => new Set([...old, ...added]);
+  return {
+    faultyMembers: union(known.faultyMembers, more.faultyMembers),
+    lossyMembers: union(known.lossyMembers, more.lossyMembers),
+    limitedMembers: union(known.limitedMembers, more.limitedMembers),
+    tests: union(known.tests, more.tests),
+    brokenLinks: union(known.brokenLinks, more.brokenLinks),
+  };
+}
+
+/** The conclusion of a rule whose findings explain every failed ping from or to the members that they name. */
+export function blaming(findings: readonly Finding[]): Conclusion {
+  return { findings, explains: { faultyMembers: membersOf(findings) } };
+}
+
+export function membersOf(findings: readonly Finding[]): string[] {
+  return findings.flatMap(({ members }) => members);
+}

@@ -1,0 +1,185 @@
+/** Finds the problems of a cluster in the reports of its agents. */
+import { type Conclusion, membersOf } from "./conclusion.ts";
+import { ReportIndex } from "./report_index.ts";
+import { differentKeyrings, wrongKeys } from "./rules/keys.ts";
+import { blockedTcp, blockedUdp } from "./rules/links.ts";
+import { brokenLinks } from "./rules/broken_links.ts";
+import { failedMembers, unreachable } from "./rules/unreachable.ts";
+import { unprovenLoss } from "./rules/unproven_loss.ts";
+import { nameConflicts, wrongAddresses } from "./rules/names.ts";
+import { otherTimings, wrongClocks } from "./rules/differences.ts";
+import { localFaults } from "./rules/local_faults.ts";
+import { heavyLoss } from "./rules/heavy_loss.ts";
+import { lostPackets } from "./rules/loss.ts";
+import { lateEvents, lostEvents } from "./rules/lost_events.ts";
+import { limitedUdp } from "./rules/udp_limit.ts";
+import { droppedPackets } from "./rules/packet_size.ts";
+import { openEncryption, readableKeys } from "./rules/open_encryption.ts";
+import { mergedClusters } from "./rules/merged_clusters.ts";
+import { brokenServices } from "./rules/broken_services.ts";
+import { restarts } from "./rules/restarts.ts";
+import { closedCopies } from "./rules/closed_copies.ts";
+import {
+  drains,
+  reducedServices,
+  startingServices,
+  undeployedServices,
+  unservedServices,
+} from "./rules/services.ts";
+import { slowDisks } from "./rules/slow_disks.ts";
+import { slowNetwork } from "./rules/round_trips.ts";
+import { pauses } from "./rules/pauses.ts";
+import { handlers, recoveredHandlers, refusedRollouts } from "./rules/handlers.ts";
+import { joins, reloads, snapshots } from "./rules/processes.ts";
+import { queues, quietStorms } from "./rules/queues.ts";
+import type { Facts, Finding, Remark } from "./finding.ts";
+import type { AgentReport } from "../report/report.ts";
+import { failedWrites, fullDisks } from "./rules/failed_writes.ts";
+import { missingServers, nextStarts, pendingEdits } from "./rules/next_starts.ts";
+import { ExpectedRestarts } from "./rules/expected_restarts.ts";
+import { excludedMembers, loopbackMembers, refusedStrangers, wrongLabels } from "./rules/refused_members.ts";
+import { longRuns, misspeltHandlers, removedHandlers } from "./rules/deployments.ts";
+import { endedMeanwhile, failingReports } from "./rules/failed_requests.ts";
+import {
+  advertisedBridge,
+  configWarnings,
+  removedServices,
+  silentNames,
+  unboundCopies,
+  unknownNames,
+  vanishedServices,
+} from "./rules/setup_slips.ts";
+import { rejections } from "./rules/rejections.ts";
+import { unremovedFiles } from "./rules/unremoved_files.ts";
+import { lostFiles, lostWaysBack, missingFiles } from "./rules/missing_files.ts";
+
+/**
+ * The rules whose findings can explain unanswered pings, in the order in which they run. Each one sees what the earlier
+ * ones have explained. So the rules that know a cause come before those that guess it from pings.
+ */
+const LINK_RULES: readonly ((facts: ReportIndex) => Conclusion)[] = [
+  localFaults,
+  wrongKeys,
+  wrongLabels,
+  excludedMembers,
+  loopbackMembers,
+  nameConflicts,
+  wrongAddresses,
+  pauses,
+  restarts,
+  endedMeanwhile,
+  rejections,
+  unreachable,
+  heavyLoss,
+  limitedUdp,
+  blockedUdp,
+  lostPackets,
+  droppedPackets,
+  blockedTcp,
+  brokenLinks,
+  slowNetwork,
+  failingReports,
+];
+
+/** The rules that run after them. */
+const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
+  openEncryption,
+  differentKeyrings,
+  joins,
+  snapshots,
+  failedWrites,
+  fullDisks,
+  reloads,
+  nextStarts,
+  missingServers,
+  slowDisks,
+  brokenServices,
+  closedCopies,
+  missingFiles,
+  lostFiles,
+  unremovedFiles,
+  misspeltHandlers,
+  handlers,
+  lostEvents,
+  queues,
+  wrongClocks,
+  otherTimings,
+  mergedClusters,
+];
+
+/** The rules for what is worth knowing, but is no fault. */
+const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
+  reducedServices,
+  startingServices,
+  undeployedServices,
+  longRuns,
+  removedServices,
+  vanishedServices,
+  removedHandlers,
+  unboundCopies,
+  unknownNames,
+  silentNames,
+  lostWaysBack,
+  recoveredHandlers,
+  refusedRollouts,
+  refusedStrangers,
+  pendingEdits,
+  advertisedBridge,
+  configWarnings,
+  readableKeys,
+];
+
+/**
+ * Finds problems in reports of agents.
+ * @returns the errors first, then the warnings; an empty list for a healthy cluster.
+ */
+export function diagnose(facts: Facts): Finding[] {
+  return examine(facts).findings;
+}
+
+/** Like {@linkcode diagnose}, but also returns notes about what the reports show without proving a problem. */
+export function examine(
+  facts: Facts,
+): { findings: Finding[]; notes: string[]; drained: string[]; remarks: Remark[] } {
+  const expected = new ExpectedRestarts(facts);
+  const { all, aboutLinks } = examineLinks(new ReportIndex(expected.withoutTheirLinks(facts)));
+  const drained = drains(all);
+  const findings = [...expected.unexplained(aboutLinks), ...OTHER_RULES.flatMap((rule) => rule(all))];
+  return {
+    findings: [
+      ...findings.filter(({ severity }) => severity === "error"),
+      ...findings.filter(({ severity }) => severity === "warning"),
+    ],
+    notes: [
+      ...unprovenLoss(all, new Set([...expected.members, ...membersOf(aboutLinks)])),
+      ...quietStorms(all),
+      ...lateEvents(all),
+      ...unservedServices(all),
+      ...drained.map(({ note }) => note),
+    ],
+    drained: drained.map(({ member }) => member),
+    remarks: [...expected.remarks, ...REMARK_RULES.flatMap((rule) => rule(all))],
+  };
+}
+
+/** Runs the rules about links. @returns also the index with all that they have explained. */
+function examineLinks(index: ReportIndex): { all: ReportIndex; aboutLinks: Finding[] } {
+  const aboutLinks: Finding[] = [];
+  let all = index;
+  for (const rule of LINK_RULES) {
+    const { findings, explains = {} } = rule(all);
+    aboutLinks.push(...findings);
+    all = all.after(explains);
+  }
+  return { all, aboutLinks };
+}
+
+/**
+ * Like {@linkcode diagnose}, for a diagnosis that could not test the links between members. It ignores the link tests in
+ * the reports, and reports each failed member without a cause.
+ */
+export function diagnoseWithoutLinks(self: AgentReport, others: readonly AgentReport[] = []): Finding[] {
+  const withoutTests = (report: AgentReport) => ({ ...report, checks: [] });
+  const facts = { self: withoutTests(self), others: others.map(withoutTests), answeredBy: {} };
+  return [...new ExpectedRestarts(facts).unexplained(failedMembers(self)), ...diagnose(facts)];
+}

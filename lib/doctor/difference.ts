@@ -1,0 +1,24 @@
+/** Compares a setting that should be the same on all agents. */
+import type { AgentReport } from "../report/report.ts";
+
+export interface Difference<Value> {
+  /** The most common value first. */
+  readonly groups: readonly { readonly value: Value; readonly names: readonly string[] }[];
+  /** False if two values are equally common, so that nobody knows which one is meant. */
+  readonly hasMajority: boolean;
+  /** The agents outside the majority; all if there is none. */
+  readonly members: readonly string[];
+}
+
+/** @returns undefined if the agents agree. */
+export function findDifference<Value extends string | number>(
+  reports: readonly AgentReport[],
+  valueIn: (report: AgentReport) => Value,
+): Difference<Value> | undefined {
+  const groups = [...Map.groupBy(reports, valueIn)]
+    .map(([value, same]) => ({ value, names: same.map(({ name }) => name).sort() }))
+    .sort((a, b) => b.names.length - a.names.length);
+  if (groups.length < 2) return undefined;
+  const hasMajority = groups[0]!.names.length > groups[1]!.names.length;
+  return { groups, hasMajority, members: groups.slice(hasMajority ? 1 : 0).flatMap(({ names }) => names) };
+}

@@ -1,0 +1,184 @@
+/** The problems that `serf doctor` and `GET /v1/findings` report. */
+import {
+  described,
+  FLAG,
+  listOf,
+  mapOf,
+  objectOf,
+  type Of,
+  oneOf,
+  type Schema,
+  TEXT,
+} from "../base/schema.ts";
+import { OUTPUT_LINES } from "../base/guest_view.ts";
+import type { SurveyedDeployment } from "./causes/surveyed.ts";
+import { type AgentReport, LINK_TEST, TIME } from "../report/report.ts";
+
+/**
+ * The codes of all findings. docs/reference/findings.md describes them. Do not change a code, because monitoring systems can
+ * depend on it.
+ */
+export const FINDING_CODES = [
+  "address-taken",
+  "address-unreachable",
+  "check-failing",
+  "check-flapping",
+  "clock-wrong",
+  "clusters-merged",
+  "clusters-separate",
+  "connection-rejected",
+  "disk-slow",
+  "encryption-not-enforced",
+  "events-missed",
+  "files-exhausted",
+  "files-left",
+  "files-missing",
+  "handler-failed",
+  "handler-missing",
+  "handler-slow",
+  "host-unreachable",
+  "inbound-blocked",
+  "isolated",
+  "join-failed",
+  "key-missing",
+  "key-wrong",
+  "keys-differ",
+  "label-wrong",
+  "large-packets-dropped",
+  "link-blocked",
+  "member-failed",
+  "member-refused",
+  "name-conflict",
+  "network-slow",
+  "packet-loss",
+  "partition",
+  "process-ended",
+  "process-paused",
+  "process-restarts",
+  "process-stuck",
+  "queries-unanswered",
+  "queue-long",
+  "reload-failed",
+  "report-failed",
+  "retained-failed",
+  "rollout-failed",
+  "route-missing",
+  "runs-dropped",
+  "server-missing",
+  "service-down",
+  "service-unreachable",
+  "snapshot-failed",
+  "start-would-fail",
+  "stream-dropped",
+  "tcp-inbound-blocked",
+  "tcp-outbound-blocked",
+  "timings-differ",
+  "udp-blocked",
+  "udp-inbound-blocked",
+  "udp-limited",
+  "udp-outbound-blocked",
+  "versions-differ",
+  "write-failed",
+] as const;
+export type FindingCode = typeof FINDING_CODES[number];
+
+const FINDING = objectOf({
+  code: described(
+    TEXT as Schema<FindingCode>,
+    "The code never changes. docs/troubleshooting.md explains each one.",
+  ),
+  severity: oneOf("error", "warning"),
+  /** One sentence that names the hosts and addresses. */
+  text: TEXT,
+  /** The observations that led to the finding, one sentence each. At most 8. */
+  evidence: listOf(TEXT),
+  /** What to do, in one sentence or two. */
+  advice: TEXT,
+  /** The names of the members that have the problem. For a host that is no member, its address. */
+  members: listOf(TEXT),
+  explanation: described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed."),
+  deployment: described(TEXT, "The name whose run has failed, or whose release is at fault."),
+}, ["explanation", "deployment"]);
+export type Finding = Of<typeof FINDING>;
+
+/** docs/reference/findings.md describes them. */
+export const REMARK_CODES = [
+  "bridge-advertised",
+  "config-warning",
+  "dns-client-silent",
+  "edit-pending",
+  "handler-recovered",
+  "handler-removed",
+  "host-refused",
+  "host-restarts",
+  "key-readable",
+  "name-unknown",
+  "port-unused",
+  "rollout-refused",
+  "run-long",
+  "service-reduced",
+  "service-removed",
+  "service-starting",
+  "service-tried",
+  "service-undeployed",
+  "service-vanished",
+  "way-back-lost",
+] as const;
+
+/** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */
+const REMARK = objectOf({
+  code: described(
+    oneOf(...REMARK_CODES),
+    "Later versions can add codes.",
+  ),
+  text: TEXT,
+  members: listOf(TEXT),
+});
+export type Remark = Of<typeof REMARK>;
+
+/**
+ * The input of a diagnosis. The fields `checks` and `heardAtMs` of all reports contain only data that was collected
+ * during the diagnosis. There are two exceptions: a successful test can be up to a second older, and `heardAtMs` of a
+ * failed member can be any time since its failure.
+ */
+export interface Facts {
+  /** The report of the agent that runs the diagnosis. */
+  readonly self: AgentReport;
+  /** The reports of the other agents that answered. HashiCorp's agents send no reports. */
+  readonly others: readonly AgentReport[];
+  /** The key is the name of a member. The value is the name of another agent, which answers at the member's address. */
+  readonly answeredBy: Readonly<Record<string, string>>;
+  /** For each member whose last request for a report has failed: the errors since its last answer, the oldest first. */
+  readonly failedRequests?: Readonly<Record<string, readonly string[]>>;
+  /** The agents of this program that were asked, but did not deliver the results of their tests in time. */
+  readonly unfinished?: readonly string[];
+  /** What all members have deployed. Missing if they were not asked. */
+  readonly deployments?: readonly SurveyedDeployment[];
+}
+
+export const DIAGNOSIS = objectOf({
+  writtenAtMs: TIME,
+  /** The errors first. Empty for a healthy cluster. */
+  findings: listOf(FINDING),
+  /** `serf doctor -all` shows them as a table. */
+  links: described(mapOf(listOf(LINK_TEST)), "The checked links, by the name of the checking agent."),
+  /** Undefined if everything was checked. */
+  unchecked: described(TEXT, "What could not be checked, and why."),
+  /** Undefined if there are none. A note blames nobody, and does not change the exit code of `serf doctor`. */
+  notes: described(listOf(TEXT), "What the agents have seen, but is not yet enough for a finding."),
+  /** Undefined if there are none. */
+  drained: described(listOf(TEXT), "The members that were asked and are drained. Each has one of the notes."),
+  /** Remarks have their own list, because version 1.3.0 takes every note for a sign of a problem. */
+  remarks: described(
+    listOf(REMARK),
+    "What is worth knowing, but is no problem. Missing if there is nothing.",
+  ),
+  services: described(listOf(TEXT), "Up to 16 services that are published with a port. Missing for none."),
+  isIncomplete: described(
+    FLAG,
+    "True if the time ran out before the links were judged, or before an agent that was asked had reported.",
+  ),
+  /** Undefined if an older version has made the diagnosis. */
+  version: described(TEXT, "The version of the program that has made the diagnosis."),
+}, ["unchecked", "notes", "drained", "remarks", "services", "isIncomplete", "version"]);
+export type Diagnosis = Of<typeof DIAGNOSIS>;

@@ -1,0 +1,55 @@
+/** Describes the state of the agent that has written a report, for the summary of `serf status`. */
+import { lostEvents } from "./rules/lost_events.ts";
+import { pauses } from "./rules/pauses.ts";
+import { troubledHandlers } from "./rules/handlers.ts";
+import { reloads, snapshots } from "./rules/processes.ts";
+import { queues } from "./rules/queues.ts";
+import { flappingChecks, unexcusedChecks } from "./rules/services.ts";
+import { slowDisks } from "./rules/slow_disks.ts";
+import type { AgentReport } from "../report/report.ts";
+import { ReportIndex } from "./report_index.ts";
+import { listNames } from "../base/human_text.ts";
+import { failedWrites } from "./rules/failed_writes.ts";
+
+/** The rules that need only an agent's own report, each with the words that follow the agent's name. */
+const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly unknown[], words: string])[] = [
+  [snapshots, "cannot write its snapshot"],
+  [failedWrites, "cannot write a file"],
+  [reloads, "could not reload its configuration"],
+  [slowDisks, "has waited for its disk"],
+  [(facts) => pauses(facts).findings, "was paused"],
+  [unexcusedChecks, "has a failing check"],
+  [flappingChecks, "has a flapping check"],
+  [troubledHandlers, "has a failing or slow event handler"],
+  [lostEvents, "has lost events"],
+  [queues, "has a long queue of messages"],
+];
+
+/**
+ * Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent.
+ * @param isServiceBroken if true, "healthy" would mislead, so the sentence refers to the doctor in any case.
+ */
+export function ownStateOf(report: AgentReport, isServiceBroken = false): string {
+  const { name, healthScore } = report;
+  // The member list can be long. These rules read only the agent's own entry, which says what a deployment works on.
+  const members = report.members.filter((member) => member.name === name);
+  const facts = new ReportIndex({ self: { ...report, members }, others: [], answeredBy: {} });
+  const problems = [
+    ...solitudeOf(report),
+    ...PROBLEMS.filter(([rule]) => rule(facts).length > 0).map(([, words]) => words),
+  ];
+  const score = healthScore === 0 ? [] : [`has the health score ${healthScore} (0 is healthy)`];
+  if (problems.length > 0) return `${name} ${listNames([...problems, ...score])}: run 'serf doctor'.`;
+  if (isServiceBroken) return "Run 'serf doctor'.";
+  // An agent that does not report its start, such as HashiCorp's, does not report a failed join either.
+  const isUnclear = report.startedAtMs === 0 && report.members.length === 1;
+  const state = report.drainedAtMs === undefined ? "is healthy" : "is drained";
+  return `${name} ${score[0] ?? (isUnclear ? "knows no other member" : state)}.`;
+}
+
+/** Says why an agent has no other alive member, unless it was meant to be alone, or the others have left. */
+function solitudeOf({ name, members, joinFault }: AgentReport): string[] {
+  if (members.some((member) => member.name !== name && member.status === "alive")) return [];
+  if (members.some(({ status }) => status === "failed")) return ["reaches no other member"];
+  return joinFault === undefined ? [] : ["has not been able to join its cluster"];
+}

@@ -1,0 +1,21 @@
+/** Writes the remarks about several hosts. */
+import type { Remark } from "./finding.ts";
+import { listNames } from "../base/human_text.ts";
+
+/** The maximum number of remarks with one code. */
+const REMARKS_MAX = 16;
+
+/** Something to say about one host. */
+export interface HostRemark {
+  readonly member: string;
+  /** @param hosts the names of all hosts with the same remark, as a list for people. */
+  readonly text: (hosts: string) => string;
+}
+
+/** Hosts with the same text share a remark. */
+export function sharedRemarks(code: Remark["code"], remarks: readonly HostRemark[]): Remark[] {
+  return Array.from(Map.groupBy(remarks, ({ text }) => text("")).values(), (same) => {
+    const members = [...new Set(same.map(({ member }) => member))].sort();
+    return { code, text: same[0]!.text(listNames(members)), members };
+  }).slice(0, REMARKS_MAX);
+}

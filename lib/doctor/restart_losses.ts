@@ -1,0 +1,19 @@
+/** Keeps the pings that were lost while an agent restarted from counting as packet loss. */
+import type { AgentReport } from "../report/report.ts";
+
+/** A ping counts as lost when its probe ends, which can be some seconds after the agent is back. */
+const NOTICED_S = 5;
+
+/** Removes the pings that were sent to a member before its agent started. Only its own report tells when that was. */
+export function withoutPingsBeforeStart(
+  reports: readonly AgentReport[],
+): Pick<AgentReport, "name" | "pings">[] {
+  const uptimesS = new Map(reports.map((each) => [each.name, (each.writtenAtMs - each.startedAtMs) / 1_000]));
+  return reports.map(({ name, pings = [] }) => ({
+    name,
+    pings: pings.map(({ to, answeredAgoS, lostAgoS }) => {
+      const counts = (ageS: number) => ageS < (uptimesS.get(to) ?? Infinity) - NOTICED_S;
+      return { to, answeredAgoS: answeredAgoS.filter(counts), lostAgoS: lostAgoS.filter(counts) };
+    }),
+  }));
+}

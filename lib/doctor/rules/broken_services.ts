@@ -1,0 +1,177 @@
+/** Finds the checks that fail or flap, the failed runs, and the services without a passing copy. One fault gets one finding. */
+import { advise } from "../advice.ts";
+import {
+  codeOf,
+  detailsOf,
+  faultText,
+  flaps,
+  headlineRun,
+  reasonOf,
+  withoutStop,
+} from "../causes/fault_text.ts";
+import { faultAgeMs, faultsOn, type HostFault } from "../causes/host_faults.ts";
+import { releaseTexts } from "../causes/last_change.ts";
+import { isOutageLasting } from "../causes/outage.ts";
+import { processOf } from "../causes/process_remedy.ts";
+import { type Remedy, remedyFor, REPAIR_ADVICE, SHARED_ADVICE } from "../causes/remedy.ts";
+import type { Finding } from "../finding.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { isFlapping } from "../../report/service_checks.ts";
+import { type ServiceState, stateIn } from "../../report/service_state.ts";
+import { ageText, listNames } from "../../base/human_text.ts";
+import { awaitedName, failingMembers, flappingChecks, SERVICES_MAX, unexcusedChecks } from "./services.ts";
+
+const EVIDENCE_MAX = 3;
+const FROM_GOSSIP = "This is known from gossip alone. The diagnosis has no report with the reason.";
+
+type Judged = HostFault & { readonly remedy: Remedy };
+
+export function brokenServices(facts: ReportIndex): Finding[] {
+  const { services } = stateIn(facts.self);
+  const awaited = services.filter((service) => awaitedName(facts, service) !== undefined);
+  const down = services.filter((service) => service.level === "down" && !awaited.includes(service))
+    .slice(0, SERVICES_MAX);
+  const faults = judgedFaults(facts, awaited);
+  const single = faults.filter((fault) => !down.some((service) => isAbout(fault, service)));
+  const ofOneCause = Map.groupBy(
+    single,
+    (fault) => ["release", "shared"].includes(fault.remedy.culprit) ? fault.deployment : fault,
+  );
+  const blamed = new Set(faults.flatMap(({ remedy }) => remedy.members ?? []));
+  const isUntold = (member: string) => facts.reportOf(member) === undefined && !blamed.has(member);
+  return [
+    ...down.map((service) =>
+      outageFinding(facts, service, faults.filter((fault) => isAbout(fault, service)))
+    ),
+    ...Array.from(ofOneCause.values(), (same) => faultFinding(facts, same)),
+    ...unaskedChecks(services.filter((service) => ![...down, ...awaited].includes(service)), isUntold),
+    ...unaskedRuns(facts, isUntold),
+  ];
+}
+
+/** @param awaited the services that cannot pass yet. */
+function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Judged[] {
+  const failures = [...unexcusedChecks(facts), ...flappingChecks(facts)]
+    .filter(({ check }) => !awaited.some(({ name }) => Object.hasOwn(check.tags, name)));
+  return facts.reports.toSorted((a, b) => a.name < b.name ? -1 : 1).flatMap((report) =>
+    faultsOn(facts, report, failures.filter((failure) => failure.report === report).map(({ check }) => check))
+  ).map((fault) => ({ ...fault, remedy: remedyFor(facts, fault) }));
+}
+
+/** @param same one fault, or those that one release or one shared cause has caused. */
+function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
+  const first = same.find(headlineRun) ?? same.find((fault) => !flaps(fault)) ?? same[0]!;
+  const { remedy } = first;
+  const members = [...new Set([...same.map(({ report }) => report.name), ...remedy.members ?? []])].sort();
+  const others = same.filter((fault) => reasonOf(fault) !== reasonOf(first));
+  return {
+    code: codeOf(first),
+    severity: "warning",
+    text: faultText(first, members.length === 1 ? facts.describe(members[0]!) : listNames(members)),
+    evidence: [
+      ...reasonsFor(first),
+      ...members.length === 1 ? detailsOf(first) : others.map((fault) => faultText(fault, fault.report.name)),
+    ].slice(0, EVIDENCE_MAX),
+    advice: remedy.advice,
+    members,
+    ...attachmentsOf(same, first),
+  };
+}
+
+function outageFinding(facts: ReportIndex, service: ServiceState, faults: readonly Judged[]): Finding {
+  const members = failingMembers(service);
+  const checks = faults.flatMap(({ checks }) => checks).filter(({ tags }) =>
+    Object.hasOwn(tags, service.name)
+  );
+  const [reason, ...others] = new Set(checks.map(({ reason }) => withoutStop(reason)));
+  const isOneReason = reason !== undefined && others.length === 0;
+  const decisive = faults.find(({ remedy }) => remedy.culprit === "release") ??
+    faults.find(({ remedy }) => remedy.culprit === "shared") ??
+    faults.find(({ remedy }) => remedy.culprit === "host") ?? (members.length === 1 ? faults[0] : undefined);
+  const news = faults.filter((fault) => !isOneReason || !reasonOf(fault).includes(reason));
+  return {
+    code: "service-down",
+    severity: isOutageLasting(facts, service) ? "error" : "warning",
+    text: `No copy of the service \`${service.name}\` passes.` +
+      (members.length === 0 ? "" : ` It fails on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`),
+    evidence: [
+      ...decisive === undefined ? releaseTexts(faults[0]?.deployment) : reasonsFor(decisive),
+      // The time shows whether the release or something shared can be the cause.
+      ...faults.length === 0 || decisive?.remedy.culprit === "host"
+        ? []
+        : [`The first copy began to fail ${ageText(Math.max(...faults.map(faultAgeMs)))}.`],
+      ...service.parts.every(({ condition }) => condition === "failing") ? [] : [`${service.trouble}.`],
+      ...news.map((fault) => faultText(fault, fault.report.name)),
+    ].slice(0, EVIDENCE_MAX),
+    advice: decisive?.remedy.advice ?? outageAdvice(service, faults),
+    members,
+    ...attachmentsOf(faults, decisive),
+  };
+}
+
+/** The release is named only if the advice is about it. */
+function reasonsFor({ remedy: { culprit, reasons, advice }, deployment }: Judged): string[] {
+  const isAboutRelease = culprit === "release" || advice.includes("`serf rollback");
+  return [...isAboutRelease ? releaseTexts(deployment) : [], ...reasons];
+}
+
+function outageAdvice(service: ServiceState, faults: readonly Judged[]): string {
+  const list = advise`\`${servicesCommand(service)}\` lists the copies.`;
+  return faults.some(({ deployment }) => deployment?.release)
+    ? `Nothing points to the release. ${SHARED_ADVICE} ${list}`
+    : `${list} Start or repair one of them.`;
+}
+
+function attachmentsOf(
+  faults: readonly Judged[],
+  decisive: Judged | undefined,
+): Pick<Finding, "explanation" | "deployment"> {
+  const explanations = [decisive ?? [], faults].flat().flatMap(({ checks }) =>
+    checks.flatMap(({ explanation }) => explanation ?? [])
+  );
+  const state = decisive && processOf(decisive.checks)?.state;
+  const explanation = (explanations.find(({ process }) => process === state) ?? explanations[0])?.lines;
+  const deployment = decisive?.remedy.culprit === "release" ? decisive.deployment!.name : decisive?.run?.name;
+  return { ...explanation && { explanation }, ...deployment !== undefined && { deployment } };
+}
+
+/** A large cluster has members that a diagnosis does not ask. Gossip tells that their copies fail, but not why. */
+function unaskedChecks(services: readonly ServiceState[], isUntold: (member: string) => boolean): Finding[] {
+  return services.flatMap((service): Finding[] => {
+    const members = failingMembers(service).filter(isUntold);
+    return members.length === 0 ? [] : [{
+      code: "check-failing",
+      severity: "warning",
+      text: `The service \`${service.name}\` fails on ${listNames(members)}.`,
+      evidence: [FROM_GOSSIP],
+      advice: advise`\`${servicesCommand(service)}\` asks for the reason. ` + REPAIR_ADVICE,
+      members,
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+/** The same for their failed runs. Other members choose the names. */
+function unaskedRuns(facts: ReportIndex, isUntold: (member: string) => boolean): Finding[] {
+  return stateIn(facts.self).failedRuns.flatMap(({ name, members: all }): Finding[] => {
+    const members = all.filter(isUntold);
+    const subject = name === "" ? "a retained event" : `the event \`${name}\``;
+    return members.length === 0 ? [] : [{
+      code: "retained-failed",
+      severity: "warning",
+      text: `The last run of ${subject} has failed on ${listNames(members)}.`,
+      evidence: [FROM_GOSSIP],
+      advice: advise`Run \`serf doctor\` on ${members[0]!}, which knows the reason.`,
+      members,
+      ...name !== "" && { deployment: name },
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+function isAbout({ checks }: HostFault, { name }: ServiceState): boolean {
+  return checks.some((check) => Object.hasOwn(check.tags, name) && !isFlapping(check));
+}
+
+/** Another member has chosen the name, so only a plain one goes into a command. */
+function servicesCommand({ name }: ServiceState): string {
+  return /^\w[\w.-]*$/.test(name) ? `serf services ${name}` : "serf services";
+}

@@ -1,0 +1,98 @@
+/** Finds hosts that roll-outs skip although they serve, and deployments that take long. */
+import { shellCommand } from "../../base/shell_command.ts";
+import { advise } from "../advice.ts";
+import type { Finding, Remark } from "../finding.ts";
+import { sharedRemarks } from "../remarks.ts";
+import type { AgentReport } from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { durationText, listNames } from "../../base/human_text.ts";
+
+/** A deployment gets a remark when its handler has run for this time. */
+const LONG_RUN_MS = 30_000;
+
+/** A host that still serves, but has lost its handler for a retained name that it once ran. */
+interface SkippedHost {
+  readonly member: string;
+  readonly name: string;
+  /** The names that its handlers wait for, and that nobody has deployed. One of them can be the misspelt name. */
+  readonly undeployed: readonly string[];
+}
+
+function skippedHosts(facts: ReportIndex): SkippedHost[] {
+  const deployed = new Set(facts.reports.flatMap(({ deployed = [] }) => deployed.map(({ name }) => name)));
+  // A failing copy counts too, because the roll-out that repairs it would skip its host.
+  const serves = (member: string) =>
+    facts.member(member)?.copies?.some(({ state }) => state === "passing" || state === "failing") ?? false;
+  return facts.reports.filter(({ name }) => serves(name)).flatMap(
+    ({ name: member, unhandled = [], undeployed = [] }) =>
+      unhandled.map((name) => ({
+        member,
+        name,
+        undeployed: undeployed.filter((each) => !deployed.has(each)),
+      })),
+  );
+}
+
+export function misspeltHandlers(facts: ReportIndex): Finding[] {
+  return skippedHosts(facts).filter(({ undeployed }) => undeployed.length > 0).map((
+    { member, name, undeployed },
+  ) => ({
+    code: "handler-missing",
+    severity: "warning",
+    text: `Roll-outs of \`${name}\` skip ${
+      facts.describe(member)
+    }, although it serves: it has no handler for them any more.`,
+    evidence: [
+      `${member} has run \`${name}\` before.`,
+      `It has a handler for ${
+        listNames(undeployed.map((each) => `\`${each}\``))
+      }, which nobody has deployed.`,
+    ],
+    advice:
+      advise`If that is a misspelling, write user:${name} into the \`events\` of that handler, and run \`serf reload\` on ${member}. ` +
+      "A handler with `retained` then catches up. Any other needs a roll-out.",
+    members: [member],
+  }));
+}
+
+/** Without a sign of a misspelling, the handler can have been removed on purpose. */
+export function removedHandlers(facts: ReportIndex): Remark[] {
+  const remarks = skippedHosts(facts).filter(({ undeployed }) => undeployed.length === 0).map((
+    { member, name },
+  ) => ({
+    member,
+    text: (hosts: string) =>
+      `Roll-outs of '${name}' skip ${hosts}: it has run there, but no handler takes it any more. ` +
+      "If the services there need it, restore the handler, and run 'serf reload'.",
+  }));
+  return sharedRemarks("handler-removed", remarks);
+}
+
+/** The names of the deployments whose handlers run on a host. Versions before 1.4.0 do not report them. */
+export function runningNames({ deployed = [] }: AgentReport): string[] {
+  return deployed.filter(({ state }) => state === "running").map(({ name }) => name);
+}
+
+/** The command that ends a roll-out or a catch-up together with its handlers. */
+export function killCommand(name: string): string {
+  return shellCommand("serf rollout -stop -kill", { name });
+}
+
+/** Deployments take long by nature, so this is no finding yet. But a drained host serves nobody meanwhile. */
+export function longRuns({ reports }: ReportIndex): Remark[] {
+  return reports.flatMap((report): Remark[] => {
+    const { name: member, writtenAtMs, handlers, isHeld } = report;
+    const sinceMs = handlers.filter(({ isDeployment }) => isDeployment).map(({ runningSinceMs }) =>
+      runningSinceMs
+    );
+    const runningMs = writtenAtMs - Math.min(...sinceMs);
+    const names = runningNames(report);
+    if (runningMs < LONG_RUN_MS || names.length === 0) return [];
+    const text = `The deployment of ${
+      listNames(names.map((name) => `'${name}'`))
+    } has been running on ${member} for ${durationText(runningMs)}${
+      isHeld ? ", and keeps its services out of DNS" : ""
+    }. If it hangs, end it: ${killCommand(names[0]!)}`;
+    return [{ code: "run-long", text, members: [member] }];
+  });
+}

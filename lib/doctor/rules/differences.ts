@@ -1,0 +1,108 @@
+/** Finds agents whose clock or timings differ from those of the others. */
+import type { ReportIndex } from "../report_index.ts";
+import { type Difference, findDifference } from "../difference.ts";
+import type { Finding } from "../finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+import { durationText, listNames } from "../../base/human_text.ts";
+
+/** The reports of one diagnosis are written within seconds of each other. A greater difference means a wrong clock. */
+const CLOCK_MS_MAX = 60_000;
+
+export function wrongClocks(facts: ReportIndex): Finding[] {
+  const known = facts.reports.filter(({ writtenAtMs }) => writtenAtMs > 0);
+  const times = known.map(({ writtenAtMs }) => writtenAtMs).sort((a, b) => a - b);
+  const rightMs = times[times.length >> 1]!;
+  const isRight = ({ writtenAtMs }: AgentReport) => Math.abs(writtenAtMs - rightMs) <= CLOCK_MS_MAX;
+  const right = known.filter(isRight);
+  const wrong = known.filter((report) => !isRight(report));
+  if (wrong.length === 0) return [];
+  const advice =
+    "Turn on time synchronisation on each host: `timedatectl`. A wrong clock puts wrong times into logs and the history.";
+  // Without a majority, nobody knows which clock is right.
+  if (right.length <= wrong.length) {
+    const names = known.map(({ name }) => name);
+    return [{
+      code: "clock-wrong",
+      severity: "warning",
+      text: `The clocks of ${listNames(names)} differ by ${names.length > 2 ? "up to " : ""}${
+        durationText(times.at(-1)! - times[0]!)
+      }.`,
+      evidence: ["No majority of the agents agrees on the time, so it is unclear which clocks are right."],
+      advice,
+      members: names,
+    }];
+  }
+  const errorMs = ({ writtenAtMs }: AgentReport) => Math.abs(writtenAtMs - rightMs);
+  return wrong.sort((a, b) => errorMs(b) - errorMs(a)).map(({ name, writtenAtMs }) => {
+    const offsetMs = writtenAtMs - rightMs;
+    return {
+      code: "clock-wrong",
+      severity: "warning",
+      text: `The clock of ${facts.describe(name)} is ${durationText(Math.abs(offsetMs))} ${
+        offsetMs > 0 ? "ahead" : "behind"
+      }.`,
+      evidence: [`It was compared with the clocks of ${listNames(right.map((report) => report.name))}.`],
+      advice,
+      members: [name],
+    };
+  });
+}
+
+interface Timing {
+  readonly subject: string;
+  /** Returns 0 or undefined if the agent does not report it. */
+  valueIn(report: AgentReport): number | undefined;
+  textOf(value: number): string;
+}
+
+const TIMINGS: readonly Timing[] = [
+  { subject: "The probe timeout", valueIn: ({ probeTimeoutMs }) => probeTimeoutMs, textOf: durationText },
+  { subject: "The probe interval", valueIn: ({ timings }) => timings?.probeIntervalMs, textOf: durationText },
+  {
+    subject: "The gossip interval",
+    valueIn: ({ timings }) => timings?.gossipIntervalMs,
+    textOf: durationText,
+  },
+  { subject: "`suspicion_mult`", valueIn: ({ timings }) => timings?.suspicionMult, textOf: String },
+  { subject: "`gossip_nodes`", valueIn: ({ timings }) => timings?.gossipNodes, textOf: String },
+];
+/** Enough for two profiles that differ in every timing. */
+const EVIDENCE_MAX = 2 * TIMINGS.length;
+
+/** Compares the timings of the agents, and reports each agent that differs from the majority. */
+export function otherTimings({ reports }: ReportIndex): Finding[] {
+  const names: string[] = [];
+  let hasMajority = true;
+  for (const timing of TIMINGS) {
+    // Skip agents that already differ. They could form a false majority, because older agents report only the probe timeout.
+    const difference = differenceIn(timing, reports.filter(({ name }) => !names.includes(name)));
+    if (difference === undefined) continue;
+    names.push(...difference.members);
+    hasMajority &&= difference.hasMajority;
+  }
+  if (names.length === 0) return [];
+  return [{
+    code: "timings-differ",
+    severity: "warning",
+    text: !hasMajority
+      ? `${listNames(names)} do not have the same timings.`
+      : `${listNames(names)} ${
+        names.length === 1 ? "has" : "have"
+      } different timings from the other members.`,
+    evidence: TIMINGS.flatMap((timing) => evidenceOf(timing, reports)).slice(0, EVIDENCE_MAX),
+    advice: "Set the same `profile` and the same timings on all members. Otherwise, some agents suspect " +
+      "healthy members, and others notice failures late.",
+    members: names,
+  }];
+}
+
+function differenceIn({ valueIn }: Timing, reports: readonly AgentReport[]): Difference<number> | undefined {
+  return findDifference(reports.filter(valueIn), (report) => valueIn(report)!);
+}
+
+function evidenceOf(timing: Timing, reports: readonly AgentReport[]): string[] {
+  const groups = differenceIn(timing, reports)?.groups ?? [];
+  return groups.map(({ value, names }) =>
+    `${timing.subject} is ${timing.textOf(value)} on ${listNames(names)}.`
+  );
+}

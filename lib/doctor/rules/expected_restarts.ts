@@ -1,0 +1,45 @@
+/** A host that restarts for a roll-out is away on purpose. So its absence is a note, and no finding. */
+import type { Facts, Finding, Remark } from "../finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+
+export class ExpectedRestarts {
+  /** The names of the roll-outs, by those of the hosts. */
+  readonly #rollouts: ReadonlyMap<string, string>;
+
+  constructor({ self, others }: Facts) {
+    const all = [self, ...others].flatMap(({ restarting = [] }) => restarting);
+    this.#rollouts = new Map(all.map(({ member, name }) => [member, name]));
+  }
+
+  get members(): string[] {
+    return [...this.#rollouts.keys()];
+  }
+
+  get remarks(): Remark[] {
+    return Array.from(
+      this.#rollouts,
+      ([member, name]) => ({
+        code: "host-restarts",
+        text: `${member} restarts for the roll-out of '${name}'.`,
+        members: [member],
+      }),
+    );
+  }
+
+  /** Failed tests of the links to these hosts would otherwise count against the network. */
+  withoutTheirLinks(facts: Facts): Facts {
+    if (this.#rollouts.size === 0) return facts;
+    const without = (report: AgentReport) => ({
+      ...report,
+      checks: report.checks.filter(({ to }) => !this.#rollouts.has(to)),
+    });
+    return { ...facts, self: without(facts.self), others: facts.others.map(without) };
+  }
+
+  /** @param findings about links and absent members. */
+  unexplained(findings: readonly Finding[]): Finding[] {
+    return findings.filter(({ members }) =>
+      members.length === 0 || members.some((name) => !this.#rollouts.has(name))
+    );
+  }
+}

@@ -1,0 +1,90 @@
+/** Finds members that answer pings over TCP, but send no report. */
+import { advise, removalAdvice } from "../advice.ts";
+import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
+import type { Finding } from "../finding.ts";
+import { linksWith } from "../pinged_links.ts";
+import { hasResent, isFaulty, type ReportIndex, type TestedLink } from "../report_index.ts";
+import { listNames } from "../../base/human_text.ts";
+import { answersLate } from "./late_answers.ts";
+import { overTcp } from "./link_results.ts";
+
+/** A report counts as failing after this many requests in a row have timed out. */
+export const TIMEOUTS_MIN = 3;
+
+/** True if the request had a connection, and no whole answer in time. */
+export function isStalled(error: string): boolean {
+  return /^(?:read|i\/o).*timeout$/.test(error);
+}
+
+export function isRefusal(error: string | undefined): boolean {
+  return /refused/.test(error ?? "");
+}
+
+/** The tests by this agent of the members that it has reached over TCP, each with the errors of the last requests. */
+function failedRequests(facts: ReportIndex): { test: TestedLink; errors: readonly string[] }[] {
+  const errorsOf = new Map(Object.entries(facts.facts.failedRequests ?? {}));
+  return facts.unexplainedTests().filter((test) => test.from === facts.self.name && overTcp(test)).flatMap(
+    (test) => {
+      const errors = errorsOf.get(test.to);
+      return errors === undefined ? [] : { test, errors };
+    },
+  );
+}
+
+/**
+ * Finds the agents that have ended during the diagnosis. Some tests of such a member have passed and others have failed,
+ * which later rules would take for broken links. A member that has left meanwhile is no fault.
+ */
+export function endedMeanwhile(facts: ReportIndex): Conclusion {
+  const left = facts.self.members.filter(({ status }) => status === "left").map(({ name }) => name);
+  const ended = failedRequests(facts).filter(({ test, errors }) =>
+    !left.includes(test.to) && isRefusal(errors.at(-1))
+  );
+  const findings = ended.map(({ test: { from, to }, errors }): Finding => ({
+    code: "process-ended",
+    severity: "error",
+    text: `The agent on ${
+      facts.describe(to)
+    } has ended during this diagnosis: its host now refuses connections.`,
+    evidence: [`It answered ${from} at first. The last request for its report failed: ${errors.at(-1)}.`],
+    advice: `Start it, or wait for its service manager. The reason is in its log. ${removalAdvice(to)}`,
+    members: [to],
+  }));
+  return { findings, explains: { faultyMembers: [...left, ...membersOf(findings)] } };
+}
+
+/** Finds links that pass pings, but no reports. A report is the only message of a diagnosis that fills TCP packets. */
+export function failingReports(facts: ReportIndex): Conclusion {
+  const { self } = facts;
+  // Packet loss and a busy process also let requests time out.
+  const isSound = (test: TestedLink) =>
+    !isFaulty(test) && !hasResent(test) && !answersLate(facts, test.to) &&
+    linksWith(linksWith(facts.pingedLinks, test.from), test.to).every(({ lost }) => lost.length === 0);
+  const names = failedRequests(facts).filter(({ test, errors }) =>
+    errors.length >= TIMEOUTS_MIN && errors.every(isStalled) && isSound(test)
+  ).map(({ test }) => test.to).sort();
+  // If no report at all arrives, the cause is probably the path to this host.
+  if (names.length > 1 && facts.reports.length === 1) {
+    const text = `The reports of ${listNames(names)} do not reach ${
+      facts.describe(self.name)
+    }, although pings pass.`;
+    return blaming([reportFinding(self.name, text)]);
+  }
+  return blaming(
+    names.map((name) =>
+      reportFinding(name, `${facts.describe(name)} answers pings, but its report does not arrive.`)
+    ),
+  );
+}
+
+function reportFinding(name: string, text: string): Finding {
+  return {
+    code: "report-failed",
+    severity: "warning",
+    text: `${text} Large TCP packets are probably lost.`,
+    evidence: [`At least ${TIMEOUTS_MIN} requests in a row had a connection, and then timed out.`],
+    advice: advise`Set the MTU on ${name} to what the network carries, and let the firewall pass ICMP. ` +
+      "The services on this path probably hang too, and `packet_size` does not help them.",
+    members: [name],
+  };
+}

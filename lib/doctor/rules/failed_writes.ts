@@ -1,0 +1,74 @@
+/** Finds agents that cannot write their files, for example on a full disk. */
+import { advise } from "../advice.ts";
+import { brokenRuns, hasNeverPassed, isDiskFull } from "../causes/host_faults.ts";
+import type { Finding } from "../finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import type { FailedWrite } from "../../report/slow_write.ts";
+import { durationText, listNames } from "../../base/human_text.ts";
+import { unexcusedChecks } from "./services.ts";
+
+/**
+ * An older failure is over. Most writes are repeated every 30 s, so a lasting fault stays recent. Writes of tags and
+ * keys are not repeated, but their command has shown the error.
+ */
+const RECENT_MS = 600_000;
+
+export function failedWrites(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap((report) => {
+    const writes = untoldWrites(report);
+    if (writes.length === 0) return [];
+    const errors = [...new Set(writes.map(({ error }) => error))];
+    const isForSpace = errors.every((error) => /space|quota/.test(error));
+    if (isForSpace && isToldAsCause(facts, report) && !writes.some(({ isUnused }) => isUnused)) return [];
+    const remedy = isForSpace
+      ? "Free space on that disk."
+      : "Look at the disk and the path, and let the user of the agent write the file and its directory.";
+    return [{
+      code: "write-failed",
+      severity: "warning",
+      text: `The agent on ${facts.describe(report.name)} cannot write ${
+        listNames(writes.map(({ path }) => path).sort())
+      }: ${listNames(errors)}.`,
+      evidence: writes.slice(0, 8).map(({ path, atMs, isUnused }) =>
+        isUnused
+          ? `The agent runs without ${path}.`
+          : `The last write of ${path} failed ${
+            durationText(report.writtenAtMs - atMs)
+          } ago. A restart would lose the change.`
+      ),
+      advice: writes.some(({ isUnused }) => isUnused)
+        ? `${remedy} Then restart the agent.`
+        : `${remedy} The agent tries again every 30 s, but repeat a \`serf tags\` or \`serf keys\` that has failed.`,
+      members: [report.name],
+    }];
+  });
+}
+
+/** Finds the full disks on which nothing has failed yet. */
+export function fullDisks(facts: ReportIndex): Finding[] {
+  const isUntold = (report: AgentReport) =>
+    !report.snapshot?.error && untoldWrites(report).length === 0 && !report.awaitedFiles &&
+    !isToldAsCause(facts, report);
+  return facts.reports.filter(isDiskFull).filter(isUntold).map(({ name }) => ({
+    code: "write-failed",
+    severity: "warning",
+    text: `The disk of the snapshot is full on ${facts.describe(name)}.`,
+    evidence: ["It has less than 1 MB free, so writes and roll-outs are about to fail."],
+    advice: advise`Free space on ${name}.`,
+    members: [name],
+  }));
+}
+
+/** True if the finding about a broken service names the full disk. */
+function isToldAsCause(facts: ReportIndex, report: AgentReport): boolean {
+  if (!isDiskFull(report)) return false;
+  return brokenRuns(facts, report).length > 0 ||
+    unexcusedChecks(facts).some((failure) => failure.report === report && !hasNeverPassed(failure.check));
+}
+
+/** The snapshot has a finding of its own, which also stands for other files with the same error. */
+function untoldWrites({ writtenAtMs, snapshot, failedWrites = [] }: AgentReport): FailedWrite[] {
+  return failedWrites.filter(({ atMs, isUnused }) => isUnused || writtenAtMs - atMs <= RECENT_MS)
+    .filter(({ error }) => snapshot?.error.endsWith(error) !== true);
+}

@@ -1,0 +1,151 @@
+/** Finds the event handlers that fail or are slow. */
+import { advise } from "../advice.ts";
+import { brokenRuns, refusedRuns } from "../causes/host_faults.ts";
+import type { Finding, Remark } from "../finding.ts";
+import { sharedRemarks } from "../remarks.ts";
+import type { AgentReport, HandlerReport } from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { durationText } from "../../base/human_text.ts";
+import { killCommand, runningNames } from "./deployments.ts";
+
+const RECENT_MS = 600_000;
+const SLOW_HANDLER_MS = 5_000;
+/** Deployments take long by nature. This limit applies to a running one, while no event waits. */
+const SLOW_DEPLOYMENT_MS = 600_000;
+/** Two times in a report can differ by this much for the same moment. */
+const SAME_RUN_MS = 1_000;
+const PREVENTION =
+  "For later runs, give the handler a `timeout`, or let it start long work in the background.";
+const RECOVERED = "Its last run has succeeded. This warning ends ten minutes after the failure.";
+
+/** Finds event handlers that fail or are slow, the slowest first. */
+export function handlers(facts: ReportIndex): Finding[] {
+  const all = facts.reports.flatMap((report) => report.handlers.map((handler) => ({ report, handler })));
+  return all.sort((a, b) => slownessMs(b.report, b.handler) - slownessMs(a.report, a.handler))
+    .flatMap((
+      { report, handler },
+    ) => [...failureFindings(facts, report, handler), ...slownessFindings(facts, report, handler)]);
+}
+
+/** The handlers that fail or are slow, also those whose failure the finding about a deployment tells. */
+export function troubledHandlers({ reports }: ReportIndex): HandlerReport[] {
+  return reports.flatMap((report) =>
+    report.handlers.filter((handler) => openFailure(report, handler) || slownessMs(report, handler) > 0)
+  );
+}
+
+/** A failure is no problem any more once the handler has succeeded for the same event. */
+export function recoveredHandlers({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap((report) =>
+    report.handlers.filter((handler) => isRecent(report, handler.failedAtMs) && !openFailure(report, handler))
+      .map((handler) => ({
+        member: report.name,
+        text: (hosts: string) =>
+          `${subjectOf(handler, handler.failedEvent)} has failed on ${hosts} in the last ten minutes, ` +
+          `and has succeeded since. The error was: ${handler.error}`,
+      }))
+  );
+  return sharedRemarks("handler-recovered", remarks);
+}
+
+export function refusedRollouts(facts: ReportIndex): Remark[] {
+  const remarks = facts.reports.flatMap((report) =>
+    refusedRuns(facts, report).filter(({ failedAtMs }) => isRecent(report, failedAtMs)).map((
+      { name, version, failure },
+    ) => ({
+      member: report.name,
+      text: (hosts: string) =>
+        `\`${`${name} ${version}`.trim()}\` was refused on ${hosts}: ${failure}. ` +
+        "No host has installed it. Roll out a corrected version.",
+    }))
+  );
+  return sharedRemarks("rollout-refused", remarks);
+}
+
+/** Agents before version 1.6.0 tell only the program of a handler. */
+function subjectOf({ command }: HandlerReport, event: string | undefined): string {
+  return event ? `The handler of \`${event}\`` : `The event handler \`${command}\``;
+}
+
+function isRecent({ writtenAtMs }: AgentReport, atMs: number): boolean {
+  return atMs > 0 && writtenAtMs - atMs <= RECENT_MS;
+}
+
+/** The last recent failure that no success has followed. For an agent that tells no events, that is any recent one. */
+function openFailure(
+  report: AgentReport,
+  { failedEvent, unresolved, error, failedAtMs }: HandlerReport,
+): HandlerReport["unresolved"] {
+  const failure = failedEvent === undefined ? { event: "", error, atMs: failedAtMs } : unresolved;
+  return failure && isRecent(report, failure.atMs) ? failure : undefined;
+}
+
+function runningMsOf({ writtenAtMs }: AgentReport, { runningSinceMs }: HandlerReport): number {
+  return runningSinceMs === 0 ? 0 : writtenAtMs - runningSinceMs;
+}
+
+/** The duration of a handler's current or recent run, if that is too long; else 0. */
+function slownessMs(report: AgentReport, handler: HandlerReport): number {
+  const { endedAtMs, lastMs, waiting, isDeployment, wasDeployment } = handler;
+  const runningMs = runningMsOf(report, handler);
+  if (runningMs >= (isDeployment && waiting === 0 ? SLOW_DEPLOYMENT_MS : SLOW_HANDLER_MS)) return runningMs;
+  return isRecent(report, endedAtMs) && !wasDeployment && lastMs >= SLOW_HANDLER_MS ? lastMs : 0;
+}
+
+function failureFindings(facts: ReportIndex, report: AgentReport, handler: HandlerReport): Finding[] {
+  const failure = openFailure(report, handler);
+  if (failure === undefined) return [];
+  const { event, error } = failure;
+  const { runs, failures, lastLine, failedEvent, failedAtMs, endedAtMs } = handler;
+  // The finding about a failed deployment has the same error.
+  const isTold = brokenRuns(facts, report).some((run) =>
+    event === "" ? handler.wasDeployment && run.failure.includes(error) : event === `user:${run.name}`
+  );
+  if (isTold || refusedRuns(facts, report).some(({ name }) => event === `user:${name}`)) return [];
+  const hasRecovered = event === "" && endedAtMs - failedAtMs > SAME_RUN_MS;
+  const hasLine = lastLine !== undefined && (failedEvent ?? "") === event;
+  return [{
+    code: "handler-failed",
+    severity: "warning",
+    text: `${subjectOf(handler, event)} ${hasRecovered ? "has failed" : "fails"} on ${
+      facts.describe(report.name)
+    }: ${error}.`,
+    evidence: [
+      `${failures} of ${runs} runs failed, most recently ${
+        durationText(report.writtenAtMs - failedAtMs)
+      } ago.`,
+      ...hasLine ? [`The last line that it printed: ${lastLine}`] : [],
+      ...hasRecovered ? [RECOVERED] : [],
+    ],
+    advice: "Its output is in the agent's log at level DEBUG: `serf monitor -log-level=debug`.",
+    members: [report.name],
+  }];
+}
+
+function slownessFindings(facts: ReportIndex, report: AgentReport, handler: HandlerReport): Finding[] {
+  const slowMs = slownessMs(report, handler);
+  if (slowMs === 0) return [];
+  const isRunning = slowMs === runningMsOf(report, handler);
+  // While a later run lasts, the report has the event of that one.
+  const event = isRunning || handler.runningSinceMs === 0 ? handler.event : undefined;
+  const what = `${isRunning ? "has been running for" : "took"} ${durationText(slowMs)}`;
+  return [{
+    code: "handler-slow",
+    severity: "warning",
+    text: `${subjectOf(handler, event)} ${what} on ${facts.describe(report.name)}.`,
+    evidence: handler.waiting === 0 ? [] : [`${handler.waiting} events wait for it.`],
+    advice: isRunning ? hangAdvice(report, handler) : `Later events have waited for it. ${PREVENTION}`,
+    members: [report.name],
+  }];
+}
+
+/** A new `timeout` applies only to later runs, so the advice first says how to end this one. */
+function hangAdvice(report: AgentReport, { isDeployment }: HandlerReport): string {
+  // The run of a plain event is recorded too. It belongs to this handler if no other one runs.
+  const isAlone = report.handlers.filter(({ runningSinceMs }) => runningSinceMs > 0).length === 1;
+  const [name] = isDeployment || isAlone ? runningNames(report) : [];
+  const end = name === undefined
+    ? advise`end its process on ${report.name}`
+    : advise`end it: \`${killCommand(name)}\``;
+  return `Later events wait until it has ended. If it hangs, ${end}. ${PREVENTION}`;
+}

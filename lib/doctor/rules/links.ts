@@ -1,0 +1,197 @@
+/** Finds members that can be reached over only one protocol, or in only one direction. */
+import type { Conclusion } from "../conclusion.ts";
+import { advise } from "../advice.ts";
+import type { ReportIndex, TestedLink } from "../report_index.ts";
+import { type Culprits, findCulprits, findOneWayCulprits, type LinkState } from "../culprits.ts";
+import type { Finding } from "../finding.ts";
+import { hasTimedOut, isUnanswered, overTcp, overUdp, stuckProcess, testEvidence } from "./link_results.ts";
+import { FILES_ADVICE } from "./local_faults.ts";
+import { silentByChance, timedOutByChance } from "./silence.ts";
+import { median } from "../../base/median.ts";
+import { listNames, portOf } from "../../base/human_text.ts";
+
+/**
+ * A ping over TCP has 1.5 s for two round trips, because the connection needs one. If a round trip over UDP takes about
+ * half of this time, a timeout over TCP does not prove that TCP is blocked.
+ */
+const TCP_ROUND_TRIP_MS_MAX = 700;
+/** A member that answers over UDP within this time has ample time to answer over TCP. */
+const PROMPT_MS = TCP_ROUND_TRIP_MS_MAX / 2;
+/** The round trips on links of the same length differ by less than this factor. */
+const EVENNESS = 1.2;
+
+function noFiles(facts: ReportIndex, name: string): Finding {
+  return {
+    code: "files-exhausted",
+    severity: "error",
+    text: `The agent on ${
+      facts.describe(name)
+    } answers over UDP, but does not answer TCP connections: it probably has no file descriptors left.`,
+    evidence: testEvidence(facts, name),
+    advice: FILES_ADVICE,
+    members: [name],
+  };
+}
+
+/** Finds members that cannot send or receive over UDP. The other failed links are broken links. */
+export function blockedUdp(facts: ReportIndex): Conclusion {
+  const unproven = silentByChance(facts);
+  const isLimited = (name: string) => facts.explained.limitedMembers.has(name);
+  const links = facts.unexplainedTests()
+    .filter((test) => overUdp(test) || !unproven.has(test) && !isLimited(test.from) && !isLimited(test.to))
+    .map((test) => ({ from: test.from, to: test.to, isOk: overUdp(test) }));
+  const { culprits } = findCulprits(links);
+  // A host with a good link is not blocked. Then only its failed links are reported.
+  const blocked = [...culprits].filter(([name]) =>
+    !links.some(({ from, to, isOk }) => isOk && (from === name || to === name))
+  );
+  const names = new Set(blocked.map(([name]) => name));
+  const isExplained = (name: string) => names.has(name) || receivesOnlyReplies(facts, name);
+  const brokenLinks = links.filter(({ from, to, isOk }) => !isOk && !names.has(from) && !isExplained(to));
+  return {
+    findings: blocked.map(([name, peers]) => blockedHost(facts, name, peers)),
+    explains: { brokenLinks },
+  };
+}
+
+/**
+ * True if a host accepts no connections, and receives datagrams from only some members. Its firewall then passes a
+ * datagram only if the host has just sent one to that member. {@linkcode blockedTcp} reports such a host.
+ */
+function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
+  const tests = facts.unexplainedTests().filter(({ to }) => to === name);
+  // This list is empty if the request for the host's report has not arrived.
+  const own = facts.tests.filter(({ from }) => from === name);
+  return !facts.explained.lossyMembers.has(name) && tests.some(overUdp) && !tests.every(overUdp) &&
+    tests.every((test) => !overTcp(test) && hasTimedOut(test)) &&
+    (own.length === 0 || own.some(({ tcpMs }) => tcpMs !== undefined));
+}
+
+function blockedHost(facts: ReportIndex, name: string, peers: readonly string[]): Finding {
+  const host = facts.describe(name);
+  const port = portOf(facts.addressOf(name));
+  const sends = facts.hearersOf(name);
+  const receives = facts.heardFrom(name);
+  const evidence = [`No ping over UDP between ${name} and ${listNames(peers)} was answered.`];
+  if (sends.length > 0) evidence.push(`${listNames(sends)} received pings from ${name}.`);
+  if (receives !== undefined) {
+    const received = receives.length === 0 ? "no pings" : `pings from ${listNames(receives)}`;
+    evidence.push(`${name} received ${received}.`);
+  }
+  // A single ping proves nothing, because it may have been on its way when the fault began. So the direction in which
+  // more pings have arrived counts as the one that works.
+  const heard = receives?.length ?? 0;
+  const [code, direction, text] = sends.length > 0 && sends.length >= heard
+    ? ["udp-inbound-blocked", "inbound", `${host} receives no UDP packets on port ${port}.`] as const
+    : heard > 0
+    ? ["udp-outbound-blocked", "outbound", `The UDP packets that ${host} sends do not arrive.`] as const
+    : [
+      "udp-blocked",
+      "inbound and outbound",
+      `No UDP packets pass between ${host} and the other members.`,
+    ] as const;
+  return {
+    code,
+    severity: "error",
+    text,
+    evidence,
+    advice: advise`Open UDP port ${port} for ${direction} packets in the firewall of ${name}.`,
+    members: [name],
+  };
+}
+
+/** Finds members that cannot open or accept connections. The other failed links are broken links. */
+export function blockedTcp(facts: ReportIndex): Conclusion {
+  const slow = slowestAnswers(facts.tests);
+  // On the way to such a slow member, one lost packet is enough for a timeout. So a single failed link proves nothing.
+  const answersLate = (name: string) => (slow.get(name) ?? 0) >= PROMPT_MS;
+  // If the whole network is slow, agents give TCP more time. So slowness excuses a timeout only on a link that is slower
+  // than those on which connections succeed.
+  const connectedMs = median(facts.tests.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
+  const isTooSlow = ({ to, udpMs = slow.get(to) ?? 0 }: TestedLink) =>
+    udpMs >= Math.max(TCP_ROUND_TRIP_MS_MAX, EVENNESS * connectedMs);
+  const isOk = (test: TestedLink) => overTcp(test) || hasTimedOut(test) && isTooSlow(test);
+  const links = facts.steadyTests(isOk).map((test) => ({
+    from: test.from,
+    to: test.to,
+    isOk: isOk(test),
+  }));
+  const culprits = findOneWayCulprits(links);
+  // A host is not blocked in a direction in which one connection was made. That includes a connection that was accepted,
+  // but not answered.
+  const tests = facts.unexplainedTests();
+  const accepting = new Set(tests.filter(overTcp).map(({ to }) => to));
+  const opening = new Set(
+    tests.filter((test) => overTcp(test) || isUnanswered(test)).map(({ from }) => from),
+  );
+  const without = (names: Culprits, good: ReadonlySet<string>) =>
+    new Map([...names].filter(([name]) => !good.has(name)));
+  const inbound = without(culprits.inbound, accepting);
+  const outbound = without(culprits.outbound, opening);
+  const rest = links.filter(({ from, to, isOk }) => !isOk && !inbound.has(to) && !outbound.has(from));
+  // A link is not reported as blocked if the host accepted the connection, or if packet loss can explain the timeout.
+  const mayBeOpen = ({ from, to }: LinkState) =>
+    facts.tests.some((test) =>
+      test.from === from && test.to === to && (isUnanswered(test) || timedOutByChance(facts, test))
+    );
+  return {
+    findings: [
+      ...Array.from(inbound.keys(), (name) => acceptsNoTcp(facts, name, !outbound.has(name))),
+      ...Array.from(outbound, ([name, peers]) => cannotConnect(facts, name, peers)),
+    ],
+    explains: { brokenLinks: rest.filter((link) => !answersLate(link.to) && !mayBeOpen(link)) },
+  };
+}
+
+/** Chooses among the causes for which no connection to a member gets an answer. */
+function acceptsNoTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
+  const tests = facts.tests.filter(({ to }) => to === name);
+  // If most agents get a prompt answer over UDP, the process runs.
+  const prompt = tests.filter(({ udpMs = Infinity }) => udpMs < PROMPT_MS);
+  if (tests.every(isUnanswered) && prompt.length > tests.length / 2) return noFiles(facts, name);
+  return tests.some(isUnanswered)
+    ? stuckProcess(facts, name, testEvidence(facts, name))
+    : closedForTcp(facts, name, canConnect);
+}
+
+/** The longest round trip over UDP to each member, in milliseconds. */
+function slowestAnswers(tests: readonly TestedLink[]): ReadonlyMap<string, number> {
+  const slowest = new Map<string, number>();
+  for (const { to, udpMs = 0 } of tests) slowest.set(to, Math.max(slowest.get(to) ?? 0, udpMs));
+  return slowest;
+}
+
+function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
+  const host = facts.describe(name);
+  const port = portOf(facts.addressOf(name));
+  // A firewall that passes only replies stays open for UDP as long as the host pings the others regularly. It then looks
+  // like a firewall that blocks only TCP.
+  const cause = receivesOnlyReplies(facts, name)
+    ? "its firewall passes only replies"
+    : "a firewall blocks them, or passes only replies to packets of this host";
+  return {
+    code: "tcp-inbound-blocked",
+    severity: "error",
+    text: canConnect
+      ? `${host} accepts no TCP connections on port ${port}: ${cause}.`
+      : `${host} accepts no TCP connections on port ${port}.`,
+    evidence: testEvidence(facts, name),
+    advice: canConnect
+      ? advise`Open port ${port} for inbound TCP and UDP in the firewall of ${name}. If it passes only replies, UDP works only ` +
+        "with members that this host has just pinged."
+      : advise`Open port ${port} for inbound TCP in the firewall of ${name}.`,
+    members: [name],
+  };
+}
+
+function cannotConnect(facts: ReportIndex, name: string, peers: readonly string[]): Finding {
+  const port = portOf(facts.addressOf(name));
+  return {
+    code: "tcp-outbound-blocked",
+    severity: "error",
+    text: `${facts.describe(name)} cannot open TCP connections to port ${port} of other members.`,
+    evidence: peers.slice(0, 3).flatMap((to) => testEvidence(facts, to, name)),
+    advice: advise`Open TCP port ${port} for outbound connections in the firewall of ${name}.`,
+    members: [name],
+  };
+}

@@ -1,0 +1,89 @@
+/** Finds the hosts that do not get the files of the retained version, and the files that no host has any more. */
+import { advise } from "../advice.ts";
+import { installationOn } from "../causes/host_faults.ts";
+import type { Finding, Remark } from "../finding.ts";
+import type { KeptSet } from "../../report/installations.ts";
+import type { AgentReport } from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { durationText } from "../../base/human_text.ts";
+
+/** Other members choose the names. */
+const SETS_MAX = 16;
+
+interface LostSet extends KeptSet {
+  /** The hosts that should have it. */
+  readonly members: string[];
+  /** Such as `No live member has the files of ...`. */
+  readonly text: string;
+}
+
+export function missingFiles(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name: member, writtenAtMs, awaitedFiles = [] }) =>
+    awaitedFiles.map(({ name, atMs, failure }): Finding => ({
+      code: "files-missing",
+      severity: "warning",
+      text: `${facts.describe(member)} lacks the files of the retained event \`${name}\`: ${
+        failure.replace(/\.$/, "")
+      }.`,
+      evidence: [`It has tried for ${durationText(Math.max(0, writtenAtMs - atMs))}, and keeps trying.`],
+      advice: awaitedAdvice(member, failure),
+      members: [member],
+    }))
+  );
+}
+
+function awaitedAdvice(member: string, failure: string): string {
+  return failure.startsWith("no live member")
+    ? "Start a host that has the files, or roll out again with `-retain -file`."
+    : advise`Free space on ${member}, or repair its disk. It then catches up by itself.`;
+}
+
+/** A host that already waits for these files has its own finding. */
+export function lostFiles(facts: ReportIndex): Finding[] {
+  const awaited = new Set(
+    facts.reports.flatMap(({ awaitedFiles = [] }) => awaitedFiles.map(({ name }) => name)),
+  );
+  return lostSets(facts).filter(({ name, isRetained }) => isRetained && !awaited.has(name)).map((set) => ({
+    code: "files-missing",
+    severity: "warning",
+    text: `${set.text}, which is retained.`,
+    evidence: ["A new host could not install this version, and a later rollback could not return to it."],
+    advice: "Roll out this version again with `-retain -file`.",
+    members: set.members,
+  }));
+}
+
+export function lostWaysBack(facts: ReportIndex): Remark[] {
+  return lostSets(facts).filter(({ isRetained }) => !isRetained).map(({ text, members }) => ({
+    code: "way-back-lost",
+    text: `${text}, so a rollback to it would fail. To go back, roll it out with -retain -file.`,
+    members,
+  }));
+}
+
+function lostSets(facts: ReportIndex): LostSet[] {
+  const all = facts.reports.flatMap(({ name: member, keptSets = [] }) =>
+    keptSets.map((set) => ({ ...set, member }))
+  );
+  return [...Map.groupBy(all, ({ files }) => files).values()].flatMap((same) => {
+    const set = same.find(({ isRetained }) => isRetained) ?? same[0]!;
+    const reports = hostsOf(facts, set.name).map((member) => facts.reportOf(member));
+    // An older agent does not tell, and a host lists only two sets of those that it keeps.
+    const mayHaveIt = (report: AgentReport) =>
+      (installationOn(report, set.name)?.takesFiles ?? true) && !same.some(({ member }) =>
+        member === report.name
+      ) &&
+      !report.keptSets?.some(({ name, isPresent }) => name === set.name && !isPresent);
+    if (same.some(({ isPresent }) => isPresent) || reports.some((report) => report && mayHaveIt(report))) {
+      return [];
+    }
+    const who = reports.includes(undefined) ? "None of the members that were asked" : "No live member";
+    const text = `${who} has the files of \`${`${set.name} ${set.version}`.trim()}\``;
+    return { ...set, text, members: same.map(({ member }) => member).sort() };
+  }).slice(0, SETS_MAX);
+}
+
+/** The live members on which the name has run. */
+function hostsOf({ facts }: ReportIndex, name: string): string[] {
+  return facts.deployments?.find((each) => each.name === name)?.runs.flatMap(({ members }) => members) ?? [];
+}

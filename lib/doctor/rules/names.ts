@@ -1,0 +1,118 @@
+/** Finds names and addresses that two hosts use at the same time, and members with a wrong address. */
+import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
+import { advise, removalAdvice } from "../advice.ts";
+import type { ReportIndex } from "../report_index.ts";
+import type { Finding } from "../finding.ts";
+import { durationText, hostOf } from "../../base/human_text.ts";
+
+const RECENT_MS = 600_000;
+/** A conflict that was last seen within this time still exists. Agents notice it again at each push/pull, at the latest. */
+const PRESENT_MS = 90_000;
+/** How long messages with a member's old address can still arrive after a restart with a new address. */
+const MOVE_MS = 60_000;
+
+export function nameConflicts(facts: ReportIndex): Conclusion {
+  const findings = new Map<string, Finding>();
+  const conflicts = facts.reports.flatMap(({ name: by, startedAtMs, writtenAtMs, nameConflicts }) =>
+    nameConflicts.map((conflict) => ({ ...conflict, by, startedAtMs, agoMs: writtenAtMs - conflict.atMs }))
+  ).sort((a, b) => a.agoMs - b.agoMs);
+  for (const { name, addresses, atMs, by, startedAtMs, agoMs } of conflicts) {
+    if (agoMs > RECENT_MS || findings.has(name)) continue;
+    // A member that has restarted with a new address does not conflict with itself.
+    const hasMoved = by === name
+      ? atMs - startedAtMs < MOVE_MS
+      : facts.member(name)?.address === addresses[1];
+    const isRenamed = facts.self.members.some((other) =>
+      other.name !== name && other.status === "alive" && addresses.includes(other.address) &&
+      facts.self.writtenAtMs - other.statusAtMs <= agoMs + MOVE_MS
+    );
+    if (hasMoved || isRenamed) continue;
+    const isPresent = agoMs <= PRESENT_MS;
+    findings.set(name, {
+      code: "name-conflict",
+      severity: isPresent ? "error" : "warning",
+      text: isPresent
+        ? `Two hosts use the name ${name}: ${addresses.join(" and ")}.`
+        : `Two hosts used the name ${name} ${durationText(agoMs)} ago: ${addresses.join(" and ")}.`,
+      evidence: [`${by} received messages about ${name} with both addresses.`],
+      advice: isPresent
+        ? "Give one of them another name: set node_name, and restart its agent."
+        : "One of the two agents has probably ended since then. If you need both, give one a different node_name, and start it.",
+      members: [name],
+    });
+  }
+  const all = [...findings.values()];
+  const present = all.filter(({ severity }) => severity === "error");
+  return { findings: all, explains: { faultyMembers: membersOf(present) } };
+}
+
+/** Finds members that advertise an address at which they cannot be reached. */
+export function wrongAddresses(facts: ReportIndex): Conclusion {
+  const testsTo = Map.groupBy(facts.tests, ({ to }) => to);
+  const findings = facts.self.members.flatMap((member) => {
+    const { name, address } = member;
+    if (facts.explained.faultyMembers.has(name)) return [];
+    const tests = testsTo.get(name) ?? [];
+    const isReached = tests.some(({ udpMs, tcpMs }) => udpMs !== undefined || tcpMs !== undefined);
+    if (isReached || tests.length === 0) return [];
+    const answeredBy = facts.facts.answeredBy[name] ??
+      facts.self.members.find((other) =>
+        other.name !== name && other.address === address && other.status === "alive"
+      )?.name;
+    const seenFrom = sourceOf(facts, name, address);
+    if (answeredBy === undefined && seenFrom === undefined) return [];
+    return answeredBy !== undefined && seenFrom === undefined && member.status === "failed"
+      ? [reusedAddress(name, address, answeredBy)]
+      : [addressFinding(name, address, answeredBy, seenFrom)];
+  });
+  return blaming(findings);
+}
+
+/**
+ * Returns the address from which the packets of a member come, if its advertised address is probably wrong.
+ *
+ * If the IP addresses differ, the advertised address is wrong. If only the ports differ, the cause can be address
+ * translation. Then the advertised address counts as wrong only if its port refuses connections.
+ * @returns undefined if the advertised address may be right.
+ */
+function sourceOf(facts: ReportIndex, name: string, address: string): string | undefined {
+  const isPortUnused = facts.isRefusing(name);
+  return facts.reports.flatMap(({ members }) => members)
+    .filter((member) => member.name === name && member.seenFrom !== "").map(({ seenFrom }) => seenFrom)
+    .find((seenFrom) => isPortUnused || hostOf(seenFrom) !== hostOf(address));
+}
+
+/** Reports that a new host has the address of a failed member. This is common in a cloud. */
+function reusedAddress(name: string, address: string, answeredBy: string): Finding {
+  return {
+    code: "address-taken",
+    severity: "warning",
+    text: `${name} has failed, and ${answeredBy} now has its address ${address}.`,
+    evidence: [],
+    advice: `${removalAdvice(name)} If it still runs, correct its option advertise.`,
+    members: [name],
+  };
+}
+
+function addressFinding(
+  name: string,
+  address: string,
+  answeredBy: string | undefined,
+  seenFrom: string | undefined,
+): Finding {
+  const real = seenFrom === undefined
+    ? "the address of its host"
+    : hostOf(seenFrom) === hostOf(address)
+    ? seenFrom
+    : hostOf(seenFrom);
+  return {
+    code: answeredBy === undefined ? "address-unreachable" : "address-taken",
+    severity: "error",
+    text: answeredBy === undefined
+      ? `${name} advertises ${address}, but nothing answers there.`
+      : `${name} advertises ${address}, but ${answeredBy} answers there.`,
+    evidence: seenFrom === undefined ? [] : [`Packets of ${name} come from ${seenFrom}.`],
+    advice: advise`Set advertise to ${real} on ${name}, and restart its agent.`,
+    members: [name],
+  };
+}

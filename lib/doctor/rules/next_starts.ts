@@ -1,0 +1,61 @@
+/** Finds agents that would not return after a restart, and edits of the configuration that are not applied yet. */
+import { advise } from "../advice.ts";
+import type { Finding, Remark } from "../finding.ts";
+import type { StartFault } from "../../report/next_start.ts";
+import { sharedRemarks } from "../remarks.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { listNames } from "../../base/human_text.ts";
+
+const ADVICE: ReadonlyMap<StartFault["kind"], string> = new Map([
+  ["file", "Let the user of the agent write that file and its directory."],
+  [
+    "key",
+    "Write the cluster's present key into the configuration of that host, with the same `encrypt_verify_*` options as the others. `serf keys` updates only a `keyring_file`.",
+  ],
+  ["label", "Restore `label` on that host, unless you are changing it on all members."],
+  ["address", "Correct that option before the agent is restarted."],
+]);
+const VALIDATE =
+  "Correct the configuration before the agent is restarted. On that host, `serf validate` with its files prints the reason.";
+
+export function nextStarts(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, nextStart, reloadFailedAtMs }) => {
+    const fault = nextStart?.fault;
+    // The finding about the failed reload says the same.
+    if (fault === undefined || fault.kind === "configuration" && reloadFailedAtMs !== undefined) return [];
+    return [{
+      code: "start-would-fail",
+      severity: "warning",
+      text: `The agent on ${facts.describe(name)} would not return after a restart: ${fault.text}.`,
+      evidence: [],
+      advice: ADVICE.get(fault.kind) ?? VALIDATE,
+      members: [name],
+    }];
+  });
+}
+
+/** A reload succeeds although it starts no server. So the operator believes that the server runs. */
+export function missingServers(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, nextStart }) =>
+    (nextStart?.missingServers ?? []).map((key): Finding => ({
+      code: "server-missing",
+      severity: "warning",
+      text: `No server runs at the ${key} of ${facts.describe(name)}: a reload does not apply this option.`,
+      evidence: [],
+      advice: advise`Restart the agent on ${name}.`,
+      members: [name],
+    }))
+  );
+}
+
+export function pendingEdits({ reports }: ReportIndex): Remark[] {
+  const edits = reports.flatMap(({ name: member, nextStart }) => {
+    if (nextStart === undefined || nextStart.fault !== undefined) return [];
+    const { toReload, toRestart, missingServers = [] } = nextStart;
+    const keys = [...toRestart, ...toReload].filter((key) => !missingServers.includes(key));
+    const step = toRestart.length > 0 ? "a restart of the agent" : "'serf reload'";
+    const text = (hosts: string) => `An edit of ${listNames(keys)} waits for ${step} on ${hosts}.`;
+    return keys.length === 0 ? [] : { member, text };
+  });
+  return sharedRemarks("edit-pending", edits);
+}

@@ -1,0 +1,58 @@
+/** Finds clusters that have a key, but are still open to hosts without it: the change to encryption is not finished. */
+import { encryptionOf } from "../../report/encryption.ts";
+import type { Finding, Remark } from "../finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { listNames } from "../../base/human_text.ts";
+
+export function openEncryption({ reports }: ReportIndex): Finding[] {
+  // A cluster without any key is the operator's choice.
+  if (reports.every(({ keys }) => keys.length === 0)) return [];
+  const namesOf = (fits: (report: AgentReport) => boolean) =>
+    reports.filter(fits).map(({ name }) => name).sort();
+  const lax = reports.filter((report) => encryptionOf(report) === "not_enforced");
+  const keyless = namesOf(({ keys }) => keys.length === 0);
+  const sending = namesOf((report) => lax.includes(report) && report.encryption!.sendsUnencrypted);
+  const accepting = namesOf((report) => lax.includes(report) && report.encryption!.acceptsUnencrypted);
+  const members = [...keyless, ...lax.map(({ name }) => name)].sort();
+  if (members.length === 0) return [];
+  const effects = [
+    ...keyless.length + sending.length > 0 ? ["gossip is sent unencrypted"] : [],
+    ...keyless.length + accepting.length > 0 ? ["messages of hosts without the key are accepted"] : [],
+  ];
+  const faults = [
+    [keyless, "There is no key", "install the key with its use turned off, and restart"],
+    [sending, "encrypt_verify_outgoing is false", "remove `encrypt_verify_outgoing`, and reload"],
+    [accepting, "encrypt_verify_incoming is false", "remove `encrypt_verify_incoming`, and reload"],
+  ] as const;
+  const present = faults.filter(([names]) => names.length > 0);
+  const steps = present.map(([, , step]) => step);
+  return [{
+    code: "encryption-not-enforced",
+    severity: "warning",
+    text: `Encryption is not enforced on ${listNames(members)}: ${effects.join(", and ")}.`,
+    evidence: present.map(([names, fault]) => `${fault} on ${listNames(names)}.`),
+    advice: `Finish the change to encryption. Complete each step on all members before you begin the next: ${
+      steps.join("; ")
+    }.`,
+    members,
+  }];
+}
+
+/** Names the agents that have a key, but do not report how they use it. @returns undefined if there are none. */
+export function uncheckedEncryption(reports: readonly AgentReport[]): string | undefined {
+  const names = reports.filter((report) => encryptionOf(report) === "unknown").map(({ name }) => name).sort();
+  if (names.length === 0) return undefined;
+  return `It was not checked whether encryption is enforced on ${
+    listNames(names)
+  }: older versions do not report that.`;
+}
+
+/** Finds agents that give their key to every user of the host. That is the default, so it is a remark and no finding. */
+export function readableKeys({ reports }: ReportIndex): Remark[] {
+  const members = reports.filter(({ isKeyReadable }) => isKeyReadable).map(({ name }) => name).sort();
+  if (members.length === 0) return [];
+  const text = `Every user of ${listNames(members)} can get the cluster's key, and deploy. ` +
+    "To end that, run 'sudo serf init -access=group' there, and restart the agent.";
+  return [{ code: "key-readable", text, members }];
+}

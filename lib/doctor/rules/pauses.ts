@@ -1,0 +1,64 @@
+/** Finds agents whose process did not run for a while. */
+import type { Conclusion } from "../conclusion.ts";
+import type { Finding } from "../finding.ts";
+import {
+  type AgentReport,
+  type Standstill,
+  STANDSTILL_MEMORY_MS,
+  STANDSTILLS_MAX,
+} from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { durationText } from "../../base/human_text.ts";
+
+/** The pauses of a process are reported if they add up to this time. Shorter ones are normal on a busy host. */
+const TOTAL_MS_MIN = 3_000;
+/** After a pause, the host counts as busy for this time. */
+const BUSY_MS = 180_000;
+
+/** Returns one finding for each agent, the one with the longest pause first. */
+export function pauses(facts: ReportIndex): Conclusion {
+  const paused = facts.reports.flatMap((report) => {
+    const recent = reportedPauses(report);
+    if (recent.length === 0) return [];
+    // If an agent paused while it pinged other members, the results of its pings are useless. So later rules ignore
+    // this agent.
+    const testedAtMs = Math.min(...report.checks.map(({ atMs }) => atMs));
+    const isDuringTests = recent.some(({ atMs }) => atMs >= testedAtMs);
+    return [{ name: report.name, isDuringTests, lengthsMs: recent.map(({ lengthMs }) => lengthMs) }];
+  });
+  paused.sort((a, b) => Math.max(...b.lengthsMs) - Math.max(...a.lengthsMs));
+  return {
+    findings: paused.map(({ name, lengthsMs }) => finding(facts, name, lengthsMs)),
+    explains: { faultyMembers: paused.filter(({ isDuringTests }) => isDuringTests).map(({ name }) => name) },
+  };
+}
+
+/** Returns the pauses of the last ten minutes, or none if they are too short to be reported. */
+export function reportedPauses({ standstills, writtenAtMs }: AgentReport): Standstill[] {
+  const recent = standstills.filter(({ atMs }) => writtenAtMs - atMs <= STANDSTILL_MEMORY_MS);
+  return recent.reduce((sum, { lengthMs }) => sum + lengthMs, 0) < TOTAL_MS_MIN ? [] : recent;
+}
+
+/** True if the agent has paused in the last three minutes, however briefly. */
+export function hasJustPaused({ standstills, writtenAtMs }: AgentReport): boolean {
+  return standstills.some(({ atMs }) => writtenAtMs - atMs <= BUSY_MS);
+}
+
+function finding(facts: ReportIndex, name: string, lengthsMs: readonly number[]): Finding {
+  const { length } = lengthsMs;
+  const longest = durationText(Math.max(...lengthsMs));
+  const times = length === 1 ? "once" : `${length >= STANDSTILLS_MAX ? "at least " : ""}${length} times`;
+  return {
+    code: "process-paused",
+    severity: "warning",
+    text: `The agent on ${facts.describe(name)} did not run for ${length > 1 ? "up to " : ""}${longest}. ` +
+      `It paused ${times} in the last ${durationText(STANDSTILL_MEMORY_MS)}.`,
+    evidence: [
+      `The latest pauses lasted ${lengthsMs.slice(0, 8).map(durationText).join(", ")}, the newest first.`,
+    ],
+    advice:
+      "Check whether that host lacks processor time or memory, whether its container has reached a limit, and whether " +
+      "backups pause its virtual machine.",
+    members: [name],
+  };
+}

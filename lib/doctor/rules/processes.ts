@@ -1,0 +1,63 @@
+/** Finds the problems that an agent reports about itself: snapshot, reloads and joins. */
+import type { ReportIndex } from "../report_index.ts";
+import type { Finding } from "../finding.ts";
+import { NOT_A_SNAPSHOT } from "../../report/report.ts";
+import { durationText } from "../../base/human_text.ts";
+
+export function snapshots(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, writtenAtMs, snapshot }) => {
+    if (snapshot === undefined || snapshot.error === "") return [];
+    const isOtherFile = snapshot.error === NOT_A_SNAPSHOT;
+    return [{
+      code: "snapshot-failed",
+      severity: "error",
+      text: `The agent on ${
+        facts.describe(name)
+      } cannot write its snapshot ${snapshot.path}: ${snapshot.error}.`,
+      evidence: [
+        isOtherFile
+          ? "The agent runs without a snapshot, and has not changed the file."
+          : `The last attempt failed ${durationText(writtenAtMs - snapshot.failedAtMs)} ago.`,
+      ],
+      advice: isOtherFile
+        ? "Restart the agent with another path. If the file is a damaged snapshot, remove it and restart."
+        : "Free space on that disk, or correct the permissions of the file. The agent tries again every 30 s.",
+      members: [name],
+    }];
+  });
+}
+
+/** Finds agents whose last reload has failed. They work now, but their next start reads the same files. */
+export function reloads(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, writtenAtMs, reloadFailedAtMs }) => {
+    if (reloadFailedAtMs === undefined) return [];
+    return [{
+      code: "reload-failed",
+      severity: "error",
+      text: `The last reload of the agent on ${
+        facts.describe(name)
+      } failed. It still runs with its old configuration, but may not start again.`,
+      evidence: [`The reload failed ${durationText(writtenAtMs - reloadFailedAtMs)} ago.`],
+      advice:
+        "Run `serf reload` on that host, which prints the reason. Correct the configuration before the agent is restarted.",
+      members: [name],
+    }];
+  });
+}
+
+export function joins(facts: ReportIndex): Finding[] {
+  return facts.reports.flatMap(({ name, aliveCount, joinFault }) => {
+    if (joinFault === undefined || aliveCount > 1 || facts.explained.faultyMembers.has(name)) return [];
+    return [{
+      code: "join-failed",
+      severity: "error",
+      text: `${facts.describe(name)} is alone: it could not join ${
+        joinFault.addresses.join(", ") || "any member"
+      }.`,
+      evidence: [joinFault.error],
+      advice:
+        "Check these addresses, that their agents run, that all have the same encryption key and label, and that their `allowed_networks` include this host.",
+      members: [name],
+    }];
+  });
+}

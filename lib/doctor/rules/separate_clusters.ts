@@ -1,0 +1,37 @@
+/** Reports agents that answer at an address of `retry_join`, but are no members. */
+import { shellCommand } from "../../base/shell_command.ts";
+import { advise } from "../advice.ts";
+import type { Finding } from "../finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+import { listNames } from "../../base/human_text.ts";
+
+/** An agent that has the same key and label, and is no member. */
+export interface Outsider {
+  readonly address: string;
+  /** Undefined for HashiCorp's agents. */
+  readonly report: Pick<AgentReport, "name" | "aliveCount"> | undefined;
+}
+
+/** @param self the name of the agent whose `retry_join` has the addresses. */
+export function separateClusters(self: string, outsiders: readonly Outsider[]): Finding[] {
+  const addresses = outsiders.map(({ address }) => address);
+  const [first] = addresses;
+  if (first === undefined) return [];
+  const who = addresses.length === 1
+    ? "An agent that is no member answers"
+    : "Agents that are no members answer";
+  return [{
+    code: "clusters-separate",
+    severity: "warning",
+    text: `${who} at ${listNames(addresses)}, in retry_join of ${self}.`,
+    evidence: outsiders.slice(0, 8).map(({ address, report }) => {
+      if (report === undefined) return `The agent at ${address} does not tell its name.`;
+      const company = report.aliveCount > 1 ? `in a cluster of ${report.aliveCount}` : "alone";
+      return `${report.name} runs at ${address}, ${company}.`;
+    }),
+    advice: advise`If they belong together, run \`${
+      shellCommand("serf join", { name: first })
+    }\`. If not, correct retry_join.`,
+    members: addresses,
+  }];
+}

@@ -1,0 +1,118 @@
+/** Finds the checks that fail or flap, and the copies that are away on purpose. */
+import type { Remark } from "../finding.ts";
+import { sharedRemarks } from "../remarks.ts";
+import type { AgentReport } from "../../report/report.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { drainTexts, isFlapping, type ServiceCheck } from "../../report/service_checks.ts";
+import { type Part, type ServiceState, stateIn, textOf } from "../../report/service_state.ts";
+import { listNames } from "../../base/human_text.ts";
+
+/** A failed host can take many services with it. */
+export const SERVICES_MAX = 16;
+
+export interface Failure {
+  readonly report: AgentReport;
+  readonly check: ServiceCheck;
+}
+
+/** The failing checks that have no excuse, whether or not their service is down. */
+export function unexcusedChecks(facts: ReportIndex): Failure[] {
+  return failuresOf(facts, stateIn(facts.self).services);
+}
+
+/** Finds the checks that pass at this moment, but have failed again and again. */
+export function flappingChecks({ reports }: ReportIndex): Failure[] {
+  return reports.flatMap((report) =>
+    (report.serviceChecks ?? []).filter(isFlapping).map((check) => ({ report, check }))
+  );
+}
+
+export function unreachableCopyText(service: string, member: string, address: string): string {
+  return `The service \`${service}\` on ${member} is published at ${address}, but connections to it fail.`;
+}
+
+/** A service that was only just set up cannot pass, so that is no fault. */
+export function undeployedServices(facts: ReportIndex): Remark[] {
+  return stateIn(facts.self).services.flatMap((service): Remark[] => {
+    const name = awaitedName(facts, service);
+    const members = failingMembers(service);
+    return name === undefined ? [] : [{
+      code: "service-undeployed",
+      text: `The service ${service.name} on ${listNames(members)} waits for the first roll-out of '${name}'.`,
+      members,
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+/**
+ * The retained name whose first deployment a service waits for. Undefined unless all its hosts say so: one that was not
+ * asked can have served.
+ */
+export function awaitedName(facts: ReportIndex, service: ServiceState): string | undefined {
+  if (service.level !== "down") return undefined;
+  const hasRun = (name: string) =>
+    facts.reports.some(({ deployed }) => deployed?.some((run) => run.name === name));
+  const names = service.parts.map(({ member }) =>
+    facts.reportOf(member)?.undeployedServices?.find((each) => each.service === service.name)?.name
+  );
+  return names.every((name) => name !== undefined && !hasRun(name)) ? names[0] : undefined;
+}
+
+export function startingServices({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, serviceChecks = [] }) =>
+    serviceChecks.filter(({ isStarting }) => isStarting).map(({ name }) => ({
+      member,
+      text: (hosts: string) => `The service ${name} starts on ${hosts}. Its check has a minute to pass.`,
+    }))
+  );
+  return sharedRemarks("service-starting", remarks);
+}
+
+/** A deployment and a leave are on purpose. Drains and restarts have their own notes. */
+export function reducedServices(facts: ReportIndex): Remark[] {
+  return stateIn(facts.self).services.flatMap(({ name, passing, parts }): Remark[] => {
+    const away = parts.filter(({ condition }) => condition === "deploying" || condition === "left");
+    return away.length === 0 ? [] : [{
+      code: "service-reduced",
+      text: `The service ${name} has ${passing} passing ${passing === 1 ? "copy" : "copies"}: ${
+        textOf(away, parts)
+      }.`,
+      members: [...new Set(away.map(({ member }) => member))],
+    }];
+  }).slice(0, SERVICES_MAX);
+}
+
+/**
+ * Finds the services whose copies are all drained or have left. That can be maintenance, so it is not a finding. But unlike
+ * a deployment or a start, it does not end by itself.
+ */
+export function unservedServices(facts: ReportIndex): string[] {
+  const isAway = ({ condition }: Part) => condition === "drained" || condition === "left";
+  return stateIn(facts.self).services.filter(({ parts }) => parts.every(isAway)).slice(0, SERVICES_MAX)
+    .map(({ name, trouble }) => `Nothing serves ${name}: ${trouble}.`);
+}
+
+export function failingMembers({ parts }: ServiceState): string[] {
+  return [...new Set(parts.filter(({ condition }) => condition === "failing").map(({ member }) => member))];
+}
+
+/** During a drain, and while a deployment is at work on it, a service is expected to be down. */
+function failuresOf(facts: ReportIndex, services: readonly ServiceState[]): Failure[] {
+  const isDeployed = (member: string, [service, value]: [string, string]) =>
+    services.find(({ name }) => name === service)?.parts.some((part) =>
+      part.member === member && part.value === value && part.condition === "deploying"
+    );
+  return facts.reports.filter(({ drainedAtMs }) => drainedAtMs === undefined).flatMap((report) =>
+    (report.serviceChecks ?? []).filter(({ status, isExcused }) => status === "failing" && !isExcused)
+      .filter(({ tags }) => !Object.entries(tags).some((tag) => isDeployed(report.name, tag)))
+      .map((check) => ({ report, check }))
+  );
+}
+
+/** A drain is on purpose, so it is a note and not a finding. */
+export function drains(facts: ReportIndex): { member: string; note: string }[] {
+  return facts.reports.flatMap((report) => {
+    const notes = drainTexts(report);
+    return notes.length === 0 ? [] : { member: report.name, note: notes.join(" ") };
+  });
+}

@@ -1,0 +1,111 @@
+/** Remarks on what is probably a slip in the setup of a host, but can also be intended. */
+import { nearestWord } from "../../base/spelling.ts";
+import type { Remark } from "../finding.ts";
+import { sharedRemarks } from "../remarks.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { servicesOf } from "../../report/services.ts";
+import { ageText, listNames } from "../../base/human_text.ts";
+import { portsOf } from "../../base/service_copy.ts";
+
+export function vanishedServices({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, vanishedServices = [] }) =>
+    vanishedServices.map(({ service }) => ({
+      member,
+      text: (hosts: string) =>
+        `The service ${service} has vanished from ${hosts} at a restart in the last hour: no check has its tag any more. ` +
+        "If you did not want that, restore the check in a file that ends in .json or .serf, and run 'serf reload' there.",
+    }))
+  );
+  return sharedRemarks("service-vanished", remarks);
+}
+
+/** To remove one copy of several is routine. */
+export function removedServices({ self, reports }: ReportIndex): Remark[] {
+  const isLeft = (service: string) => servicesOf(self.members, service).services.length > 0;
+  const remarks = reports.flatMap(({ name: member, removedServices = [] }) =>
+    removedServices.filter(({ service }) => !isLeft(service)).map(({ service }) => ({
+      member,
+      text: (hosts: string) =>
+        `The service ${service} has lost its last copy by a reload on ${hosts} in the last hour. ` +
+        "If you did not want that, repeat 'serf app add' there with its process, or restore its check.",
+    }))
+  );
+  return sharedRemarks("service-removed", remarks);
+}
+
+/** The host's own containers can be the intended members. */
+export function advertisedBridge({ self: { name, address, advertisedBridge } }: ReportIndex): Remark[] {
+  if (advertisedBridge === undefined) return [];
+  const text =
+    `${name} is alone, and advertises ${address} on ${advertisedBridge}, a bridge for containers. ` +
+    "If other hosts are to join, set 'advertise' to an address that they reach, restart the agent, and give them that address.";
+  return [{ code: "bridge-advertised", text, members: [name] }];
+}
+
+export function configWarnings({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, configWarnings = [] }) =>
+    configWarnings.map(({ place, text }) => ({
+      member,
+      text: (hosts: string) => `'serf validate' warns on ${hosts}: ${place}: ${text}`,
+    }))
+  );
+  return sharedRemarks("config-warning", remarks);
+}
+
+/** The value of a tag can be a number without being a port, and a firewall can forward a port that has no socket. */
+export function unboundCopies({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, unboundCopies = [] }) =>
+    unboundCopies.map(({ service, port }) => ({
+      member,
+      text: (hosts: string) =>
+        `The service ${service} is published with the port ${port} on ${hosts}, but no TCP or UDP socket there has this port. ` +
+        "If the service has moved, correct the tag of its check, and run 'serf reload' there.",
+    }))
+  );
+  return sharedRemarks("port-unused", remarks);
+}
+
+/** A service without a passing copy is missing in DNS too. That is no slip, and has its own finding. */
+export function unknownNames({ self, reports }: ReportIndex): Remark[] {
+  const asked = reports.flatMap(({ name: member, unknownNames = [] }) =>
+    unknownNames.map((unknown) => ({ member, ...unknown }))
+  );
+  if (asked.length === 0) return [];
+  const tags = self.members.flatMap(({ tags }) => Object.entries(tags));
+  const checked = self.members.flatMap(({ copies = [] }) => copies.map(({ service }) => service));
+  const withPorts = tags.filter(([, value]) => portsOf(value).length > 0).map(([key]) => key);
+  const services = [...new Set([...checked, ...withPorts].map((name) => name.toLowerCase()))].sort();
+  const remarks = asked.filter(({ service }) => !services.includes(service)).map((
+    { member, name, service },
+  ) => ({
+    member,
+    text: (hosts: string) =>
+      `A client keeps asking the DNS server on ${hosts} for ${name}, which does not exist. ${
+        choicesText(service, services)
+      }`,
+  }));
+  return sharedRemarks("name-unknown", remarks);
+}
+
+/** The agent beside a load balancer that has died is healthy, and knows only that nobody asks it any more. */
+export function silentNames({ reports }: ReportIndex): Remark[] {
+  const remarks = reports.flatMap(({ name: member, silentNames = [] }) =>
+    silentNames.map(({ name, ageMs }) => ({
+      member,
+      text: (hosts: string) =>
+        `A client that asked the DNS server on ${hosts} regularly for ${name} has stopped ${
+          ageText(ageMs)
+        }. ` +
+        "If that is a load balancer, see whether it still runs.",
+    }))
+  );
+  return sharedRemarks("dns-client-silent", remarks);
+}
+
+function choicesText(wanted: string, services: readonly string[]): string {
+  if (services.length === 0) return "The cluster has no services.";
+  const list = `The ${services.length === 1 ? "only service is" : "services are"} ${listNames(services)}.`;
+  if (wanted === "") return `${list} Their names have the forms NAME.service and _NAME._tcp.`;
+  const nearest = services.length > 1 ? nearestWord(wanted, services) : undefined;
+  return nearest === undefined ? list : `${list} Does it mean ${nearest}?`;
+}

@@ -1,0 +1,83 @@
+/** Finds hosts whose firewall limits the UDP packet rate. Such a firewall drops some UDP packets, but passes TCP. */
+import { type Conclusion, membersOf } from "../conclusion.ts";
+import { advise } from "../advice.ts";
+import { hasResent, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
+import type { Finding } from "../finding.ts";
+import { listNames } from "../../base/human_text.ts";
+import { answersLate } from "./late_answers.ts";
+
+/** A host is reported only if it has lost UDP packets on its links to at least this many members. */
+const PEERS_MIN = 3;
+/** All networks carry packets of this size. So a lost one was not too large. */
+const SMALL_BYTES = 576;
+/** Packets of that size must be lost on the links to at least this many members. */
+const SMALL_PEERS_MIN = 2;
+
+/**
+ * A test sends its pings all at once, so a rate limit drops some of them, on different links each time. The host with the
+ * limit is the one that all these links have in common.
+ */
+export function limitedUdp(facts: ReportIndex): Conclusion {
+  const tests = facts.unexplainedTests();
+  const names = [...new Set(tests.flatMap(({ from, to }) => [from, to]))];
+  const shortCount = tests.filter(losesUdp).length;
+  const findings = names.flatMap((name) => {
+    const own = tests.filter(({ from, to }) => from === name || to === name);
+    const peerOf = ({ from, to }: TestedLink) => from === name ? to : from;
+    const short = own.filter(losesUdp);
+    const peers = [...new Set(short.map(peerOf))];
+    const fast = own.filter((test) => !hasResent(test)).length;
+    // A busy host delays some connections too. But if other links lose packets as well, the peers can be the cause.
+    const fastMin = short.length === shortCount ? own.length / 2 : own.length;
+    const isTcpGood = own.every(({ tcpMs }) => tcpMs !== undefined) && fast >= fastMin;
+    // With a wrong MTU, the largest size that passes can differ between links too. But small packets always pass.
+    const sizes = new Set(short.map(({ udpBytes }) => udpBytes));
+    // Small packets that are lost on only one link prove nothing, because the peer at its other end may be the cause.
+    const smallPeers = new Set(short.filter(({ udpBytes }) => udpBytes < SMALL_BYTES).map(peerOf));
+    const isBlocked = own.every(({ udpMs }) => udpMs === undefined);
+    const isCommon = peers.every((peer) =>
+      tests.every((test) =>
+        test.udpMs !== undefined || ![test.from, test.to].includes(peer) || own.includes(test)
+      )
+    );
+    if (
+      peers.length < PEERS_MIN || sizes.size < 2 && !isErratic(name, own) ||
+      smallPeers.size < SMALL_PEERS_MIN || !isTcpGood ||
+      isBlocked || !isCommon
+    ) {
+      return [];
+    }
+    // A limit does not delay the packets that it passes.
+    if (answersLate(facts, name)) return [];
+    return [limitFinding(facts, name, [
+      `${short.length} of ${own.length} checks between ${name} and others lost UDP packets, including small ones.`,
+      `All ${own.length} connections over TCP ${fast === own.length ? "were fast" : "worked"}.`,
+      `The lost packets were between ${name} and ${listNames(peers)}.`,
+    ])];
+  });
+  return { findings, explains: { limitedMembers: membersOf(findings) } };
+}
+
+/**
+ * True if no fixed firewall rule explains which tests got no answer: some go from the host, some go to it, and one is on a
+ * link that worked in the opposite direction. This happens if a single test uses up the rate limit.
+ */
+function isErratic(name: string, tests: readonly TestedLink[]): boolean {
+  const silent = tests.filter(({ udpMs }) => udpMs === undefined);
+  const worksBack = ({ from, to }: TestedLink) =>
+    tests.some((back) => back.from === to && back.to === from && back.udpMs !== undefined);
+  return silent.some(({ from }) => from === name) && silent.some(({ to }) => to === name) &&
+    silent.some(worksBack);
+}
+
+export function limitFinding(facts: ReportIndex, name: string, evidence: readonly string[]): Finding {
+  return {
+    code: "udp-limited",
+    severity: "error",
+    text: `Only some of the UDP packets to and from ${facts.describe(name)} arrive, but TCP works.`,
+    evidence,
+    advice:
+      advise`Check the firewall of ${name} for a limit on UDP packets per second, and for rules about single hosts.`,
+    members: [name],
+  };
+}

@@ -1,0 +1,181 @@
+/** Finds members that no agent can reach, neither over UDP nor over TCP. */
+import { blaming, type Conclusion } from "../conclusion.ts";
+import { advise, removalAdvice, terminationAdvice } from "../advice.ts";
+import type { Finding } from "../finding.ts";
+import type { AgentReport } from "../../report/report.ts";
+import { isRefused, type ReportIndex } from "../report_index.ts";
+import { durationText, listNames, portOf } from "../../base/human_text.ts";
+import { isUnanswered, overAny, stuckProcess, testEvidence } from "./link_results.ts";
+
+/** When the network is cut, the members on the other side are declared failed within this time of each other. */
+const TOGETHER_MS = 30_000;
+
+/** Finds members that answered no ping of any agent. The agents send pings over UDP and over TCP. */
+export function unreachable(facts: ReportIndex): Conclusion {
+  const { self } = facts;
+  const tests = facts.unexplainedTests();
+  const targets = [...new Set(tests.map(({ to }) => to))];
+  const silent = targets.filter((name) => !tests.some((test) => test.to === name && overAny(test)));
+  const ended = silent.filter((name) => tests.some((test) => test.to === name && isRefused(test)));
+  const reached = targets.filter((name) => !silent.includes(name) && name !== self.name);
+  // If this host reaches nobody, the fault is probably its own. So no other member is blamed.
+  const known = reached.length === 0
+    ? []
+    : silent.filter((name) => !ended.includes(name) && hasOwnCause(facts, name));
+  const lost = silent.filter((name) => !ended.includes(name) && !known.includes(name));
+  const findings = [
+    ...ended.map((name) => endedProcess(facts, name)),
+    ...known.map((name) => lostHost(facts, name)),
+  ];
+  // True if this host receives packets, but its own packets do not arrive. Later rules of UDP and TCP report this
+  // problem.
+  const isMute = lost.length > 1 && reached.length === 0 && facts.heardFrom(self.name)!.length > 0;
+  if (lost.length === 0 || isMute) return blaming(findings);
+  if (reached.length === 0 && ended.length === 0 && lost.length > 1) {
+    return { findings: [isolated(facts, lost)], explains: { faultyMembers: [self.name, ...lost] } };
+  }
+  if (lost.length > 1 && haveFailedTogether(facts, lost)) {
+    return blaming([...findings, partition(facts, lost, [self.name, ...reached])]);
+  }
+  return blaming([...findings, ...lost.map((name) => lostHost(facts, name))]);
+}
+
+/** True if the host has accepted connections, or if its own pings arrive. Then the network to it is not cut. */
+function hasOwnCause(facts: ReportIndex, name: string): boolean {
+  return facts.hearersOf(name).length > 0 ||
+    facts.tests.some((test) => test.to === name && isUnanswered(test));
+}
+
+/** A cut in the network makes all members behind it fail at once. Failures at different times have different causes. */
+function haveFailedTogether(facts: ReportIndex, names: readonly string[]): boolean {
+  const times = names.map((name) => facts.member(name)!).filter(({ status }) => status === "failed")
+    .map(({ statusAtMs }) => statusAtMs);
+  return times.length < names.length || Math.max(...times) - Math.min(...times) <= TOGETHER_MS;
+}
+
+function endedProcess(facts: ReportIndex, name: string): Finding {
+  const host = facts.describe(name);
+  const evidence = [...statusEvidence(facts, name), ...testEvidence(facts, name)];
+  if (facts.reportOf(name) !== undefined) {
+    return {
+      code: "address-unreachable",
+      severity: "error",
+      text: `The agent on ${host} runs, but connections to that address are refused.`,
+      evidence,
+      advice:
+        "Check that its `bind` and `advertise` fit together, that no other host has its IP address, and that no firewall rejects packets to it.",
+      members: [name],
+    };
+  }
+  const finding = { code: "process-ended", severity: "error", members: [name] } as const;
+  const hearers = facts.hearersOf(name);
+  if (hearers.length === 0) {
+    const text = `The agent on ${host} does not run, or does not listen there: its host refuses connections.`;
+    return {
+      ...finding,
+      text,
+      evidence,
+      advice: `Start it. If it runs, check its option bind, and whether a firewall rejects its port. ${
+        removalAdvice(name)
+      }`,
+    };
+  }
+  // These can have been the last pings of the agent. But if it still runs, something else refuses the connections.
+  return {
+    ...finding,
+    text:
+      `The agent on ${host} may not run: connections to its address are refused, although its pings have arrived.`,
+    evidence: [`${listNames(hearers)} received pings from ${name}.`, ...evidence],
+    advice:
+      "If it runs, check whether another host has its IP address, or a firewall rejects packets to it. " +
+      `Otherwise, start it. ${removalAdvice(name)}`,
+  };
+}
+
+function isolated(facts: ReportIndex, lost: readonly string[]): Finding {
+  return {
+    code: "isolated",
+    severity: "error",
+    text: `${
+      facts.describe(facts.self.name)
+    } reaches none of the ${lost.length} other members that it knows.`,
+    evidence: lost.slice(0, 3).flatMap((name) => testEvidence(facts, name)),
+    advice:
+      advise`Check the network of this host, and that UDP and TCP port ${
+        portOf(facts.self.address)
+      } are open in both directions.` + adviceIfFailed(facts, lost),
+    members: [facts.self.name],
+  };
+}
+
+function partition(facts: ReportIndex, lost: readonly string[], reached: readonly string[]): Finding {
+  return {
+    code: "partition",
+    severity: "error",
+    text: `${listNames(reached)} cannot reach ${
+      listNames(lost)
+    }: the network between them is cut, or these hosts are down.`,
+    evidence: lost.slice(0, 8).flatMap((name) => statusEvidence(facts, name)),
+    advice:
+      "Check the network between the two groups. Run `serf doctor` on a member of the other group too." +
+      adviceIfFailed(facts, lost),
+    members: lost,
+  };
+}
+
+function lostHost(facts: ReportIndex, name: string): Finding {
+  const hearers = facts.hearersOf(name);
+  const evidence = [...statusEvidence(facts, name), ...testEvidence(facts, name)];
+  const host = facts.describe(name);
+  const port = portOf(facts.addressOf(name));
+  // A host that accepts connections receives packets, so its firewall is not the cause.
+  const isStuck = facts.tests.some((test) => test.to === name && isUnanswered(test));
+  if (hearers.length > 0 && !isStuck) {
+    return {
+      code: "inbound-blocked",
+      severity: "error",
+      text:
+        `${host} receives nothing on port ${port}, neither over UDP nor over TCP, but its own packets arrive.`,
+      evidence: [`${listNames(hearers)} received pings from ${name}.`, ...evidence],
+      advice: advise`Open port ${port} for inbound UDP and TCP in the firewall of ${name}.`,
+      members: [name],
+    };
+  }
+  if (isStuck) return stuckProcess(facts, name, evidence);
+  return {
+    code: "host-unreachable",
+    severity: "error",
+    text: `${host} cannot be reached: neither over UDP nor over TCP.`,
+    evidence,
+    advice:
+      advise`Check that the host runs, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.` +
+      adviceIfFailed(facts, [name]),
+    members: [name],
+  };
+}
+
+/** No ping tells a terminated host from a cut network. @returns "", or sentences that begin with a space. */
+function adviceIfFailed(facts: ReportIndex, names: readonly string[]): string {
+  const failed = names.filter((name) => facts.member(name)?.status === "failed");
+  return failed.length === 0 ? "" : ` ${terminationAdvice(failed)}`;
+}
+
+function statusEvidence(facts: ReportIndex, name: string): string[] {
+  const member = facts.member(name);
+  if (member === undefined || member.status === "alive" || member.statusAtMs === 0) return [];
+  const ago = durationText(facts.self.writtenAtMs - member.statusAtMs);
+  return [`The status of ${name} changed to ${member.status} ${ago} ago.`];
+}
+
+/** Reports the members that an agent lists as failed. It is for a diagnosis that cannot test why they have failed. */
+export function failedMembers({ members }: AgentReport): Finding[] {
+  return members.filter(({ status }) => status === "failed").map(({ name, address }) => ({
+    code: "member-failed",
+    severity: "error",
+    text: `${name} (${address}) has failed: it answers no pings.`,
+    evidence: [],
+    advice: advise`Check that its agent runs, and that UDP and TCP port ${portOf(address)} are open. ` +
+      removalAdvice(name, "it"),
+    members: [name],
+  }));
+}

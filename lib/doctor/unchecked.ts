@@ -1,0 +1,107 @@
+/** Says what a diagnosis could not check, so that "No problems found" does not promise more than is known. */
+import { uncheckedEncryption } from "./rules/open_encryption.ts";
+import type { Diagnosis, Facts, Finding, Remark } from "./finding.ts";
+import type { AgentReport } from "../report/report.ts";
+import { stateIn } from "../report/service_state.ts";
+import { listNames } from "../base/human_text.ts";
+
+/** The first version that reports slow disks and failed reloads. */
+const FULL_REPORTS_VERSION = "1.2.0";
+/** The first version that tries its next start. */
+const START_TRIALS_VERSION = "1.4.0";
+const SERVICES_MAX = 16;
+
+/**
+ * The alive agents whose reports the diagnosis needed and did not get. An agent is left out if a finding names it, or if
+ * it restarts for a rollout, because its silence is then explained.
+ */
+export function overdueAgents(
+  { self, unfinished = [] }: Facts,
+  findings: readonly Finding[],
+  remarks: readonly Remark[],
+): string[] {
+  const restarts = remarks.filter(({ code }) => code === "host-restarts");
+  const explained = new Set([...findings, ...restarts].flatMap(({ members }) => members));
+  const isAlive = (name: string) =>
+    self.members.some((each) => each.name === name && each.status === "alive");
+  return unfinished.filter((name) => isAlive(name) && !explained.has(name)).sort();
+}
+
+/**
+ * Names the alive members whose reports are missing, or are those of an older version.
+ * @param findings members that they name are left out, because their problem explains the missing report.
+ * @param overdue the result of {@linkcode overdueAgents}.
+ * @returns whole sentences; "" if all reports are there and complete.
+ */
+export function uncheckedAgents(
+  { self, others }: Facts,
+  findings: readonly Finding[],
+  overdue: readonly string[] = [],
+): string {
+  const known = new Set([...[self, ...others].map(({ name }) => name), ...overdue]);
+  for (const { members } of findings) for (const name of members) known.add(name);
+  const missing = self.members.filter(({ name, status }) => status === "alive" && !known.has(name)).map((
+    { name },
+  ) => name);
+  const older = others.filter((report) => isOlder(report.version, FULL_REPORTS_VERSION)).map(({ name }) =>
+    name
+  );
+  const untried = others.filter(({ version }) => isOlder(version, START_TRIALS_VERSION)).map(({ name }) =>
+    name
+  );
+  return [
+    overdue.length > 0 &&
+    `${listNames(overdue)} did not report in time, so problems there may have been missed. ` +
+      "Check again, or run `serf doctor` there.",
+    missing.length > 0 &&
+    `The services, event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
+      "Their agents were not asked, could not be reached, or are HashiCorp's, which send no reports.",
+    older.length > 0 &&
+    `Slow disks and failed reloads on ${
+      listNames(older.sort())
+    } may be missing, because older versions report less.`,
+    untried.length > 0 &&
+    `It was not tried whether ${listNames(untried.sort())} would start again: older versions cannot do that.`,
+    uncheckedEncryption(others),
+  ].filter(Boolean).join(" ");
+}
+
+/** The services to which `serf doctor -service` can connect, without those that are known to refuse connections. */
+export function publishedServices(report: AgentReport, others: readonly AgentReport[] = []): string[] {
+  const closed = new Set(
+    [report, ...others].flatMap(({ closedCopies = [] }) => closedCopies.map(({ service }) => service)),
+  );
+  return stateIn(report).services.filter(({ name }) => !closed.has(name))
+    .filter(({ copies }) => copies.some(({ state, port }) => state === "passing" && port !== undefined))
+    .slice(0, SERVICES_MAX).map(({ name }) => name);
+}
+
+/** Only a connection from another host finds a firewall in front of a service. @returns "" if nothing is untested. */
+export function untestedServices({ services = [], remarks = [] }: Diagnosis): string {
+  if (services.length === 0 || remarks.some(({ code }) => code === "service-tried")) return "";
+  // Another member has chosen the name, so only a plain one goes into a command.
+  const name = services.length === 1 && /^\w[\w.-]*$/.test(services[0]!) ? services[0] : "NAME";
+  return `Connections to ${
+    listNames(services)
+  } were not tested. To test them from this host, add -service=${name}.`;
+}
+
+/** Adds a sentence to `unchecked` if an older version than `version` has made the diagnosis. */
+export function withAgeWarning(diagnosis: Diagnosis, version: string): Diagnosis {
+  if (!isOlder(diagnosis.version ?? "", version)) return diagnosis;
+  // Versions that do not name themselves in a diagnosis lack these rules.
+  const examples = diagnosis.version === undefined
+    ? ", such as unenforced encryption, slow disks and failed reloads"
+    : "";
+  const warning = `This agent runs an older version, which cannot find all problems${examples}. ` +
+    `For a full check, ask a member that runs version ${version}.`;
+  return { ...diagnosis, unchecked: [warning, diagnosis.unchecked].filter(Boolean).join(" ") };
+}
+
+/** Compares versions such as `1.10.0` by their numbers. "" is older than all others. */
+function isOlder(version: string, than: string): boolean {
+  const numbersOf = (text: string) => text.split(".").map((part) => parseInt(part) || 0);
+  const own = numbersOf(version);
+  return (numbersOf(than).map((number, i) => (own[i] ?? 0) - number).find((difference) => difference !== 0) ??
+    0) < 0;
+}

@@ -1,0 +1,71 @@
+/**
+ * The format of a history file. The first line is the version of the format, and the second one names the node that
+ * writes the file. Files of early versions lack the second line. Each further line is an entry. When the count of an entry
+ * grows, the entry is written again, and its last line is valid.
+ */
+import { type Entry, fromArray, toArray } from "./entry.ts";
+import { fittingCount } from "../base/fitting_count.ts";
+
+export const FORMAT_LINE = "serf-history 1\n";
+
+/** The error for a file with other content. It does not quote the file, which can be secret. */
+export const NO_HISTORY = "the file has no history that this version can read";
+
+export interface HistoryFile {
+  /** The name of the node that wrote the file, if the file has it. */
+  readonly node: string | undefined;
+  /** The oldest first. */
+  readonly entries: readonly Entry[];
+  /** False if the last line is incomplete, as after a crash. A line that is appended would continue it. */
+  readonly isWhole: boolean;
+}
+
+const encoder = new TextEncoder();
+
+export function encodeEntry(entry: Entry): Uint8Array {
+  return encoder.encode(lineOf(entry));
+}
+
+/** Returns a file with the newest entries that fit into `bytesMax`. */
+export function encodeHistoryFile(node: string, entries: readonly Entry[], bytesMax: number): Uint8Array {
+  const lines = entries.map(lineOf);
+  const first = lines.length -
+    fittingCount(lines.toReversed(), bytesMax, (line) => encoder.encode(line).length);
+  return encoder.encode(`${FORMAT_LINE}${JSON.stringify({ node })}\n${lines.slice(first).join("")}`);
+}
+
+/** Skips damaged lines, and lines of later versions. @throws {Error} if the file is not a history. */
+export function decodeHistoryFile(bytes: Uint8Array): HistoryFile {
+  // After a power failure, a file can have zeros where text was written.
+  const text = new TextDecoder().decode(bytes).replaceAll("\0", "");
+  if (FORMAT_LINE.startsWith(text)) return { node: undefined, entries: [], isWhole: false };
+  if (!text.startsWith(FORMAT_LINE)) throw new Error(NO_HISTORY);
+  const lines = text.slice(FORMAT_LINE.length).split("\n");
+  const isWhole = lines.pop() === "";
+  const values = lines.map(parse);
+  const node = (values[0] as { node?: unknown } | null | undefined)?.node;
+  return { node: typeof node === "string" ? node : undefined, entries: entriesOf(values), isWhole };
+}
+
+function entriesOf(values: readonly unknown[]): Entry[] {
+  // A Map keeps the position of a key when its value is replaced.
+  const entries = new Map<string | number, Entry>();
+  for (const [i, entry] of values.map(fromArray).entries()) {
+    if (entry === undefined) continue;
+    const { atMs, kind, about, detail, count } = entry;
+    entries.set(count === undefined ? i : JSON.stringify([atMs, kind, about, detail]), entry);
+  }
+  return [...entries.values()];
+}
+
+function lineOf(entry: Entry): string {
+  return JSON.stringify(toArray(entry)) + "\n";
+}
+
+function parse(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,102 @@
+/** What happened in a cluster, as the RPC command `history` and `GET /v1/history` return it. */
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { TIME } from "../report/report.ts";
+import { ENTRY_KINDS, MEMBER_KINDS } from "./entry.ts";
+import { guestView, OUTPUT, withGuestView } from "../base/guest_view.ts";
+import { LOSS_KINDS } from "../report/loss_report.ts";
+
+/** Something that happened, with all agents that report it. */
+const INCIDENT = objectOf({
+  atMs: described(NUMBER, "When the first witness saw it, in milliseconds since the Unix epoch."),
+  kind: described(oneOf(...ENTRY_KINDS), "Later versions can add kinds."),
+  about: described(
+    TEXT,
+    "The member, the user event, the check, the command of the handler, the code of the problem, or the sender of lost events. It is '' for an agent itself.",
+  ),
+  detail: described(TEXT, "A further fact, such as the new address of a member that moved. It is often ''."),
+  reason: described(TEXT, "Why the first witness took the member for failed or left, for people."),
+  seenBy: described(
+    listOf(TEXT),
+    "The agents that report it. If it happened to an agent itself, this is that agent.",
+  ),
+  witnesses: described(
+    NUMBER,
+    "The number of agents that ran at this time and remember it, without the member itself.",
+  ),
+  count: described(NUMBER, "How often it happened from atMs to lastMs, if repeats were counted."),
+  lastMs: described(NUMBER, "When it happened last, if repeats were counted."),
+  longestMs: described(NUMBER, "The length of the longest of the counted pauses."),
+  isFromSplit: described(FLAG, "True if the member only seemed to fail or return, because of a split."),
+}, ["reason", "count", "lastMs", "longestMs", "isFromSplit"]);
+
+/** The kinds whose detail cannot quote a handler, a check or the configuration. Guests see no other details. */
+const PLAIN_KINDS: readonly string[] = [
+  ...MEMBER_KINDS,
+  ...LOSS_KINDS,
+  "started",
+  "stopped",
+  "paused",
+  "reloaded",
+  "events-skipped",
+  "rollout",
+  "user-event",
+];
+const VIEWED_INCIDENT = withGuestView(
+  INCIDENT,
+  (incident) =>
+    PLAIN_KINDS.includes(incident.kind)
+      ? incident
+      : { ...incident, detail: guestView(OUTPUT, incident.detail) },
+);
+
+const SPLIT = objectOf({
+  atMs: described(NUMBER, "When the sides began to take each other for failed."),
+  endMs: described(NUMBER, "When they found each other again. It is missing if they had not yet."),
+  sides: described(
+    listOf(listOf(TEXT)),
+    "The members that are known to have been on each side, the largest side first.",
+  ),
+}, ["endMs"]);
+
+export const CLUSTER_HISTORY = objectOf({
+  writtenAtMs: TIME,
+  witnesses: described(
+    listOf(objectOf({
+      name: TEXT,
+      beginMs: described(TIME, "The time from which this agent knows what happened, by its own clock."),
+      isCut: described(FLAG, "True if it knows more about the period, but too much for one answer."),
+      clockAheadMs: described(NUMBER, "How far its clock is ahead of the clock of the answering agent."),
+    }, ["isCut"])),
+    "The agents that have answered.",
+  ),
+  silent: described(
+    listOf(TEXT),
+    "The members that were asked, but sent no history: they are not reachable, or run another program.",
+  ),
+  unasked: described(
+    NUMBER,
+    "The number of alive members that were not asked, because the cluster is large.",
+  ),
+  isUnknownMember: described(FLAG, "True if neither the member list nor a history has the requested member."),
+  incidents: described(
+    listOf(VIEWED_INCIDENT),
+    "The oldest comes first, by the clock of the answering agent.",
+  ),
+  splits: described(listOf(SPLIT), "The times in which running members could not reach each other."),
+}, ["unasked", "isUnknownMember", "splits"]);
+
+export type Incident = Of<typeof INCIDENT>;
+export type Split = Of<typeof SPLIT>;
+export type ClusterHistory = Of<typeof CLUSTER_HISTORY>;
+/** The result of merging the histories of several agents. */
+export type Happenings = Pick<ClusterHistory, "incidents" | "splits">;
+
+/**
+ * True if enough of the agents that could see an incident report it. An agent that is cut off takes all others for failed,
+ * so a failure or a return needs a majority. Other incidents need only half, because they are reported only after a
+ * message about them.
+ */
+export function isCertain({ kind, seenBy, witnesses }: Incident): boolean {
+  const isDoubtful = kind === "failed" || kind === "returned";
+  return isDoubtful ? 2 * seenBy.length > witnesses : 2 * seenBy.length >= witnesses;
+}

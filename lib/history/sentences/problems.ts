@@ -1,0 +1,110 @@
+/** Tells the findings of `serf doctor`. Each has one sentence, however often and wherever it was found. */
+import type { FindingCode } from "../../doctor/finding.ts";
+import { durationText } from "../../base/human_text.ts";
+import { type EntryKind, lastMsOf } from "../entry.ts";
+import { problemId } from "../problem_id.ts";
+import { LEARNING_MS } from "../reports.ts";
+import type { Incident, Split } from "../schema.ts";
+import {
+  clause,
+  countOf,
+  endOf,
+  namesText,
+  type Sentence,
+  sentenceOf,
+  subjectOf,
+  type TimeText,
+} from "./sentence.ts";
+
+/** The findings that only repeat what an incident of one of these kinds says about the same member. */
+const SAME_AS: Readonly<Partial<Record<FindingCode, readonly (EntryKind | "split")[]>>> = {
+  "handler-failed": ["handler-failed"],
+  "check-failing": ["check-failed"],
+  "service-down": ["check-failed"],
+  "check-flapping": ["check-failed"],
+  "reload-failed": ["reload-failed"],
+  "events-missed": ["events-missed"],
+  "runs-dropped": ["runs-dropped"],
+  "stream-dropped": ["stream-dropped"],
+  "name-conflict": ["conflict"],
+  "process-paused": ["paused"],
+  "process-stuck": ["paused"],
+  "process-restarts": ["started", "failed"],
+  "process-ended": ["failed", "stopped"],
+  "member-failed": ["failed", "split"],
+  "host-unreachable": ["failed", "split"],
+  "partition": ["split"],
+  "isolated": ["split"],
+};
+/** A finding can be about what happened this long before the diagnosis. */
+const LOOK_BACK_MS = 3_600_000;
+
+/** An incident, or one member's part in a split. */
+interface Fact {
+  readonly kind: EntryKind | "split";
+  readonly about: string;
+  readonly name: string;
+  readonly atMs: number;
+  readonly lastMs: number;
+}
+
+export function tellProblems(
+  incidents: readonly Incident[],
+  splits: readonly Split[],
+  timeText: TimeText,
+): Sentence[] {
+  const entries = incidents.filter(({ kind }) => kind === "problem" || kind === "solved");
+  const facts = Map.groupBy(factsOf(incidents, splits), ({ kind }) => kind);
+  return [...Map.groupBy(entries, ({ about, detail }) => problemId(about, detail)).values()]
+    // An end alone tells only when somebody ran the doctor again, not when the problem ended.
+    .filter((same) => same.some(isFound) && !isToldOtherwise(same, facts))
+    .map((same) => sentenceOf(same, problemText(same, timeText), true));
+}
+
+function isFound({ kind }: Incident): boolean {
+  return kind === "problem";
+}
+
+function factsOf(incidents: readonly Incident[], splits: readonly Split[]): Fact[] {
+  return [
+    ...incidents.map((incident) => ({ ...incident, name: subjectOf(incident), lastMs: lastMsOf(incident) })),
+    ...splits.flatMap(({ atMs, endMs = Infinity, sides }) =>
+      sides.flat().map((name): Fact => ({ kind: "split", about: "", name, atMs, lastMs: endMs }))
+    ),
+  ];
+}
+
+/** True if another sentence already tells what this finding says. See {@linkcode SAME_AS}. */
+function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, readonly Fact[]>): boolean {
+  const { about: code, detail: text, atMs } = same[0]!;
+  if (!Object.hasOwn(SAME_AS, code)) return false;
+  const words = ` ${text.replace(/[,.:](?= |$)/g, "")} `;
+  const endMs = endOf(same) + LEARNING_MS;
+  return SAME_AS[code as FindingCode]!.some((kind) =>
+    facts.get(kind)?.some((fact) =>
+      fact.lastMs >= atMs - LOOK_BACK_MS && fact.atMs <= endMs && words.includes(` ${fact.name} `) &&
+      (kind !== "handler-failed" && kind !== "check-failed" || namesSubject(text, fact))
+    )
+  );
+}
+
+/** A finding names a handler by its event, which an incident lacks. So it fits the failure of any handler. */
+function namesSubject(text: string, { about }: Fact): boolean {
+  return text.startsWith("The handler of ") || text.includes(`\`${about}\``);
+}
+
+/** @param same all entries about one finding, the oldest first. */
+function problemText(same: readonly Incident[], timeText: TimeText): string {
+  const { atMs, detail } = same[0]!;
+  const doctor = `\`serf doctor\` on ${namesText(same.map(subjectOf))}`;
+  const found = same.filter(isFound);
+  const solved = same.filter((each) => !isFound(each));
+  const times = Math.max(...Map.groupBy(found, subjectOf).values().map(countOf));
+  const isOver = endOf(solved) >= endOf(found);
+  const what = `${doctor} found: ${clause(detail)}.`;
+  if (times === 1) {
+    return isOver ? `${what} It was gone ${durationText(endOf(solved) - atMs)} later.` : what;
+  }
+  const end = isOver ? "and it was gone at" : "the last time at";
+  return `${what} This finding appeared ${times} times, ${end} ${timeText(endOf(same), atMs)}.`;
+}

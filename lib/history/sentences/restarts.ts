@@ -1,0 +1,171 @@
+/**
+ * Tells restarts. One restart leaves up to four incidents: the agent stops, the others see it fail, it starts, and they see
+ * it return.
+ */
+import { durationText } from "../../base/human_text.ts";
+import { MEMBER_KINDS } from "../entry.ts";
+import { LEARNING_MS } from "../reports.ts";
+import { type Incident, isCertain } from "../schema.ts";
+import { BREAK_MS } from "../tally.ts";
+import { type Outage, outagesOf } from "./outages.ts";
+import {
+  agentsText,
+  type Sentence,
+  seriesOf,
+  subjectOf,
+  type TimeText,
+  togetherOf,
+  type Told,
+  untilText,
+} from "./sentence.ts";
+
+interface Restart {
+  readonly name: string;
+  /** When the agent ended, as far as that is known. `lastMs` is when it started again. */
+  readonly atMs: number;
+  readonly lastMs: number;
+  /** Only an agent with a history file knows how it ended. */
+  readonly end: "orderly" | "unexpected" | "unknown";
+  /** The oldest first. */
+  readonly incidents: readonly Incident[];
+}
+
+/** If an agent was away for longer, its end and its start are told separately. */
+const AWAY_MS_MAX = { orderly: BREAK_MS, unexpected: 120_000, unknown: 120_000 } as const;
+/** A leave is announced before the agent stops, and a failure can be declared after it has started again. */
+const ANNOUNCEMENT_MS = 15_000;
+/** The times of two hosts can be wrong by this much after the correction for their clocks. */
+const CLOCK_ERROR_MS = 1_000;
+/** An agent that restarts more often than this in a row is not a part of a rolling restart. */
+const ROUNDS_MAX = 2;
+
+export function tellRestarts(incidents: readonly Incident[], timeText: TimeText): Told {
+  const all = restartsOf(incidents).sort((a, b) => a.atMs - b.atMs);
+  const isShort = ({ atMs, lastMs, end }: Restart) => lastMs - atMs <= AWAY_MS_MAX[end];
+  const firstJoins = firstJoinsOf(incidents);
+  const isSetup = ({ name, lastMs, end }: Restart) =>
+    end === "orderly" && lastMs - CLOCK_ERROR_MS <= (firstJoins.get(name) ?? -Infinity);
+  const setups = all.filter((restart) => isShort(restart) && isSetup(restart));
+  const short = all.filter((restart) => isShort(restart) && !isSetup(restart));
+  const crashes = short.filter(({ end }) => end === "unexpected");
+  const crashSeries = seriesOf(crashes, ({ name }) => name);
+  const sentences = [
+    ...crashSeries.filter((same) => same.length > 1),
+    ...togetherOf(crashSeries.filter((same) => same.length === 1).flat(), () => ""),
+  ].map((group) => tellCrashes(group, timeText));
+  for (const group of groupRestarts(short.filter(({ end }) => end !== "unexpected"))) {
+    // A single agent without a history file can have crashed, so its failure must remain visible.
+    if (group.length > 1 || group[0]!.end === "orderly") sentences.push(tellOrderly(group, timeText));
+  }
+  for (const group of Map.groupBy(setups, ({ name }) => name).values()) {
+    const times = group.length === 1 ? "" : ` ${group.length} times`;
+    sentences.push(sentenceOf(group, `restarted${times} before it joined the cluster`, false));
+  }
+  const told = new Set([
+    ...sentences.flatMap(({ incidents }) => incidents),
+    ...all.filter((restart) => restart.end === "orderly" && !isShort(restart)).flatMap(obviousParts),
+  ]);
+  return { sentences, untold: incidents.filter((incident) => !told.has(incident)) };
+}
+
+/**
+ * When each member has joined that the history has not seen in the cluster before. The setup of a new host restarts its
+ * agent, and that is no part of a rolling restart.
+ */
+function firstJoinsOf(incidents: readonly Incident[]): ReadonlyMap<string, number> {
+  const changes = incidents.filter(({ kind }) => (MEMBER_KINDS as readonly string[]).includes(kind));
+  const firsts = Array.from(Map.groupBy(changes, ({ about }) => about).values(), ([first]) => first!);
+  return new Map(
+    firsts.filter((first) => first.kind === "joined" && isCertain(first)).map((
+      { about, atMs },
+    ) => [about, atMs]),
+  );
+}
+
+function restartsOf(incidents: readonly Incident[]): Restart[] {
+  const outages = outagesOf(incidents);
+  const own = incidents.filter(({ kind }) => kind === "started" || kind === "stopped");
+  return [...Map.groupBy(own, subjectOf)].flatMap(([name, runs]) =>
+    runs.flatMap((start, i): Restart[] => {
+      if (start.kind !== "started") return [];
+      const stop = runs[i - 1]?.kind === "stopped" && start.detail === "" ? runs[i - 1] : undefined;
+      const nextMs = runs.slice(i + 1, i + 3).find(({ kind }) => kind === "started")?.atMs ?? Infinity;
+      const seen = (outages.get(name) ?? []).filter((outage) => isEndedBy(outage, start, nextMs, stop));
+      // A move is news, even if a restart has caused it.
+      const parts = seen.flatMap(({ gone, back }) => back!.kind === "moved" ? gone : [...gone, back!]);
+      if (start.detail === "" && stop === undefined && parts.length === 0) return [];
+      const end = start.detail !== "" ? "unexpected" : stop === undefined ? "unknown" : "orderly";
+      const sorted = [...stop === undefined ? [] : [stop], start, ...parts].sort((a, b) => a.atMs - b.atMs);
+      return [{ name, atMs: sorted[0]!.atMs, lastMs: start.atMs, end, incidents: sorted }];
+    })
+  );
+}
+
+/**
+ * True if the outage is the time in which the agent did not run. It is not if the member stayed away after its start, or
+ * had failed long before it was stopped.
+ * @param nextMs the time of the start after this one.
+ */
+function isEndedBy({ gone, back }: Outage, start: Incident, nextMs: number, stop?: Incident): boolean {
+  if (back === undefined || back.atMs < start.atMs - CLOCK_ERROR_MS) return false;
+  return back.atMs <= start.atMs + LEARNING_MS && back.atMs < nextMs &&
+    gone[0].atMs <= start.atMs + ANNOUNCEMENT_MS &&
+    gone[0].atMs >= (stop?.atMs ?? -Infinity) - ANNOUNCEMENT_MS;
+}
+
+/** Returns the parts of a long absence that follow from its other parts. */
+function obviousParts({ incidents }: Restart): Incident[] {
+  const hasLeft = incidents.some(({ kind }) => kind === "left");
+  return incidents.filter(({ kind }) =>
+    hasLeft ? kind === "stopped" : kind !== "stopped" && kind !== "started"
+  );
+}
+
+/** Each group has the restarts of one agent, or one restart of each of several agents. */
+function groupRestarts(restarts: readonly Restart[]): Restart[][] {
+  const isLoop = (same: readonly Restart[]) =>
+    same.length > ROUNDS_MAX && same.at(-1)!.atMs - same[0]!.atMs <= same.length * BREAK_MS;
+  const loops = seriesOf(restarts, ({ name }) => name).filter(isLoop);
+  const looping = new Set(loops.flat());
+  const rounds: Restart[][] = [];
+  for (const restart of restarts.filter((restart) => !looping.has(restart))) {
+    const round = rounds.at(-1) ?? [];
+    const isNext = restart.atMs - (round.at(-1)?.lastMs ?? -Infinity) <= BREAK_MS &&
+      round.every(({ name }) => name !== restart.name);
+    if (isNext) round.push(restart);
+    else rounds.push([restart]);
+  }
+  const single = rounds.filter((round) => round.length === 1).flat();
+  return [...loops, ...rounds.filter((round) => round.length > 1), ...seriesOf(single, ({ name }) => name)];
+}
+
+function tellCrashes(group: readonly Restart[], timeText: TimeText): Sentence {
+  const { name, atMs, lastMs } = group[0]!;
+  const isOne = group.length === 1;
+  if (name === group[1]?.name) {
+    const times = `${group.length} times ${untilText(group, timeText)}`;
+    return sentenceOf(group, `ended unexpectedly ${times}, and started again each time`, true);
+  }
+  // If no other agent has noticed the absence, the time of the end is unknown.
+  const what = lastMs - atMs < CLOCK_ERROR_MS
+    ? `started again after ${isOne ? "it" : "they"} had ended unexpectedly`
+    : `ended unexpectedly, and started again${isOne ? ` after ${durationText(lastMs - atMs)}` : ""}`;
+  return sentenceOf(group, what, true);
+}
+
+function tellOrderly(group: readonly Restart[], timeText: TimeText): Sentence {
+  const { name, atMs, lastMs } = group[0]!;
+  const until = untilText(group, timeText);
+  if (group.length === 1) {
+    return sentenceOf(group, `restarted, which took ${durationText(lastMs - atMs)}`, false);
+  }
+  if (name === group[1]!.name) return sentenceOf(group, `restarted ${group.length} times ${until}`, true);
+  const isRolling = group.every((restart, i) => i === 0 || restart.atMs >= group[i - 1]!.lastMs);
+  const period = `from ${timeText(atMs, atMs)} ${until}`;
+  return sentenceOf(group, `restarted${isRolling ? " one after the other" : ""}, ${period}`, false);
+}
+
+function sentenceOf(group: readonly Restart[], what: string, isTrouble: boolean): Sentence {
+  const text = `${agentsText(group.map(({ name }) => name))} ${what}.`;
+  return { atMs: group[0]!.atMs, text, isTrouble, incidents: group.flatMap(({ incidents }) => incidents) };
+}

@@ -1,0 +1,300 @@
+/**
+ * Stores the round-trip times and the problems that this node has noticed. `serf status` and `serf doctor` show them.
+ *
+ * The times in a member's record are whole milliseconds of the monotonic clock. This saves memory: V8 stores small
+ * whole numbers without an extra object.
+ */
+import { type Address, ipText } from "../base/address.ts";
+import type { MemberObserver, MemberStatusName, RefusalReason } from "../base/member_observer.ts";
+import { setNewest } from "../base/newest_entries.ts";
+import type { Clock } from "../base/ports.ts";
+import { wallMsAt } from "../base/wall_time.ts";
+import { median } from "../base/median.ts";
+import { PingLog } from "./ping_log.ts";
+import type {
+  Accuser,
+  MemberReport,
+  NameConflict,
+  PingReport,
+  Refusal,
+  UndecryptableSender,
+} from "./report.ts";
+import { Traffic } from "./traffic.ts";
+
+const ACCUSERS_MAX = 4;
+const SENDERS_MAX = 16;
+const CONFLICTS_MAX = 16;
+const RETURNS_MAX = 16;
+/** This many members are enough for a median. Reading all members of a large cluster would delay the agent's acks. */
+const TYPICAL_MEMBERS_MAX = 32;
+/** The value of a time field if its event has never happened. */
+const NEVER = -1;
+
+/** The fields of a {@linkcode MemberReport} that come from the history. */
+export type MemberPast = Omit<MemberReport, "name" | "address" | "status" | "tags" | "protocol">;
+
+class MemberRecord {
+  status: MemberStatusName = "none";
+  statusMs = NEVER;
+  heardMs = NEVER;
+  /** Round-trip times are in microseconds, so that they can be stored as whole numbers. */
+  roundTripUs = NEVER;
+  roundTripMaxUs = NEVER;
+  /** The version of the member's agent. Undefined before this node asks for it; "" if the member does not send it. */
+  version: string | undefined = undefined;
+  /** Undefined before the first problem. */
+  problems: Problems | undefined = undefined;
+}
+
+class Problems {
+  seenFrom = "";
+  failures = 0;
+  returns = 0;
+  /** The newest first. At most RETURNS_MAX entries. */
+  returnsMs: readonly number[] = [];
+  refutations = 0;
+  udpFailedMs = NEVER;
+  tcpFailedMs = NEVER;
+  tcpError = "";
+  /**
+   * The members that suspected this member, the newest first. Here, `atMs` is a time of the monotonic clock. At most
+   * ACCUSERS_MAX entries.
+   */
+  accusers: readonly Accuser[] = [];
+}
+
+const NO_RECORD = new MemberRecord();
+const NO_PROBLEMS = new Problems();
+
+export class MemberHistory implements MemberObserver {
+  /** Who has sent how many user events, and how many queries. */
+  readonly events: Traffic;
+  readonly queries: Traffic;
+  readonly #clock: Clock;
+  // At most one entry for each member in the member list.
+  readonly #records = new Map<string, MemberRecord>();
+  /**
+   * The last SENDERS_MAX senders of packets that no key decrypts, by host. The sender of the newest packet is the last
+   * entry. Here and in the next field, `atMs` is a time of the monotonic clock.
+   */
+  readonly #undecryptable = new Map<string, UndecryptableSender>();
+  /** Names that two hosts use, the newest last. At most CONFLICTS_MAX entries; the oldest is removed first. */
+  readonly #conflicts = new Map<string, NameConflict>();
+  /** The newest last. At most SENDERS_MAX entries. `atMs` is a time of the monotonic clock. */
+  readonly #refusals = new Map<string, Refusal>();
+  readonly #pings = new PingLog();
+  readonly #onConflict: (conflict: NameConflict) => void;
+
+  /** @param onConflict called for each report that two hosts use one name. */
+  constructor(clock: Clock, onConflict: (conflict: NameConflict) => void = () => {}) {
+    this.events = new Traffic(clock, "events");
+    this.queries = new Traffic(clock, "queries");
+    this.#clock = clock;
+    this.#onConflict = onConflict;
+  }
+
+  onStatus(member: string, status: MemberStatusName): void {
+    const record = this.#records.get(member) ?? new MemberRecord();
+    this.#records.set(member, record);
+    if (status === "alive") record.version = undefined;
+    if (status === "failed" || status === "left") this.#pings.forget(member);
+    if (status === "failed") problemsOf(record).failures++;
+    else if (status === "alive" && record.status === "failed") {
+      const problems = problemsOf(record);
+      problems.returns++;
+      problems.returnsMs = [this.#nowMs(), ...problems.returnsMs].slice(0, RETURNS_MAX);
+    }
+    record.status = status;
+    record.statusMs = this.#nowMs();
+  }
+
+  onErased(member: string): void {
+    this.#records.delete(member);
+  }
+
+  onPing(member: string, from: Address, isAdvertised: boolean): void {
+    // This ping was readable, so the earlier problem with its sender's key, label or network is probably solved.
+    this.#undecryptable.delete(from.host);
+    for (const [id, { host, member }] of this.#refusals) {
+      if (member === "" && host === from.host) this.#refusals.delete(id);
+    }
+    const record = this.#records.get(member);
+    if (record === undefined) return;
+    record.heardMs = this.#nowMs();
+    if (!isAdvertised) problemsOf(record).seenFrom = from.toString();
+    else if (record.problems?.seenFrom) {
+      record.problems.seenFrom = "";
+      // Its address was corrected. With the wrong one, it has failed and returned without a restart.
+      record.problems.returnsMs = [];
+    }
+  }
+
+  onRoundTrip(member: string, roundTripMs: number): void {
+    const record = this.#records.get(member);
+    if (record === undefined) return;
+    this.#pings.add({ to: member, atMs: this.#nowMs(), isLost: false });
+    record.roundTripUs = Math.round(roundTripMs * 1_000);
+    record.roundTripMaxUs = Math.max(record.roundTripMaxUs, record.roundTripUs);
+  }
+
+  onPingLost(member: string): void {
+    if (this.#records.has(member)) this.#pings.add({ to: member, atMs: this.#nowMs(), isLost: true });
+  }
+
+  onUdpFailure(member: string): void {
+    const record = this.#records.get(member);
+    if (record !== undefined) problemsOf(record).udpFailedMs = this.#nowMs();
+  }
+
+  onTcpFailure(member: string, error: string): void {
+    const record = this.#records.get(member);
+    if (record === undefined) return;
+    const problems = problemsOf(record);
+    problems.tcpFailedMs = this.#nowMs();
+    problems.tcpError = error;
+  }
+
+  onSuspicion(member: string, accuser: string): void {
+    const record = this.#records.get(member);
+    if (record === undefined) return;
+    const problems = problemsOf(record);
+    const earlier = problems.accusers.filter(({ name }) => name !== accuser).slice(0, ACCUSERS_MAX - 1);
+    problems.accusers = [{ name: accuser, atMs: this.#nowMs() }, ...earlier];
+  }
+
+  onRefutation(member: string): void {
+    const record = this.#records.get(member);
+    if (record !== undefined) problemsOf(record).refutations++;
+  }
+
+  onUndecryptable(from: Address, isUnencrypted: boolean): void {
+    const known = this.#undecryptable.get(from.host);
+    const sender: UndecryptableSender = {
+      address: from.toString(),
+      // Once this field is true, it stays true: later packets of the sender can look encrypted, although they are not.
+      isUnencrypted: isUnencrypted || known?.isUnencrypted === true,
+      packets: 1 + (known?.packets ?? 0),
+      atMs: this.#nowMs(),
+    };
+    setNewest(this.#undecryptable, from.host, sender, SENDERS_MAX);
+  }
+
+  onRefusal(reason: RefusalReason, ip: Uint8Array, member: string): void {
+    const host = ipText(ip);
+    const id = `${reason} ${host} ${member}`;
+    const count = 1 + (this.#refusals.get(id)?.count ?? 0);
+    setNewest(this.#refusals, id, { reason, host, member, count, atMs: this.#nowMs() }, SENDERS_MAX);
+  }
+
+  onNameConflict(name: string, known: Address, other: Address): void {
+    const conflict: NameConflict = {
+      name,
+      addresses: [known.toString(), other.toString()],
+      atMs: this.#nowMs(),
+    };
+    setNewest(this.#conflicts, name, conflict, CONFLICTS_MAX);
+    this.#onConflict(conflict);
+  }
+
+  /** The alive members that were not yet asked for the version of their agent. */
+  *unasked(): Iterable<string> {
+    for (const [name, { status, version }] of this.#records) {
+      if (status === "alive" && version === undefined) yield name;
+    }
+  }
+
+  /**
+   * Stores the version of a member's agent.
+   * @param version "" if the agent did not send its version. In this case, a version that is already known is kept.
+   */
+  setVersion(member: string, version: string): void {
+    const record = this.#records.get(member);
+    if (record !== undefined) record.version = version || (record.version ?? "");
+  }
+
+  /**
+   * Marks a member as not asked, because its agent could not answer. {@linkcode unasked} then returns this member after
+   * all others. Has no effect if the version is already known.
+   */
+  askLater(member: string): void {
+    const record = this.#records.get(member);
+    if (record?.version !== "") return;
+    record.version = undefined;
+    this.#records.delete(member);
+    this.#records.set(member, record);
+  }
+
+  /** Returns the history of a member; default values for an unknown member. */
+  of(member: string): MemberPast {
+    const record = this.#records.get(member) ?? NO_RECORD;
+    const { seenFrom, failures, returns, returnsMs, refutations, accusers, tcpError, ...problems } =
+      record.problems ?? NO_PROBLEMS;
+    return {
+      seenFrom,
+      statusAtMs: this.#wallMsAt(record.statusMs),
+      version: record.version ?? "",
+      failures,
+      returns,
+      ...(returnsMs.length > 0 && { returnedAtMs: returnsMs.map((atMs) => this.#wallMsAt(atMs)) }),
+      refutations,
+      accusers: accusers.map(({ name, atMs }) => ({ name, atMs: this.#wallMsAt(atMs) })),
+      ...(record.roundTripUs !== NEVER && {
+        roundTripMs: record.roundTripUs / 1_000,
+        roundTripMaxMs: record.roundTripMaxUs / 1_000,
+      }),
+      heardAtMs: this.#wallMsAt(record.heardMs),
+      udpFailedAtMs: this.#wallMsAt(problems.udpFailedMs),
+      tcpFailedAtMs: this.#wallMsAt(problems.tcpFailedMs),
+      tcpError,
+    };
+  }
+
+  /** The median of the last round-trip times to some alive members, in milliseconds; 0 if none is known. */
+  get typicalRoundTripMs(): number {
+    const knownUs: number[] = [];
+    for (const { status, roundTripUs } of this.#records.values()) {
+      if (status === "alive" && roundTripUs !== NEVER) knownUs.push(roundTripUs);
+      if (knownUs.length === TYPICAL_MEMBERS_MAX) break;
+    }
+    return median(knownUs) / 1_000;
+  }
+
+  /** Senders of packets that no key decrypts, the newest first. */
+  get undecryptable(): UndecryptableSender[] {
+    return this.#newestFirst(this.#undecryptable);
+  }
+
+  /** The newest first. */
+  get refusals(): Refusal[] {
+    return this.#newestFirst(this.#refusals);
+  }
+
+  /** Names that two hosts use, the newest first. */
+  get nameConflicts(): NameConflict[] {
+    return this.#newestFirst(this.#conflicts);
+  }
+
+  /** The pings of the last minutes, by member. */
+  get pings(): PingReport[] {
+    return this.#pings.reports(this.#nowMs());
+  }
+
+  #newestFirst<T extends { readonly atMs: number }>(entries: ReadonlyMap<string, T>): T[] {
+    return Array.from(entries.values(), (entry) => ({ ...entry, atMs: this.#wallMsAt(entry.atMs) }))
+      .reverse();
+  }
+
+  #nowMs(): number {
+    return Math.round(this.#clock.nowMs());
+  }
+
+  /** Converts a monotonic time to milliseconds since the Unix epoch. {@linkcode NEVER} becomes 0. */
+  #wallMsAt(ms: number): number {
+    return ms === NEVER ? 0 : wallMsAt(this.#clock, ms);
+  }
+}
+
+function problemsOf(record: MemberRecord): Problems {
+  record.problems ??= new Problems();
+  return record.problems;
+}

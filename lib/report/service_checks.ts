@@ -1,0 +1,124 @@
+/** The state of an agent's checks of its services, as a part of its report. See checks.md. */
+import { PROCESS_STATES } from "../base/process_line.ts";
+import { described, FLAG, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { COPY_STATES } from "../base/service_copy.ts";
+import { durationText } from "../base/human_text.ts";
+import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
+
+/** What the command `explain` of a check has printed. */
+export const EXPLANATION = objectOf({
+  atMs: described(NUMBER, "When the command has ended, in milliseconds since the Unix epoch."),
+  lines: described(OUTPUT_LINES, "The last 20 lines of its output."),
+  process: described(oneOf(...PROCESS_STATES), "The state of an application's process. Otherwise missing."),
+}, ["process"]);
+export type Explanation = Of<typeof EXPLANATION>;
+
+export const SERVICE_CHECK = objectOf({
+  name: TEXT,
+  kind: oneOf("http", "tcp", "command"),
+  tags: described(mapOf(TEXT), "The tags that exist only while it passes."),
+  status: described(oneOf("passing", "failing", "unknown"), "It is 'unknown' before the first result."),
+  sinceMs: described(NUMBER, "When the status last changed, in milliseconds since the Unix epoch."),
+  /** Without the path of the URL and the arguments of the command, which can contain secrets. */
+  reason: described(FAILURE, "Why its last failed run has failed; '' unless the status is 'failing'."),
+  delayMs: described(NUMBER, "If it flaps: how long it must pass before its tags return. Otherwise 0."),
+  runs: NUMBER,
+  failures: described(NUMBER, "How many runs have failed."),
+  isExcused: described(
+    FLAG,
+    "True if it may fail: it has 'may_fail', its tags are drained, or its process starts. Otherwise missing.",
+  ),
+  falls: described(
+    NUMBER,
+    "If it flaps: how often it has begun to fail within ten minutes. Otherwise missing.",
+  ),
+  hasNotPassed: described(
+    FLAG,
+    "True if no run has passed since the agent has read this check. Otherwise missing.",
+  ),
+  isStarting: described(FLAG, "True if it fails because its process is starting. Otherwise missing."),
+  explanation: described(EXPLANATION, "The output of its command 'explain'. Only while it fails or flaps."),
+}, ["isExcused", "hasNotPassed", "isStarting", "falls", "explanation"]);
+
+/** A copy that accepts the connections of its check, but not those of its clients. */
+export const CLOSED_COPY = objectOf({
+  service: TEXT,
+  address: described(TEXT, "The address of the member, with the port of the copy."),
+});
+export type ClosedCopy = Of<typeof CLOSED_COPY>;
+
+/** A check no longer counts as flapping when it has passed for this time. */
+export const STEADY_MS = 300_000;
+
+/** The drain of a service such as `web`, or of a copy such as `web=5001`. */
+export const DRAIN = objectOf({ target: TEXT, sinceMs: NUMBER });
+
+export const AT_WORK = described(
+  FLAG,
+  "True if it does not pass because a roll-out or a catch-up is at work on it. Otherwise missing.",
+);
+
+export const SERVICE_COPY = objectOf({
+  service: TEXT,
+  value: TEXT,
+  state: oneOf(...COPY_STATES),
+  weight: NUMBER,
+  isAtWork: AT_WORK,
+}, ["isAtWork"]);
+
+export type ServiceCheck = Of<typeof SERVICE_CHECK>;
+export type CheckStatus = ServiceCheck["status"];
+
+/** The kinds of entries that checks and drains have in the history. */
+export const CHECK_CHANGES = [
+  "check-failed",
+  "check-passed",
+  "service-removed",
+  "service-vanished",
+  "drained",
+  "undrained",
+] as const;
+export type CheckChange = typeof CHECK_CHANGES[number];
+
+/** True if the check passes at this moment, but has failed again and again. */
+export function isFlapping({ status, falls = 0, isExcused }: ServiceCheck): boolean {
+  return status === "passing" && falls > 0 && !isExcused;
+}
+
+/** True if the check has failed, and has passed since for less than {@linkcode STEADY_MS}. */
+export function hasJustPassed({ status, failures, sinceMs }: ServiceCheck, nowMs: number): boolean {
+  return status === "passing" && failures > 0 && nowMs - sinceMs < STEADY_MS;
+}
+
+/** @param delayMs that of a check that flaps. */
+export function flapText(delayMs: number): string {
+  return `It flaps, so it must pass for ${durationText(delayMs)} before its tags return`;
+}
+
+export const HOLD_TEXT =
+  "A roll-out or a catch-up has drained services here. They return when its handlers have ended";
+
+interface Drained {
+  readonly name: string;
+  readonly writtenAtMs: number;
+  readonly drainedAtMs?: number | undefined;
+  readonly drains?: readonly Of<typeof DRAIN>[] | undefined;
+}
+
+/** One note for each drain of an agent. */
+export function drainTexts({ name, writtenAtMs, drainedAtMs, drains = [] }: Drained): string[] {
+  const since = (sinceMs: number) =>
+    `has been drained for ${durationText(Math.max(0, writtenAtMs - sinceMs))}`;
+  const whole = (sinceMs: number) =>
+    `${name} ${
+      since(sinceMs)
+    }, so it lacks the tags of its checks. 'serf drain -off' on that host gives them back.`;
+  return [
+    ...drainedAtMs === undefined ? [] : [whole(drainedAtMs)],
+    ...drains.map(({ target, sinceMs }) =>
+      `The service ${target} on ${name} ${
+        since(sinceMs)
+      }. 'serf drain -off ${target}' on that host ends that.`
+    ),
+  ];
+}

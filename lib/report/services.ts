@@ -1,0 +1,150 @@
+/** The services of a cluster and their state, from what gossip has brought to one agent. See checks.md. */
+import { compareBytewise } from "../base/go_text.ts";
+import { groupBy } from "../base/group_by.ts";
+import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
+import { COPY_STATES, DEFAULT_WEIGHT, portsOf, type ServiceCopy } from "../base/service_copy.ts";
+import type { AgentReport, MemberReport } from "./report.ts";
+import { AT_WORK } from "./service_checks.ts";
+import { hostOf } from "../base/human_text.ts";
+import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
+
+const COPY = objectOf({
+  member: TEXT,
+  address: described(TEXT, "The IP address of the member."),
+  value: described(TEXT, "The value of the tag for this copy."),
+  port: described(NUMBER, "Missing if the value is no port."),
+  state: described(oneOf(...COPY_STATES, "down"), "It is 'down' if the member has failed."),
+  weight: NUMBER,
+  isAtWork: AT_WORK,
+  reason: described(FAILURE, "Why it fails. Only if one service was asked for, and the member has answered."),
+  explanation: described(
+    OUTPUT_LINES,
+    "What the command 'explain' of its check has printed. Only with 'reason'.",
+  ),
+}, ["port", "isAtWork", "reason", "explanation"]);
+
+const SERVICE = objectOf({ name: TEXT, passing: NUMBER, total: NUMBER, copies: listOf(COPY) });
+
+const ABSENT_MEMBER = objectOf({
+  member: TEXT,
+  services: listOf(TEXT),
+  isRestarting: described(FLAG, "True if a roll-out waits for its return. False if it has left."),
+});
+
+export const SERVICES = objectOf({
+  services: listOf(SERVICE),
+  unreported: described(listOf(TEXT), "The live members of which only the passing copies are known."),
+  absent: described(
+    listOf(ABSENT_MEMBER),
+    "The members with services that restart, or have left in the last ten minutes. Missing for none.",
+  ),
+  failedRuns: described(
+    listOf(objectOf({ name: TEXT, members: listOf(TEXT) })),
+    "The retained names whose last run has failed on live members; '' if unknown. Missing for none.",
+  ),
+}, ["absent", "failedRuns"]);
+
+export type ListedCopy = Of<typeof COPY>;
+export type Service = Of<typeof SERVICE>;
+export type Services = Of<typeof SERVICES>;
+export type AbsentMember = Of<typeof ABSENT_MEMBER>;
+export type FailedRuns = NonNullable<Services["failedRuns"]>[number];
+type ServiceMember = Pick<MemberReport, "name" | "address" | "status" | "tags" | "copies">;
+
+type Gossip = Pick<AgentReport, "members" | "writtenAtMs" | "restarting">;
+
+/** A leave is shown for this time. There is no desired number of copies, so nothing is missing after it. */
+const LEAVE_MS = 600_000;
+
+/** Like {@linkcode servicesOf}, with the absent members and the failed runs. It is the input of `stateOf`. */
+export function clusterServices(gossip: Gossip, only = ""): Services {
+  const found = servicesOf(gossip.members, only);
+  const absent = absentMembers(gossip, only);
+  const failedRuns = failedRunsOf(gossip.members);
+  return { ...found, ...absent.length > 0 && { absent }, ...failedRuns.length > 0 && { failedRuns } };
+}
+
+/**
+ * A member that has the tag of a service without a check is in DNS, so it counts as passing. One that left does not count.
+ * @param only the name of a service. With it, the tag counts even if no member has a check for it.
+ */
+export function servicesOf(all: readonly ServiceMember[], only = ""): Services {
+  const members = all.filter(isCounted)
+    .sort((a, b) => compareBytewise(a.name, b.name));
+  const names = only === "" ? members.flatMap(checkedOn) : [only];
+  const byName = new Map(names.sort(compareBytewise).map((name) => [name, [] as ListedCopy[]]));
+  for (const member of members) {
+    for (const copy of copiesOn(member)) byName.get(copy.service)?.push(listed(member, copy));
+  }
+  const services = Array.from(byName, ([name, copies]) => {
+    return {
+      name,
+      passing: copies.filter(({ state }) => state === "passing").length,
+      total: copies.length,
+      copies,
+    };
+  });
+  const unreported = members.filter(({ status, copies }) => status === "alive" && copies === undefined);
+  return {
+    services: services.filter(({ total }) => total > 0),
+    unreported: unreported.map(({ name }) => name),
+  };
+}
+
+function absentMembers({ members, writtenAtMs, restarting = [] }: Gossip, only: string): AbsentMember[] {
+  const expected = new Set(restarting.map(({ member }) => member));
+  const gone = members.filter(({ name, status, statusAtMs }) => {
+    const hasLeft = status === "leaving" || status === "left" && writtenAtMs - statusAtMs <= LEAVE_MS;
+    return hasLeft || status !== "alive" && expected.has(name);
+  });
+  if (gone.length === 0) return [];
+  const names = new Set(only === "" ? [...members.filter(isCounted), ...gone].flatMap(checkedOn) : [only]);
+  return gone.sort((a, b) => compareBytewise(a.name, b.name)).flatMap((member) => {
+    const services = [...new Set(copiesOn(member).map(({ service }) => service))].filter((name) =>
+      names.has(name)
+    );
+    return services.length === 0
+      ? []
+      : { member: member.name, services, isRestarting: expected.has(member.name) };
+  });
+}
+
+function failedRunsOf(members: readonly MemberReport[]): FailedRuns[] {
+  const runs = members.filter(({ status }) => status === "alive")
+    .flatMap(({ name: member, failedRuns = [] }) => failedRuns.map((name) => ({ name, member })));
+  return Array.from(groupBy(runs, ({ name }) => name), ([name, same]) => {
+    return { name, members: same.map(({ member }) => member).sort(compareBytewise) };
+  }).sort((a, b) => compareBytewise(a.name, b.name));
+}
+
+function isCounted({ status }: ServiceMember): boolean {
+  return status === "alive" || status === "failed";
+}
+
+function checkedOn({ copies = [] }: ServiceMember): string[] {
+  return copies.map(({ service }) => service);
+}
+
+function copiesOn({ tags, copies = [] }: ServiceMember): ServiceCopy[] {
+  const checked = new Set(copies.map(({ service }) => service));
+  const plain = Object.entries(tags).filter(([key]) => !checked.has(key)).flatMap(([service, text]) => {
+    const ports = portsOf(text);
+    const values = ports.length > 1 ? ports.map(String) : [text];
+    return values.map((value) => ({ service, value, state: "passing", weight: DEFAULT_WEIGHT } as const));
+  });
+  return [...copies, ...plain];
+}
+
+function listed({ name, address, status }: ServiceMember, copy: ServiceCopy): ListedCopy {
+  const { value, state, weight, isAtWork } = copy;
+  const [port] = portsOf(value);
+  return {
+    member: name,
+    address: hostOf(address),
+    value,
+    ...port !== undefined && { port },
+    state: status === "failed" ? "down" : state,
+    weight,
+    ...isAtWork && status === "alive" && { isAtWork },
+  };
+}
