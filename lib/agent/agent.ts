@@ -39,7 +39,7 @@ import { Inquiries } from "./diagnosis/inquiries.ts";
 import { countTraffic, type Reporter } from "./diagnosis/reporter.ts";
 import { Deployments } from "../deploy/deployments.ts";
 import { finished } from "../support/timing.ts";
-import type { HostServices } from "../services/host_services.ts";
+import type { HostServices } from "../checks/host_services.ts";
 
 /**
  * The states of an agent, and the methods that change them:

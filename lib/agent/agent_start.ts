@@ -23,8 +23,8 @@ import { type LaunchedSerf, launchSerf, type SerfLaunch } from "./serf_launch.ts
 import { readTagsFile } from "./tags_file.ts";
 import { ExtraFile } from "../support/extra_file.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
-import type { FileSupport } from "../deploy/files/open_store.ts";
-import { SharedPort } from "../files/shared_port.ts";
+import type { FileSupport } from "../deploy/file_sets/open_store.ts";
+import { SharedPort } from "../transfer/shared_port.ts";
 
 /** Receives notifications from Serf. */
 export interface SerfListener extends Pick<SerfPorts, "observer" | "onReportRequest" | "onSelfShutdown"> {

@@ -1,5 +1,5 @@
 /** Metrics about the files that travel with roll-outs. */
-import type { FileSets } from "../files/file_sets.ts";
+import type { FileSets } from "../transfer/file_sets.ts";
 import type { Metrics } from "./metric_text.ts";
 
 /** @param sets undefined for an agent that has had no files, which has none of these metrics. */

@@ -1,5 +1,5 @@
 /** Handles the RPC commands for roll-outs and retained values. */
-import type { CommandUpload } from "../deploy/files/command_upload.ts";
+import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
 import { versionOf } from "../deploy/model/payload_version.ts";
 import type { RolloutPlan } from "../deploy/model/progress.ts";

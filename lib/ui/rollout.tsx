@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { FailedRun } from "../deploy/model/inventory.ts";
 import type { HostResult, RolloutView, RunningHost } from "../deploy/model/progress.ts";
 import { requesterText, versionText } from "../deploy/model/run_text.ts";
-import { filesText } from "../files/file_set.ts";
+import { filesText } from "../transfer/file_set.ts";
 import { rollbackCommand } from "../report/deployments.ts";
 import { countText, numberText, shortDuration } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";

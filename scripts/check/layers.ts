@@ -15,7 +15,7 @@ import { ROOT } from "../../tests/lab/root.ts";
 const ENGINE = ["base", "wire", "report", "coordinate", "memberlist", "serf"];
 const CORE = [...ENGINE, "sim", "doctor", "history"];
 /** The agent, and the layers of its parts. */
-const AGENT = ["support", "services", "handlers", "files", "deploy", "doctor", "history", "agent"];
+const AGENT = ["support", "checks", "handlers", "transfer", "deploy", "doctor", "history", "agent"];
 
 /** The layers that each layer may import, besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -32,10 +32,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   platform: ["base"],
   access: ["base"],
   support: ENGINE,
-  services: [...ENGINE, "support"],
+  checks: [...ENGINE, "support"],
   handlers: [...ENGINE, "support"],
-  files: [...ENGINE, "support"],
-  deploy: [...ENGINE, "support", "services", "handlers", "files"],
+  transfer: [...ENGINE, "support"],
+  deploy: [...ENGINE, "support", "checks", "handlers", "transfer"],
   agent: [...ENGINE, "access", ...AGENT],
   rpc: [...ENGINE, "access", ...AGENT],
   http: ["base", "wire", "report", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],
@@ -44,7 +44,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
   app: ["base", "access", "support"],
   cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon", "app"],
-  ui: ["base", "report", "doctor", "history", "files", "deploy", "http"],
+  ui: ["base", "report", "doctor", "history", "transfer", "deploy", "http"],
 };
 
 /** The folders of the project. Each may import those before it, but none after it. */
@@ -60,7 +60,7 @@ const ORDER_IN_LAYER: Readonly<Record<string, readonly string[]>> = {
     "formulas.ts", "counters.ts", "state", "options.ts", "messages", "delegate.ts", "engine.ts", "network", "ping",
     "membership", "gossip", "detector", "push_pull", "repair", "diagnosis", "inbound", "memberlist.ts",
   ],
-  deploy: ["model", "peers", "retained", "records", "leases", "files", "host", "rollback", "leader", "status", "deployments.ts"],
+  deploy: ["model", "peers", "retained", "records", "leases", "file_sets", "host", "rollback", "leader", "status", "deployments.ts"],
 };
 
 /** The only file of `lib/platform` that the layers above the core may import. */

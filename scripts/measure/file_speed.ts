@@ -1,10 +1,10 @@
 /**
  * Measures the transfer of files for docs/performance.md. The part `hosts` runs dist/serf in network namespaces beside scp,
- * and needs root. `--against PATH` compares it with another executable. The part `simulated` runs lib/files on up to 1 000 simulated hosts.
+ * and needs root. `--against PATH` compares it with another executable. The part `simulated` runs lib/transfer on up to 1 000 simulated hosts.
  */
 import { resolve } from "node:path";
 import { existing } from "../../tests/lab/binaries.ts";
-import { spread } from "../../tests/lab/files/swarm.ts";
+import { spread } from "../../tests/lab/transfer/swarm.ts";
 import { parseNames, parseOptions } from "../../tests/lab/arguments.ts";
 import { measureHosts } from "./file_speed/hosts.ts";
 import { ROOT } from "../../tests/lab/root.ts";

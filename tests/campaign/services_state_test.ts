@@ -12,7 +12,7 @@ import { retain, scenario, webHosts } from "./rollouts/fleets.ts";
 // The first `import()` of a module takes real time, and time is virtual here.
 await import("../../lib/agent/diagnosis/agent_diagnosis.ts");
 await import("../../lib/deploy/status/survey.ts");
-await import("../../lib/services/closed_copies.ts");
+await import("../../lib/checks/closed_copies.ts");
 
 /** h0 has no service. The others run `web`. */
 async function startFleet(handler: object = HANDLER, started = 4): Promise<[Fleet, ...FleetHost[]]> {

@@ -3,7 +3,7 @@
  * docs/configuration.md are derived from it. This file imports no other part of the agent, because `serf agent -h`
  * needs only the table.
  */
-import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../files/file_set.ts";
+import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../transfer/file_set.ts";
 import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
 import { ACCESS } from "./access_options.ts";

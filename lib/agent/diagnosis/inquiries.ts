@@ -17,7 +17,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { ListPacer } from "../../support/list_pacer.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
-import type { HostServices } from "../../services/host_services.ts";
+import type { HostServices } from "../../checks/host_services.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { AgentHistory } from "../history/agent_history.ts";
 import type { Losses } from "../losses.ts";
@@ -164,7 +164,7 @@ export class Inquiries {
   async #findClosedCopies(): Promise<ClosedCopy[]> {
     const checks = this.#agent.hostServices.checks;
     if (checks === undefined) return [];
-    const { findClosedCopies } = await import("../../services/closed_copies.ts");
+    const { findClosedCopies } = await import("../../checks/closed_copies.ts");
     return await findClosedCopies(checks, this.#agent.serf.memberlist.local.address, this.#platform);
   }
 

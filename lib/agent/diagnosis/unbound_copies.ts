@@ -5,8 +5,8 @@ import { portsOf, type ServiceCopy } from "../../base/service_copy.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
 import type { UnboundCopy } from "../../report/setup_report.ts";
 import type { Platform } from "../../platform/platform.ts";
-import type { CheckSpec } from "../../services/check_spec.ts";
-import { endpointOf } from "../../services/probes.ts";
+import type { CheckSpec } from "../../checks/check_spec.ts";
+import { endpointOf } from "../../checks/probes.ts";
 
 /** @param advertised behind address translation, the published ports belong to another host. */
 export async function findUnboundCopies(

@@ -1,4 +1,4 @@
-import { allTagsOf } from "../../services/copies.ts";
+import { allTagsOf } from "../../checks/copies.ts";
 import { readChecks } from "../../agent/agent_tags.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { ConfigError, toConfigError } from "../../support/config_error.ts";

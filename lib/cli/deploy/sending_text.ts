@@ -1,6 +1,6 @@
 /** Formats the transfer of the files of a roll-out. */
 import type { TransferView } from "../../deploy/model/transfer_view.ts";
-import { filesText } from "../../files/file_set.ts";
+import { filesText } from "../../transfer/file_set.ts";
 
 const BAR_CELLS = 10;
 const FULL_CELL = "\u2588";

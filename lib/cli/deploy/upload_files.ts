@@ -1,5 +1,5 @@
 /** Reads the files of `-file`, and sends them to the agent that will lead the roll-out. */
-import { faultOfFiles, PIECE_BYTES, sizeText } from "../../files/file_set.ts";
+import { faultOfFiles, PIECE_BYTES, sizeText } from "../../transfer/file_set.ts";
 import type { FileInput } from "../../platform/platform.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, orFail } from "../command.ts";

@@ -5,7 +5,7 @@ import type { MemberReport } from "../../report/report.ts";
 import { unreachableCopyText } from "../../doctor/rules/services.ts";
 import { type ListedCopy, servicesOf } from "../../report/services.ts";
 import type { Platform } from "../../platform/platform.ts";
-import { connectionFault } from "../../services/probes.ts";
+import { connectionFault } from "../../checks/probes.ts";
 import { CommandFailure } from "../command.ts";
 
 /** Linux sends the first packet of a connection three times within this time. */

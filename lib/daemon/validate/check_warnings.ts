@@ -1,6 +1,6 @@
 /** Warns of checks that are valid, but probably do not do what their author expects. */
-import { type CheckSpec, parseChecks } from "../../services/check_spec.ts";
-import { statesFitInMeta } from "../../services/copies.ts";
+import { type CheckSpec, parseChecks } from "../../checks/check_spec.ts";
+import { statesFitInMeta } from "../../checks/copies.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { readTagsFile } from "../../agent/tags_file.ts";
 import { attempt } from "../../base/attempt.ts";

@@ -4,9 +4,9 @@
  */
 import { portsOf } from "../../base/service_copy.ts";
 import type { ServiceCheck } from "../../report/service_checks.ts";
-import type { CheckSpec } from "../../services/check_spec.ts";
-import type { HostServices } from "../../services/host_services.ts";
-import { covers } from "../../services/targets.ts";
+import type { CheckSpec } from "../../checks/check_spec.ts";
+import type { HostServices } from "../../checks/host_services.ts";
+import { covers } from "../../checks/targets.ts";
 
 /**
  * The services that have a counting check among these targets. Here, a target is a service, one of its copies, or all.

@@ -1,6 +1,6 @@
 /** Gets the output of `explain` for runs whose checks fail. */
 import type { Clock } from "../../base/ports.ts";
-import type { HostServices } from "../../services/host_services.ts";
+import type { HostServices } from "../../checks/host_services.ts";
 import { sleep } from "../../support/timing.ts";
 import { countedChecks } from "./counted_checks.ts";
 import type { Run } from "./run.ts";

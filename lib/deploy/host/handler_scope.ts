@@ -1,6 +1,6 @@
 /** Reads from the settings of handlers what they deploy, drain and check. */
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
-import { ALL } from "../../services/targets.ts";
+import { ALL } from "../../checks/targets.ts";
 
 /**
  * True if this handler makes an event with this name a deployment. A handler for all events does not, unless it has

@@ -6,8 +6,8 @@
 import type { Clock, Logger } from "../../base/ports.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { UserEvent } from "../../serf/events.ts";
-import type { HostServices } from "../../services/host_services.ts";
-import type { LocalSetManager } from "../files/local_set_manager.ts";
+import type { HostServices } from "../../checks/host_services.ts";
+import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import type { BootPlatform } from "./boot.ts";

@@ -1,7 +1,7 @@
 /** What this host tells a leader about its releases, and whether a deployment is a release here. It changes nothing. */
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { LocalSetManager } from "../files/local_set_manager.ts";
+import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import { versionIn } from "../model/entry.ts";
 import {
   belongsTo,

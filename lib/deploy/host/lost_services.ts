@@ -3,8 +3,8 @@
  * not serving. The failed run records it, so that the next run must bring it back too.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
-import type { HostServices } from "../../services/host_services.ts";
-import { ALL } from "../../services/targets.ts";
+import type { HostServices } from "../../checks/host_services.ts";
+import { ALL } from "../../checks/targets.ts";
 import { lostServiceText } from "../model/failure.ts";
 import { begunRuns } from "../records/record.ts";
 import { countedServices } from "./counted_checks.ts";

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Admission, HandlerFiles, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { HandlerCopyProvider } from "../files/handler_copy_provider.ts";
+import { HandlerCopyProvider } from "../file_sets/handler_copy_provider.ts";
 import { AGENT_ENDED, type Failure, failureOf } from "../model/failure.ts";
 import { PHASES, type Result, type RunPhase } from "../model/phases.ts";
 import type { RunRequest } from "../model/run_request.ts";

@@ -5,7 +5,7 @@
 import { serviceInNotice } from "../../base/restart_notice.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { RunWatcher } from "../../handlers/script_queue.ts";
-import type { CheckResult } from "../../services/service_checks.ts";
+import type { CheckResult } from "../../checks/service_checks.ts";
 import { checkedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import type { Run } from "./run.ts";

@@ -2,7 +2,7 @@
 import type { Of } from "../../base/schema.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
-import { EMPTY_SET } from "../files/empty_set.ts";
+import { EMPTY_SET } from "../file_sets/empty_set.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";
 import { decodeLease, decodeLeaseId } from "../leases/lease.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";

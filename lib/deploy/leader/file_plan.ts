@@ -1,8 +1,8 @@
 /** What files add to the plan of a roll-out. */
 import { listNames } from "../../base/human_text.ts";
-import { CHANGES } from "../files/calls.ts";
-import { newestSet } from "../files/set_policy.ts";
-import type { SetSearch } from "../files/set_search.ts";
+import { CHANGES } from "../file_sets/calls.ts";
+import { newestSet } from "../file_sets/set_policy.ts";
+import type { SetSearch } from "../file_sets/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
 import { isRollback, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";

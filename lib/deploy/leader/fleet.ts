@@ -2,7 +2,7 @@
 import { type ServiceCopy, tagsOf } from "../../base/service_copy.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
-import type { Tags } from "../../services/check_spec.ts";
+import type { Tags } from "../../checks/check_spec.ts";
 import { encodeLease, type Lease } from "../leases/lease.ts";
 import type { LeaseChannel } from "../leases/rollout_lease.ts";
 import { isAtWork } from "../model/phases.ts";

@@ -2,7 +2,7 @@
 import { attempt } from "../../base/attempt.ts";
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { Base, CommandUpload } from "../files/command_upload.ts";
+import type { Base, CommandUpload } from "../file_sets/command_upload.ts";
 import { versionIn } from "../model/entry.ts";
 import { goodVersionOf } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";

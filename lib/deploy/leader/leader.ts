@@ -7,7 +7,7 @@
  */
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { listNames } from "../../base/human_text.ts";
-import type { CommandUpload } from "../files/command_upload.ts";
+import type { CommandUpload } from "../file_sets/command_upload.ts";
 import { decodeLeaseId } from "../leases/lease.ts";
 import { deploymentText, requesterText } from "../model/labels.ts";
 import type { RolloutView } from "../model/progress.ts";

@@ -1,6 +1,6 @@
 /** What all roll-outs of one leader share. */
 import type { ExtraFile } from "../../support/extra_file.ts";
-import type { LocalSetManager } from "../files/local_set_manager.ts";
+import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import type { Records } from "../records/records.ts";

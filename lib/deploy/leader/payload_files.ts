@@ -2,10 +2,10 @@
  * Keeps `-keep-files` from putting the files of one payload under another, and from undoing a newer change. Each release
  * records which files `-file` has named, and these belong to its payload. The functions are pure.
  */
-import { isFileName } from "../../files/file_set.ts";
+import { isFileName } from "../../transfer/file_set.ts";
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { Base } from "../files/command_upload.ts";
+import type { Base } from "../file_sets/command_upload.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
 import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";

@@ -3,7 +3,7 @@
  * rollout_controller.ts drives it. See deploy.md.
  */
 import { errorText } from "../../base/error_text.ts";
-import type { CommandUpload } from "../files/command_upload.ts";
+import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type {

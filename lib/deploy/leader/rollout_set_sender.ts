@@ -1,5 +1,5 @@
 /** Gets the files of one roll-out to its targets. With `-keep-files`, its set can change until it has its turn. */
-import type { FileDistribution } from "../files/file_distribution.ts";
+import type { FileDistribution } from "../file_sets/file_distribution.ts";
 import type { Revision } from "../model/revision.ts";
 import type { TransferView } from "../model/transfer_view.ts";
 import { newId } from "../peers/cluster.ts";

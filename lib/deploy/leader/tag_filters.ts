@@ -3,7 +3,7 @@ import { compareBytewise } from "../../base/go_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { portsOf } from "../../base/service_copy.ts";
 import { listNames } from "../../base/human_text.ts";
-import type { Tags } from "../../services/check_spec.ts";
+import type { Tags } from "../../checks/check_spec.ts";
 import { Re2Matcher } from "../../support/regex/re2_matcher.ts";
 
 /** Words, or several with `|` between them. Their author may not know that a filter also matches a part of a value. */

@@ -5,7 +5,7 @@
  * order the releases. See deploy-rules.md.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
-import { FILES_MAX, isFileName } from "../../files/file_set.ts";
+import { FILES_MAX, isFileName } from "../../transfer/file_set.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { SENDER_LENGTH_MAX } from "./entry.ts";
 import { RESULT } from "./phases.ts";

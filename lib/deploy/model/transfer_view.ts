@@ -1,7 +1,7 @@
 /** What clients learn about the transfer of the files of a roll-out. It contains no hash of a file or a set. */
 import { FAILURE } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
-import { SET_SUMMARY_FIELDS } from "../../files/file_set.ts";
+import { SET_SUMMARY_FIELDS } from "../../transfer/file_set.ts";
 
 export const TRANSFER_VIEW = objectOf({
   ...SET_SUMMARY_FIELDS,

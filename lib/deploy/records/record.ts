@@ -4,7 +4,7 @@
  * and handler_cursors.ts reads and advances the cursors.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
-import { FILE_SET } from "../../files/file_set.ts";
+import { FILE_SET } from "../../transfer/file_set.ts";
 import { versionIn } from "../model/entry.ts";
 import { CAUSE } from "../model/failure.ts";
 import { type RunSummary, TRIGGER } from "../model/inventory.ts";

@@ -4,8 +4,8 @@
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";
-import { newestSet } from "../files/set_policy.ts";
-import type { SetSearch } from "../files/set_search.ts";
+import { newestSet } from "../file_sets/set_policy.ts";
+import type { SetSearch } from "../file_sets/set_search.ts";
 import type { Deployment } from "../model/inventory.ts";
 
 /** This follows a survey of up to 5 s, and a diagnosis must end within 9 s. */

@@ -1,4 +1,4 @@
-/** The directory of lib/files on a real disk. */
+/** The directory of lib/transfer on a real disk. */
 import { statfs, type StatsFs } from "node:fs";
 import { errorText } from "../../base/error_text.ts";
 import { systemErrorText } from "../go_errors.ts";

@@ -1,4 +1,4 @@
-/** The interfaces that lib/files uses for large files. This file has only types. platform.ts exports them. */
+/** The interfaces that lib/transfer uses for large files. This file has only types. platform.ts exports them. */
 
 export interface FilePorts {
   readonly crypto: FileCrypto;

@@ -5,7 +5,7 @@
 import type { AgentOption } from "../../../lib/agent/config/agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "../../../lib/agent/config/agent_options.ts";
 import { formatGoDuration } from "../../../lib/base/go_duration.ts";
-import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../../lib/files/file_set.ts";
+import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../../lib/transfer/file_set.ts";
 import { PROFILES, type Timings } from "../../../lib/memberlist/options.ts";
 
 /** The notes about groups of options, by the title of the group. */

@@ -4,7 +4,7 @@ import { OPTION_GROUPS } from "../../../lib/agent/config/agent_options.ts";
 import { formatGoDuration } from "../../../lib/base/go_duration.ts";
 import { HANDLER_KEYS } from "../../../lib/agent/config/handler_spec.ts";
 import type { ObjectKeys } from "../../../lib/support/object_keys.ts";
-import { CHECK_KEYS } from "../../../lib/services/check_spec.ts";
+import { CHECK_KEYS } from "../../../lib/checks/check_spec.ts";
 import { GENERATED } from "./command_docs.ts";
 import { GROUP_NOTES, OPTION_NOTES, OPTION_TEXTS } from "./configuration_notes.ts";
 import { markdown } from "./markdown.ts";

@@ -1,6 +1,6 @@
 /** Times `serf rollout -file` from the start of the command to its end, beside scp and another executable. */
 import { existing } from "../../../tests/lab/binaries.ts";
-import { TransferHosts } from "../../../tests/lab/files/transfer_hosts.ts";
+import { TransferHosts } from "../../../tests/lab/transfer/transfer_hosts.ts";
 import { SSHD } from "../rollout_speed/ansible.ts";
 import { secondsOf } from "../rollout_speed/comparison.ts";
 import { markdownTable, median, reported } from "../tables.ts";

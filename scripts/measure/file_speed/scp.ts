@@ -1,5 +1,5 @@
 /** Copies a file with scp from host 0 to the others. */
-import type { TransferHosts } from "../../../tests/lab/files/transfer_hosts.ts";
+import type { TransferHosts } from "../../../tests/lab/transfer/transfer_hosts.ts";
 import { eventually, PATIENCE_MS } from "../../../tests/lab/agents.ts";
 import { SSHD } from "../rollout_speed/ansible.ts";
 

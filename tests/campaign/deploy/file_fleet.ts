@@ -1,12 +1,12 @@
 /** A simulated fleet in which the handlers receive files. */
 import { Buffer } from "node:buffer";
-import { RESERVE_BYTES } from "../../../lib/files/piece_store.ts";
-import { PIECE_BYTES } from "../../../lib/files/file_set.ts";
+import { RESERVE_BYTES } from "../../../lib/transfer/piece_store.ts";
+import { PIECE_BYTES } from "../../../lib/transfer/file_set.ts";
 import { deepEqual } from "../../support/assert.ts";
 import { type Fleet, type FleetHost, HANDLER, startLed } from "./fleet.ts";
 
 // An agent loads it on demand, which would take real time.
-await import("../../../lib/files/file_sets.ts");
+await import("../../../lib/transfer/file_sets.ts");
 
 export const FILE_HANDLER = { ...HANDLER, files: true };
 /** Too little for a file of {@linkcode contentOf} and its copy. */

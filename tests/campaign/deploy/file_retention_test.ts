@@ -1,6 +1,6 @@
 /** Which sets a host keeps on a small disk, and after its handler is removed. */
-import { PIECE_BYTES } from "../../../lib/files/file_set.ts";
-import { RESERVE_BYTES } from "../../../lib/files/piece_store.ts";
+import { PIECE_BYTES } from "../../../lib/transfer/file_set.ts";
+import { RESERVE_BYTES } from "../../../lib/transfer/piece_store.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { FILE_HANDLER, keptBy, planWith, send, startWithFiles } from "./file_fleet.ts";
 import { HANDLER } from "./fleet.ts";

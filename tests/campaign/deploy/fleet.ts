@@ -24,7 +24,7 @@ import type { JsonObject } from "../../../lib/base/go_json.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
-await import("../../../lib/services/service_checks.ts");
+await import("../../../lib/checks/service_checks.ts");
 await import("../../../lib/agent/history/cluster_history.ts");
 await import("../../../lib/deploy/leader/rollout.ts");
 await import("../../../lib/deploy/status/survey.ts");

@@ -13,7 +13,7 @@ import { command, HANDSHAKE } from "../../unit/rpc/conversation.ts";
 import { FakeConnection, FakeListener } from "../../unit/rpc/fake_stream.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
-await import("../../../lib/services/service_checks.ts");
+await import("../../../lib/checks/service_checks.ts");
 await import("../../../lib/agent/diagnosis/agent_diagnosis.ts");
 await import("../../../lib/daemon/validate/config_faults.ts");
 await import("../../../lib/http/agent_server.ts");

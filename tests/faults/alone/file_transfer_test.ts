@@ -3,7 +3,7 @@
  * to wait for a busy processor.
  */
 import { existing, OURS } from "../../lab/binaries.ts";
-import { TransferHosts } from "../../lab/files/transfer_hosts.ts";
+import { TransferHosts } from "../../lab/transfer/transfer_hosts.ts";
 import { CAN_MAKE_NETWORKS } from "../../lab/network/network_lab.ts";
 import { releasedSerf, RELEASES } from "../../../scripts/check/released.ts";
 import { equal, match, ok } from "../../support/assert.ts";

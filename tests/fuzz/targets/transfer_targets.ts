@@ -1,9 +1,9 @@
 /** The targets for the transfer of files: frames with their messages, and the list of a set. */
 import { concatBytes } from "../../../lib/base/bytes.ts";
 import { WireError } from "../../../lib/base/errors.ts";
-import { decodeFileList, encodeFileList, type FileList } from "../../../lib/files/file_list.ts";
-import { FileFrameReader, splitFrame } from "../../../lib/files/frames.ts";
-import { decodeMessage, encodeMessage, PIECE_REPLY, PIECE_REQUEST } from "../../../lib/files/messages.ts";
+import { decodeFileList, encodeFileList, type FileList } from "../../../lib/transfer/file_list.ts";
+import { FileFrameReader, splitFrame } from "../../../lib/transfer/frames.ts";
+import { decodeMessage, encodeMessage, PIECE_REPLY, PIECE_REQUEST } from "../../../lib/transfer/messages.ts";
 import type { Codec } from "../../../lib/wire/record.ts";
 import { encodeText } from "../../../lib/wire/text.ts";
 import { ok } from "../../support/assert.ts";

@@ -23,8 +23,8 @@ import "../../../lib/daemon/validate/running_warnings.ts";
 import "../../../lib/deploy/leader/rollout.ts";
 import "../../../lib/deploy/status/survey.ts";
 import "../../../lib/dns/dns_server.ts";
-import "../../../lib/services/closed_copies.ts";
-import "../../../lib/services/service_checks.ts";
+import "../../../lib/checks/closed_copies.ts";
+import "../../../lib/checks/service_checks.ts";
 
 export const CONFIG_DIRECTORY = "/etc/serf";
 

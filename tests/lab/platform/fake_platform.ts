@@ -31,7 +31,7 @@ import { ListenError, StorageError, TransportError } from "../../../lib/base/err
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
-import { MemoryFilePorts } from "../files/memory_disk.ts";
+import { MemoryFilePorts } from "../transfer/memory_disk.ts";
 import { FakeFiles } from "./fake_files.ts";
 // An RPC client loads these on demand, which would take real time.
 import "../../../lib/rpc/json_result.ts";

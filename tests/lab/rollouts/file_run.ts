@@ -1,5 +1,5 @@
 /** One seed of the checker for roll-outs with files: random sets, lost senders, damaged and full disks, and rest. */
-import { RESERVE_BYTES } from "../../../lib/files/piece_store.ts";
+import { RESERVE_BYTES } from "../../../lib/transfer/piece_store.ts";
 import { Dice } from "./dice.ts";
 import { healNetwork, hostFaults, networkFaults } from "./faults.ts";
 import { handlerOf, Verdicts } from "./judge/facts.ts";

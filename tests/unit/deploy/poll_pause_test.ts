@@ -1,4 +1,4 @@
-import { PollPause } from "../../../lib/deploy/files/poll_pause.ts";
+import { PollPause } from "../../../lib/deploy/file_sets/poll_pause.ts";
 import { ok } from "../../support/assert.ts";
 
 /** Polls a transfer that ends after `totalMs`. `shareAt` gets the part of that time that has passed. */

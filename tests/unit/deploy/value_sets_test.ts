@@ -1,4 +1,4 @@
-import { ValueSets } from "../../../lib/deploy/files/value_sets.ts";
+import { ValueSets } from "../../../lib/deploy/file_sets/value_sets.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { ExtraFile } from "../../../lib/support/extra_file.ts";
 import { deepEqual, equal } from "../../support/assert.ts";

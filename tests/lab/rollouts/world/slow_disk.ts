@@ -1,6 +1,6 @@
 /** A disk for the files of roll-outs that can be slow, so that other things can happen while files travel. */
 import type { FileDisk } from "../../../../lib/platform/platform.ts";
-import { MemoryFilePorts } from "../../files/memory_disk.ts";
+import { MemoryFilePorts } from "../../transfer/memory_disk.ts";
 import type { Stage } from "./stage.ts";
 
 export class SlowFilePorts extends MemoryFilePorts {

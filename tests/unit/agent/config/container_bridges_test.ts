@@ -1,6 +1,6 @@
 /** An agent on a rented server with Docker. */
 import { deepEqual, equal, match } from "../../../support/assert.ts";
-import { ended, Host } from "../../services/host.ts";
+import { ended, Host } from "../../checks/host.ts";
 import { World } from "../../library/world.ts";
 
 const PUBLIC = { interfaceName: "eth0", host: "203.0.113.5", prefixLength: 24 };

@@ -4,7 +4,7 @@ import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
 import { encodeRequest } from "../../../../lib/agent/diagnosis/report_exchange.ts";
 import { tryNextStart } from "../../../../lib/daemon/validate/next_start.ts";
 import type { KeyResult } from "../../../../lib/serf/keys/key_manager.ts";
-import { ended, Host } from "../../services/host.ts";
+import { ended, Host } from "../../checks/host.ts";
 import { pass } from "../../agent/fake_platform.ts";
 
 const KEY = btoa("the old test key");

@@ -1,0 +1,123 @@
+/** The files that one client sends for its roll-out. They stay until the client is gone, and the roll-out has ended. */
+import { errorText } from "../../base/error_text.ts";
+import type { Clock } from "../../base/ports.ts";
+import type { FileList } from "../../transfer/file_list.ts";
+import type { FileSet, NamedSize } from "../../transfer/file_set.ts";
+import type { Claim } from "../../transfer/file_sets.ts";
+import type { Upload, UploadUse } from "../../transfer/upload.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
+import type { FileClaims } from "./file_claims.ts";
+import type { SetSearch } from "./set_search.ts";
+
+/** A list has at most 1 MB. This is longer than a download needs to find that no holder accepts a connection. */
+const LIST_MS = 30_000;
+
+/** The version from which `-keep-files` takes the files that are not uploaded, and a member that has it. */
+export interface Base extends VersionIdentity {
+  readonly holder: string;
+}
+
+export class CommandUpload {
+  /** True if no roll-out can have the set, because its pieces are not stored. */
+  readonly isDryRun: boolean;
+  readonly #clock: Clock;
+  readonly #claims: FileClaims;
+  readonly #search: SetSearch;
+  readonly #upload: Promise<Upload>;
+  /** One for each set that it has made. There is a further one only if the base has changed during a wait. */
+  readonly #made: Claim[] = [];
+  readonly #names = new Set<string>();
+  #isOver = false;
+  #isClosed = false;
+
+  constructor(clock: Clock, claims: FileClaims, search: SetSearch, use: UploadUse) {
+    this.isDryRun = use.isDryRun ?? false;
+    this.#clock = clock;
+    this.#claims = claims;
+    this.#search = search;
+    this.#upload = claims.open().then((sets) => sets.upload(use));
+  }
+
+  /** True once a roll-out has taken the files. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** The files that the client has sent. */
+  get names(): string[] {
+    return [...this.#names];
+  }
+
+  async announce(files: readonly NamedSize[]): Promise<void> {
+    await (await this.#upload).announce(files);
+  }
+
+  /** @param bytes must not change until the promise settles. */
+  async append(name: string, bytes: Uint8Array): Promise<void> {
+    await (await this.#upload).append(name, bytes);
+    this.#names.add(name);
+  }
+
+  /**
+   * Ends the upload, and claims its set. If a member has already run the same files with this version, the set gets
+   * the id that it had there. So equal ids stand for equal files.
+   * @returns the id.
+   * @throws the first error of the upload.
+   */
+  async finish(name: string, version: string): Promise<string> {
+    const claim = await this.#makeSet(name, version, undefined);
+    if (claim.progress.isWhole || this.isDryRun) return claim.set.id;
+    throw new Error(
+      "the agent's disk has damaged the files. Check the disk, or ask another agent with -rpc-addr",
+    );
+  }
+
+  /**
+   * Like {@linkcode finish}, but the set also has the other files of a base. Only their list travels to this agent.
+   * @returns the id, and the names of those files.
+   */
+  async finishWith(name: string, version: string, base: Base): Promise<{ id: string; kept: string[] }> {
+    const list = await this.#fetchList(name, base).catch((error) => {
+      const failure = `The files of ${base.version}@${base.files} cannot be kept: ${errorText(error)}`;
+      throw new Error(`${failure}. Name all files with -file, and leave out -keep-files`);
+    });
+    const { set } = await this.#makeSet(name, version, list);
+    return { id: set.id, kept: (await this.#upload).keptOf(list).map((file) => file.name) };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const claim of this.#made) claim.release();
+    this.#upload.then((upload) => upload.close(), () => {});
+  }
+
+  async #makeSet(name: string, version: string, base: FileList | undefined): Promise<Claim> {
+    const made = await (await this.#upload).finish(base);
+    const known: { readonly set: FileSet }[] = [
+      ...await this.#search.knownSets(name, version),
+      ...this.#made,
+    ];
+    const set = known.find(({ set }) => set.digest === made.digest)?.set ?? made;
+    if (this.#isClosed) throw new Error("the upload has ended");
+    const claim = this.#claims.claim(set, "", { isListOnly: base !== undefined || this.isDryRun });
+    this.#made.push(claim);
+    this.#isOver = true;
+    await claim.loaded;
+    return claim;
+  }
+
+  async #fetchList(name: string, { version, files: id, holder }: Base): Promise<FileList> {
+    const set = await this.#search.byId({ name, version, id }, holder);
+    if (set === undefined) throw new Error("no live member has them");
+    const claim = this.#claims.claim(set, holder, { isListOnly: true });
+    let list: FileList | undefined;
+    try {
+      await waitAtMost(this.#clock, claim.list().then((fetched) => list = fetched), LIST_MS);
+    } finally {
+      claim.release();
+    }
+    if (list === undefined) throw new Error("no live member has sent them");
+    return list;
+  }
+}

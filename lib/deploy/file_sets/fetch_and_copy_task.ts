@@ -1,0 +1,115 @@
+/** The files of one run: it finds their set, waits for its transfer, and makes a private copy for each handler. */
+import { errorText } from "../../base/error_text.ts";
+import type { Clock } from "../../base/ports.ts";
+import { type FileSet, filesText } from "../../transfer/file_set.ts";
+import type { Claim } from "../../transfer/file_sets.ts";
+import type { PrivateCopy } from "../../transfer/private_copy.ts";
+import { waitAtMost } from "../../support/timing.ts";
+import { STALL_MS } from "./calls.ts";
+import { unlessEmpty } from "./empty_set.ts";
+
+const POLL_MS = 1_000;
+/** Without a piece for this time, people are told that the files do not come. */
+const QUIET_MS = 10_000;
+
+export class FetchAndCopyTask {
+  /** True after a handler has got a copy. */
+  isUsed = false;
+  readonly #clock: Clock;
+  readonly #claimSet: () => Promise<Claim | undefined>;
+  readonly #advice: string;
+  readonly #unused: PrivateCopy[] = [];
+  readonly #used: PrivateCopy[] = [];
+  readonly #closed = Promise.withResolvers<void>();
+  #claim: Claim | undefined = undefined;
+  /** The copy that is being made. It resolves with its failure, or "". */
+  #copying: Promise<string> | undefined = undefined;
+  #failure = "";
+  #isClosed = false;
+
+  /**
+   * @param claimSet finds the set, and claims it. It returns undefined if no member has the set now.
+   * @param advice tells the user what to do if the files do not come.
+   */
+  constructor(clock: Clock, claimSet: () => Promise<Claim | undefined>, advice: string) {
+    this.#clock = clock;
+    this.#claimSet = claimSet;
+    this.#advice = advice;
+  }
+
+  /** Why the files do not come; "" while they do. */
+  get fault(): string {
+    const claim = this.#claim;
+    if (claim === undefined || this.#copying === undefined) return this.#failure;
+    const { idleMs, presentBytes } = claim.progress;
+    if (idleMs >= QUIET_MS) return this.#lostText(claim);
+    // If pieces have arrived, the new attempt makes progress, so the earlier failure is no longer shown.
+    return presentBytes > 0 ? "" : this.#failure;
+  }
+
+  /** The set of the run; undefined until it is found, and for a version without files. */
+  get set(): FileSet | undefined {
+    return unlessEmpty(this.#claim?.set);
+  }
+
+  get hasCopy(): boolean {
+    return this.#unused.length > 0;
+  }
+
+  /**
+   * Waits until there is this number of unused copies. After a failure, a further call continues.
+   * @returns the failure, or "".
+   */
+  async prepare(count: number): Promise<string> {
+    while (this.#unused.length < count) {
+      if (this.#isClosed) return "the run has ended";
+      this.#copying ??= this.#copy().finally(() => this.#copying = undefined);
+      let failure: string | undefined;
+      const ended = this.#copying.then((result) => failure = result);
+      await waitAtMost(this.#clock, Promise.race([ended, this.#closed.promise]), POLL_MS);
+      if (failure) return this.#failure = failure;
+      if (this.#claim !== undefined && this.#claim.progress.idleMs >= STALL_MS) {
+        return this.#lostText(this.#claim);
+      }
+    }
+    return this.#failure = "";
+  }
+
+  /** The directory for one handler. There must be an unused copy. */
+  take(): string {
+    const copy = this.#unused.pop()!;
+    this.#used.push(copy);
+    this.isUsed = true;
+    return copy.path;
+  }
+
+  /** Deletes the copies. Idempotent. */
+  close(): void {
+    this.#isClosed = true;
+    this.#closed.resolve();
+    this.#claim?.release();
+    for (const copy of [...this.#unused.splice(0), ...this.#used.splice(0)]) void copy.remove();
+  }
+
+  async #copy(): Promise<string> {
+    try {
+      this.#claim ??= await this.#claimSet();
+      if (this.#claim === undefined) {
+        return `no live member has the files of this version. ${this.#advice}`;
+      }
+      if (!this.#isClosed) this.#unused.push(await this.#claim.copy());
+      return "";
+    } catch (error) {
+      return errorText(error);
+    } finally {
+      if (this.#isClosed) this.close();
+    }
+  }
+
+  #lostText({ set, progress: { holderError } }: Claim): string {
+    if (holderError !== undefined) {
+      return `it cannot fetch ${filesText(set)} from ${holderError}. Check that agent, and the network to it`;
+    }
+    return `no live member has sent the missing pieces of ${filesText(set)}. ${this.#advice}`;
+  }
+}

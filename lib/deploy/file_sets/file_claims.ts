@@ -1,0 +1,150 @@
+/**
+ * The sets on this host. A _claim_ keeps a set, and fetches its missing pieces. This file loads lib/transfer at the first
+ * need, and remembers the claims over a restart.
+ */
+import { errorText } from "../../base/error_text.ts";
+import type { Clock } from "../../base/ports.ts";
+import { listOf } from "../../base/schema.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import { FILE_SET, type FileSet, isValidSet, PIECE_BYTES } from "../../transfer/file_set.ts";
+import type { Claim, ClaimOptions, FileSets, KeptSets, Progress } from "../../transfer/file_sets.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import { OFFER_MS } from "./calls.ts";
+import { EMPTY_SET } from "./empty_set.ts";
+import { firstOfEachSet } from "./set_policy.ts";
+
+const KEY = "files claimed";
+const NOT_BEGUN: Progress = { presentBytes: 0, isWhole: false, idleMs: 0, failure: "" };
+
+/** The owner of the claims. */
+export interface SetOwner {
+  /** Opens the store. @param kept returns the sets that it must not delete. */
+  open(kept: () => KeptSets): Promise<FileSets>;
+  /** The sets that the records and the retained values need. */
+  needed(): KeptSets;
+}
+
+export class FileClaims {
+  /** The store. It is undefined until {@linkcode open} has succeeded. */
+  sets: FileSets | undefined = undefined;
+  readonly #clock: Clock;
+  readonly #extras: ExtraFile;
+  readonly #owner: SetOwner;
+  /** Each claim, with the member that probably has its set. The limits of runs and offers bound their number. */
+  readonly #claims = new Map<Claim, string>();
+  readonly #timer = new Timer(() => this.#forgetEarlier());
+  /** The claims of the previous process. Their runs or leaders soon renew them, and the transfers resume. */
+  #earlier: readonly FileSet[];
+  #opening: Promise<FileSets> | undefined = undefined;
+  /** The digests that `sets.keep` has got last, so that it is called only for a change. */
+  #keptText: string | undefined = undefined;
+  #isClosed = false;
+
+  constructor(clock: Clock, extras: ExtraFile, owner: SetOwner) {
+    this.#clock = clock;
+    this.#extras = extras;
+    this.#owner = owner;
+    this.#earlier = extras.get(KEY, listOf(FILE_SET))?.filter(isValidSet) ?? [];
+    if (this.#earlier.length > 0) clock.arm(this.#timer, OFFER_MS);
+  }
+
+  /** Loads lib/transfer and opens the store, once. After a failure, the next call tries again. */
+  open(): Promise<FileSets> {
+    this.#opening ??= this.#owner.open(() => this.#kept).then((sets) => {
+      this.sets = sets;
+      if (this.#isClosed) sets.close();
+      this.review();
+      return sets;
+    }, (error) => {
+      this.#opening = undefined;
+      throw error;
+    });
+    return this.#opening;
+  }
+
+  /** The set with this id, if it has a claim. */
+  claimed(id: string): FileSet | undefined {
+    return [...this.#claims.keys()].find(({ set }) => set.id === id)?.set;
+  }
+
+  likelyHolders({ digest }: FileSet): string[] {
+    const claims = [...this.#claims].filter(([{ set }, holder]) => set.digest === digest && holder !== "");
+    return [...new Set(claims.map(([, holder]) => holder))];
+  }
+
+  /**
+   * Returns a claim at once, even if the store is not open yet.
+   * @param holder a member that probably has the set, or "".
+   */
+  claim(set: FileSet, holder: string, options: Omit<ClaimOptions, "holder"> = {}): Claim {
+    let inner = this.sets?.claim(set, { holder, ...options });
+    let failure = "";
+    const opened = async () => {
+      const sets = await this.open();
+      if (!this.#claims.has(claim)) throw new Error("the files are no longer needed");
+      return inner ??= sets.claim(set, { holder, ...options });
+    };
+    const claim: Claim = {
+      set,
+      loaded: Promise.resolve().then(opened).then(
+        ({ loaded }) => loaded,
+        (error) => failure = errorText(error),
+      ),
+      get progress() {
+        return inner?.progress ?? { ...NOT_BEGUN, failure };
+      },
+      copy: async () => await (await opened()).copy(),
+      list: async () => await (await opened()).list(),
+      release: () => {
+        this.#claims.delete(claim);
+        // The review comes first, because a record may need the set by now. The end of the claim would delete it
+        // otherwise.
+        this.review();
+        inner?.release();
+      },
+    };
+    this.#claims.set(claim, holder);
+    this.review();
+    return claim;
+  }
+
+  /** Stands for a claim where there is nothing to keep or to fetch. */
+  claimEmptySet(): Claim {
+    return {
+      set: EMPTY_SET,
+      loaded: Promise.resolve(),
+      progress: { ...NOT_BEGUN, isWhole: true },
+      copy: async () => await (await this.open()).emptyCopy(),
+      list: () => Promise.resolve({ pieceBytes: PIECE_BYTES, files: [] }),
+      release: () => {},
+    };
+  }
+
+  /** Saves the claims, and tells the store which sets to keep. Call it whenever the needed sets may have changed. */
+  review(): void {
+    if (this.#isClosed) return;
+    const claimed = firstOfEachSet([...this.#claims.keys(), ...this.#earlier.map((set) => ({ set }))]);
+    this.#extras.set(KEY, claimed.length === 0 ? undefined : claimed.map(({ set }) => set));
+    if (this.sets === undefined) return;
+    const kept = this.#kept;
+    const text = [kept.required, kept.spare].map((sets) => sets.map(({ digest }) => digest)).join("/");
+    if (text !== this.#keptText) void this.sets.keep(kept);
+    this.#keptText = text;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#clock.disarm(this.#timer);
+    this.sets?.close();
+  }
+
+  get #kept(): KeptSets {
+    const { required, spare } = this.#owner.needed();
+    return { required: [...required, ...this.#earlier], spare };
+  }
+
+  #forgetEarlier(): void {
+    this.#earlier = [];
+    this.review();
+  }
+}

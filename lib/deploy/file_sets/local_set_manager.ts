@@ -1,0 +1,346 @@
+/**
+ * The folder `files` connects deployments with lib/transfer, which stores and transfers sets of files. It decides which
+ * set belongs to a run, when a host fetches it, and how long the host keeps it. This file is its entry, for an agent as
+ * a target and as a leader. set_policy.ts has the decisions. See files.md.
+ */
+import { attempt } from "../../base/attempt.ts";
+import { errorText } from "../../base/error_text.ts";
+import { type Logger, LogLevel } from "../../base/ports.ts";
+import { isLoopback } from "../../base/special_addresses.ts";
+import type { FileSet } from "../../transfer/file_set.ts";
+import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
+import type { EventHandler } from "../../handlers/event_handler.ts";
+import type { AwaitedReport } from "../../report/deployments.ts";
+import type { Serf } from "../../serf/serf.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import { type RetainedEntry, versionIn } from "../model/entry.ts";
+import { deploymentText } from "../model/labels.ts";
+import type { Settings } from "../model/request.ts";
+import { isOrdered, isSameRevision, originOf, type Revision } from "../model/revision.ts";
+import { catchUpWith, type RunRequest } from "../model/run_request.ts";
+import type { VersionIdentity } from "../model/version_identity.ts";
+import type { Cluster } from "../peers/cluster.ts";
+import type { Records } from "../records/records.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
+import { CatchUpPrefetcher } from "./catch_up_prefetcher.ts";
+import { CHANGES, FIND, type FindReply, type FindRequest, HOLDS, OFFER } from "./calls.ts";
+import { CommandUpload } from "./command_upload.ts";
+import { CopyUsers } from "./copy_users.ts";
+import { EMPTY_SET, isEmptySet, unlessEmpty } from "./empty_set.ts";
+import { FileClaims } from "./file_claims.ts";
+import { FileDistribution } from "./file_distribution.ts";
+import { Offers } from "./offers.ts";
+import { type FileSupport, openSets } from "./open_store.ts";
+import { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
+import { firstOfEachSet, usesOf } from "./set_policy.ts";
+import { SetRetention } from "./set_retention.ts";
+import { SetSearch } from "./set_search.ts";
+import { ValueSets } from "./value_sets.ts";
+
+/** A reply about one version has at most this many sets. */
+const KNOWN_MAX = 8;
+
+export interface LocalSetManagerOptions {
+  readonly cluster: Cluster;
+  readonly support: FileSupport;
+  readonly serf: Serf;
+
+  readonly extras: ExtraFile;
+  readonly records: Records;
+  readonly retained: RetainedValues;
+  readonly logger: Logger;
+  /** The handlers of a roll-out with this name. */
+  handlersOf(name: string): readonly EventHandler[];
+  /** A catch-up has its files now, or has waited too long for them. */
+  onChanged(): void;
+}
+
+export class LocalSetManager {
+  readonly search: SetSearch;
+  readonly copyUsers: CopyUsers;
+  readonly #options: LocalSetManagerOptions;
+  readonly #claims: FileClaims;
+  readonly #retention: SetRetention;
+  readonly #offers: Offers;
+  readonly #valueSets: ValueSets;
+  /** The files of each retained value with which a catch-up is due. */
+  readonly #awaited = new Map<RetainedEntry, CatchUpPrefetcher>();
+
+  constructor(options: LocalSetManagerOptions) {
+    const { cluster, support, extras, logger } = options;
+    const { clock, calls } = cluster;
+    const findHolders = (set: FileSet) => this.search.holders(set, this.#claims.likelyHolders(set));
+    const open = (kept: () => KeptSets) =>
+      openSets(support, { ...options, users: this.copyUsers }, findHolders, kept);
+    this.#options = options;
+    this.search = new SetSearch(cluster);
+    this.copyUsers = new CopyUsers(support.platform, extras);
+    this.#valueSets = new ValueSets(extras, (name) => options.retained.table.valueOf(name)?.revision);
+    this.#retention = new SetRetention({
+      clock,
+      logger,
+      extras,
+      records: options.records,
+      retained: options.retained,
+      retainedSet: (name) => this.#retainedSet(name),
+      takesFiles: (name) => this.#copiesFor(name) > 0,
+      review: () => this.#claims.review(),
+    });
+    this.#claims = new FileClaims(clock, extras, { open, needed: () => this.#retention.update() });
+    this.#offers = new Offers(clock, this.#claims, (name) => this.#copiesFor(name));
+    calls.serve(FIND, (request) => this.#find(request));
+    calls.serve(
+      HOLDS,
+      (set) => ({ isWhole: this.#hasWhole(set), hasPart: this.sets?.hasPart(set) ?? false }),
+    );
+    calls.serve(CHANGES, ({ name, id }) => ({ names: this.#changedNames(name, id) }));
+    calls.serve(OFFER, (offer) => this.#offers.answer(offer));
+    // The owner knows its handlers only when its own constructor has returned.
+    queueMicrotask(() => this.#start());
+  }
+
+  /** Undefined as long as this agent has no files. */
+  get sets(): FileSets | undefined {
+    return this.#claims.sets;
+  }
+
+  /** These catch-ups wait for files that have not arrived. */
+  get awaited(): AwaitedReport[] {
+    return [...this.#awaited].flatMap(([{ name }, { files: { fault }, sinceWallMs }]) =>
+      fault === "" ? [] : { name, atMs: Math.round(sinceWallMs), failure: fault }
+    );
+  }
+
+  /** The version and the id of the files of a retained value, if this host knows them. */
+  retainedOf(name: string): VersionIdentity | undefined {
+    const value = this.#options.retained.table.valueOf(name);
+    const set = this.#retainedSet(name);
+    return set && { version: versionIn(value!).version, files: set.id };
+  }
+
+  /** Begins to receive the files of one client. @param name of the roll-out. Clients before version 1.7.0 tell none. */
+  upload(name = "", isDryRun = false): CommandUpload {
+    const { cluster: { clock }, records } = this.#options;
+    const names = name === "" ? records.all.map((record) => record.name) : [name];
+    const copies = Math.max(0, ...names.map((each) => this.#copiesFor(each)));
+    return new CommandUpload(clock, this.#claims, this.search, { copies, isDryRun });
+  }
+
+  /**
+   * Creates the transfer for the roll-out `id`, which this agent leads. If this agent has the set, it keeps it until
+   * the roll-out ends.
+   */
+  createDistribution(id: number, { name, version, files, keepFiles }: Settings): FileDistribution {
+    const { cluster, serf } = this.#options;
+    const findSet = async () => {
+      const set = files === "" ? undefined : await this.search.byId({ name, version, id: files }, "");
+      if (set === undefined) return undefined;
+      // With -keep-files, the leader is the origin of the uploaded files, but need not have the kept ones.
+      const isListOnly = !this.#hasWhole(set);
+      const isOrigin = !isListOnly || keepFiles;
+      return { set, claim: isOrigin ? this.#claims.claim(set, "", { isOrigin, isListOnly }) : undefined };
+    };
+    return new FileDistribution(cluster, { id, name, from: serf.localMember().name }, findSet);
+  }
+
+  /**
+   * Warns if gossip has no key. Whoever may roll out can run code through a handler with `files`. Without a key, that
+   * is every host in the network.
+   */
+  warnIfOpen(handlers: readonly EventHandler[]): void {
+    const { serf, support: { transport } } = this.#options;
+    if (serf.memberlist.keyring?.verifyIncoming || isLoopback(transport.bound.ip)) return;
+    if (!handlers.some(({ files }) => files)) return;
+    const effect = "every host that reaches this agent can read its files, and send it files to run";
+    this.#warn(`A handler has 'files', but gossip needs no key: ${effect}. Set encrypt_key`);
+  }
+
+  /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
+  forRun(request: RunRequest): FetchAndCopyTask {
+    const isRequested = ({ revision }: RetainedEntry) => isSameRevision(revision, request.revision);
+    const [, awaited] = [...this.#awaited].find(([value]) => isRequested(value)) ?? [];
+    return request.trigger === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(request);
+  }
+
+  /** Call it at the end of a run. The files of a catch-up stay for its next attempt, if no handler has got them. */
+  onRunEnded(files: FetchAndCopyTask): void {
+    const [value] = [...this.#awaited].find(([, awaited]) => awaited.files === files) ?? [];
+    if (value !== undefined && !files.isUsed && files.fault === "") return;
+    this.#awaited.delete(value!);
+    files.close();
+  }
+
+  /** Begins to get the files for a catch-up, unless it has begun. @returns undefined if these handlers take none. */
+  prepare(value: RetainedEntry, handlers: readonly EventHandler[]): CatchUpPrefetcher | undefined {
+    const { cluster: { clock }, onChanged } = this.#options;
+    const count = handlers.filter(({ files }) => files).length;
+    if (count === 0 || this.#awaited.has(value)) return count === 0 ? undefined : this.#awaited.get(value);
+    const subject = deploymentText(value.name, versionIn(value).version);
+    const onFailure = (failure: string) =>
+      this.#warn(`Catching up with ${subject} waits for its files: ${failure}`);
+    const awaited = new CatchUpPrefetcher(
+      clock,
+      this.#newFiles(catchUpWith(value)),
+      count,
+      { onChanged, onFailure },
+    );
+    this.#awaited.set(value, awaited);
+    return awaited;
+  }
+
+  /** True if a catch-up has waited for its files for a minute, and they do not come. */
+  isOverdue(value: RetainedEntry): boolean {
+    return this.#awaited.get(value)?.isOverdue ?? false;
+  }
+
+  /**
+   * Stores which set belongs to the deployment with this revision. A retained value with that revision then has this
+   * set.
+   */
+  linkSet(name: string, revision: Revision, set: FileSet): void {
+    this.#valueSets.add(name, revision, set);
+    void this.#options.extras.save();
+  }
+
+  /**
+   * Keeps the set of a roll-out that has succeeded here without its files, as after `only_if`. If the roll-out is
+   * retained, later hosts may have to fetch the set from this one.
+   */
+  keepSetOfSkippedRun({ name, revision, files = "" }: RunRequest): void {
+    const set = this.#claims.claimed(files);
+    if (set === undefined || this.#copiesFor(name) === 0) return;
+    this.linkSet(name, revision!, set);
+    this.#offers.keepUntilExpiry(set);
+  }
+
+  /**
+   * Drops the files that no catch-up awaits any more, and updates which sets the store keeps. Call it after a change of
+   * the records, the values or the handlers.
+   * @param isDue true while a catch-up is due, or runs.
+   */
+  review(isDue: (value: RetainedEntry) => boolean): void {
+    for (const [value, awaited] of this.#awaited) {
+      if (isDue(value)) continue;
+      this.#awaited.delete(value);
+      awaited.close();
+    }
+    if (this.sets === undefined) return;
+    for (const { name, revision } of this.#options.retained.table.values) {
+      const set = this.#setAt(name, revision);
+      if (set !== undefined) this.#valueSets.add(name, revision, set);
+    }
+    this.#claims.review();
+  }
+
+  close(): void {
+    this.#claims.close();
+    this.copyUsers.close();
+    this.#retention.close();
+    this.#offers.close();
+    for (const awaited of this.#awaited.values()) awaited.stop();
+  }
+
+  #newFiles(request: RunRequest): FetchAndCopyTask {
+    const claim = async () => {
+      const set = await this.#resolve(request);
+      if (set === undefined) return undefined;
+      if (isEmptySet(set)) return this.#claims.claimEmptySet();
+      return this.#claims.claim(set, request.from, { copies: this.#copiesFor(request.name) });
+    };
+    const flags = request.trigger === "catch-up" ? "-retain -file" : "-file";
+    const advice = request.trigger === "rollout" && request.intent !== "rollback"
+      ? "Roll out with -file, or start a host that has them"
+      : `Start a host that has them, or roll out with ${flags}`;
+    return new FetchAndCopyTask(this.#options.cluster.clock, claim, advice);
+  }
+
+  /**
+   * Finds the set for a run. A leader names it by its id. A catch-up with a roll-out takes only the set of that
+   * roll-out, because another set with the same payload is another version. An event can also take the newest set for
+   * its payload.
+   */
+  async #resolve(
+    { trigger, name, payload, revision, files, from, intent }: RunRequest,
+  ): Promise<FileSet | undefined> {
+    if (intent === "rollback" && !files) return EMPTY_SET;
+    const request = {
+      name,
+      version: versionIn({ payload }).version,
+      ...isOrdered(revision) && { revision: revision! },
+    };
+    if (this.#keepsSets()) await this.#claims.open();
+    if (files) return await this.search.byId({ ...request, id: files }, from);
+    const isOfRollout = trigger === "catch-up" && originOf(revision!) === "rollout";
+    const set = await (isOfRollout ? this.search.byRevision(request) : this.search.forEvent(request));
+    if (set !== undefined && trigger === "catch-up") this.linkSet(name, revision!, set);
+    return set;
+  }
+
+  /** The set of the deployment with this revision, if this host knows it. */
+  #setAt(name: string, revision: Revision | undefined): FileSet | undefined {
+    const run = this.#options.records.of(name).runs.findLast((run) =>
+      run.files && isSameRevision(run.revision, revision)
+    );
+    return this.#valueSets.at(name, revision) ?? run?.files;
+  }
+
+  /** Tells another member which sets this one knows. See {@linkcode FIND}. */
+  #find({ name, version, id, revision }: FindRequest): FindReply {
+    const uses = usesOf(this.#options.records.markedRuns(name)).filter((use) => use.version === version);
+    const match = id === undefined
+      ? this.#setAt(name, revision)
+      : this.#claims.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
+    const sets = firstOfEachSet(uses.reverse()).slice(0, KNOWN_MAX)
+      .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
+    return { ...match && { match }, sets };
+  }
+
+  /** See {@linkcode CHANGES}. @returns none if this host does not have both sets. */
+  #changedNames(name: string, id: string): string[] {
+    const uses = usesOf(this.#options.records.markedRuns(name));
+    const present = uses.at(-1)?.set;
+    if (present === undefined) return [];
+    if (id === "") return present.files.map((file) => file.name);
+    const wanted = uses.find(({ set }) => set.id === id)?.set;
+    return wanted === undefined ? [] : this.sets?.changedNames(present, wanted) ?? [];
+  }
+
+  #retainedSet(name: string): FileSet | undefined {
+    const value = this.#options.retained.table.valueOf(name);
+    return value && unlessEmpty(this.#setAt(name, value.revision));
+  }
+
+  /** True if the records or the retained values need a set. */
+  #keepsSets(): boolean {
+    return this.#retention.update().required.length > 0;
+  }
+
+  /** Opens the store if it may have something to keep or to delete. */
+  #start(): void {
+    const { platform: { files }, directory } = this.#options.support;
+    void this.#removeAbandonedFiles();
+    const hasDirectory = directory !== undefined && attempt(() => files.stat(directory)) !== undefined;
+    if (!hasDirectory && !this.#keepsSets()) return;
+    this.#claims.open().catch((error) => this.#warn(`The kept files cannot be read: ${errorText(error)}`));
+  }
+
+  async #removeAbandonedFiles(): Promise<void> {
+    const { support, logger } = this.#options;
+    for (const path of await support.platform.removeAbandonedFiles?.() ?? []) {
+      logger.log(LogLevel.info, `agent: Deleted ${path}, which has the files of an agent that was killed`);
+    }
+  }
+
+  /** Each handler with `files` gets a copy of its own. */
+  #copiesFor(name: string): number {
+    return this.#options.handlersOf(name).filter(({ files }) => files).length;
+  }
+
+  #hasWhole(set: Pick<FileSet, "digest">): boolean {
+    return this.sets?.hasWhole(set) ?? false;
+  }
+
+  #warn(text: string): void {
+    this.#options.logger.log(LogLevel.warn, `agent: ${text}`);
+  }
+}

@@ -1,0 +1,74 @@
+/** Fetches the files of a roll-out on a target before its turn, and keeps them for the other targets until the end. */
+import type { Clock } from "../../base/ports.ts";
+import type { Of } from "../../base/schema.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
+import type { Claim, Progress } from "../../transfer/file_sets.ts";
+import { type OFFER, OFFER_MS } from "./calls.ts";
+import type { FileClaims } from "./file_claims.ts";
+
+const OFFERS_MAX = 16;
+
+interface Offer {
+  readonly claim: Claim;
+  readonly timer: Timer;
+  /** True if only the timer ends the offer, and not the end of its roll-out. */
+  isLasting?: true;
+}
+
+export class Offers {
+  readonly #clock: Clock;
+  readonly #claims: FileClaims;
+  readonly #copiesFor: (name: string) => number;
+  /** By the id of the roll-out. */
+  readonly #open = new Map<number, Offer>();
+
+  /** @param copiesFor counts the handlers for this name that have `files`. */
+  constructor(clock: Clock, claims: FileClaims, copiesFor: (name: string) => number) {
+    this.#clock = clock;
+    this.#claims = claims;
+    this.#copiesFor = copiesFor;
+  }
+
+  /** Begins, renews or ends the offer of a roll-out. @returns how far the transfer has come. */
+  answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
+    const copies = this.#copiesFor(name);
+    if (set === undefined || !isValidSet(set) || copies === 0) {
+      if (!this.#open.get(id)?.isLasting) this.#end(id);
+      return refusal("it takes no files");
+    }
+    if (this.#open.get(id)?.claim.set.digest !== set.digest) this.#end(id);
+    if (!this.#open.has(id) && this.#open.size >= OFFERS_MAX) {
+      return refusal(`it fetches ${OFFERS_MAX} other sets`);
+    }
+    const offer = this.#open.get(id) ??
+      { claim: this.#claims.claim(set, from, { copies }), timer: new Timer(() => this.#end(id)) };
+    this.#open.set(id, offer);
+    this.#clock.arm(offer.timer, OFFER_MS);
+    return offer.claim.progress;
+  }
+
+  /**
+   * Lets the offers of this set outlast their roll-outs, until {@linkcode OFFER_MS} after their last renewal. If the
+   * roll-out is retained, its value arrives within that time, and then keeps the set.
+   */
+  keepUntilExpiry({ id }: FileSet): void {
+    for (const offer of this.#open.values()) if (offer.claim.set.id === id) offer.isLasting = true;
+  }
+
+  close(): void {
+    for (const { timer } of this.#open.values()) this.#clock.disarm(timer);
+  }
+
+  #end(id: number): void {
+    const offer = this.#open.get(id);
+    if (offer === undefined) return;
+    this.#open.delete(id);
+    this.#clock.disarm(offer.timer);
+    offer.claim.release();
+  }
+}
+
+function refusal(failure: string): Progress {
+  return { presentBytes: 0, isWhole: false, idleMs: 0, failure };
+}

@@ -1,0 +1,75 @@
+/** Opens the store of lib/transfer with the ports and the member list of an agent. */
+import type { MetricsSink } from "../../base/metrics.ts";
+import type { Logger } from "../../base/ports.ts";
+import type { FileSet } from "../../transfer/file_set.ts";
+import type { FileSets, KeptSets } from "../../transfer/file_sets.ts";
+import type { SharedPort } from "../../transfer/shared_port.ts";
+import type { GossipTransport, Platform } from "../../platform/platform.ts";
+import type { Serf } from "../../serf/serf.ts";
+import { isCallable } from "../peers/cluster.ts";
+import type { Records } from "../records/records.ts";
+import type { CopyUsers, UsersPlatform } from "./copy_users.ts";
+import { noteOfRuns, restoreRuns } from "./run_notes.ts";
+
+/** What an agent gives its deployments for files. */
+export interface FileSupport {
+  readonly platform:
+    & UsersPlatform
+    & Pick<Platform, "random" | "filePorts" | "files" | "removeAbandonedFiles">;
+  readonly transport: GossipTransport;
+  readonly port: SharedPort;
+  readonly metrics: MetricsSink;
+  readonly label: string;
+  /** Undefined without a snapshot. */
+  readonly directory: string | undefined;
+  readonly setBytesMax: number;
+}
+
+interface StoreOwner {
+  readonly serf: Serf;
+  readonly logger: Logger;
+  readonly records: Records;
+  readonly users: CopyUsers;
+}
+
+/**
+ * Loads lib/transfer, and opens the store.
+ * @param kept returns the sets that the store must not delete. It is called when the runs have their sets again.
+ */
+export async function openSets(
+  support: FileSupport,
+  { serf, logger, records, users }: StoreOwner,
+  findHolders: (set: FileSet) => Promise<readonly string[]>,
+  kept: () => KeptSets,
+): Promise<FileSets> {
+  const { platform, transport, port, metrics, label, directory, setBytesMax } = support;
+  const [{ FileSets }, ports] = await Promise.all([
+    import("../../transfer/file_sets.ts"),
+    platform.filePorts(),
+  ]);
+  const self = serf.localMember().name;
+  const addressOf = (name: string) => {
+    const member = name === self ? undefined : serf.member(name);
+    return member !== undefined && isCallable(member) ? member.address : undefined;
+  };
+  const disk = ports.openDisk(directory);
+  restoreRuns(records, await disk.readNote());
+  return await FileSets.open({
+    transport,
+    port,
+    metrics,
+    label,
+    setBytesMax,
+    logger,
+    findHolders,
+    clock: platform.clock,
+    random: platform.random,
+    crypto: ports.crypto,
+    disk,
+    keyring: serf.memberlist.keyring,
+    self,
+    addressOf,
+    note: () => noteOfRuns(records),
+    untilUnused: (copy) => users.untilUnused(copy),
+  }, kept());
+}

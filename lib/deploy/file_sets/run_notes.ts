@@ -1,0 +1,29 @@
+/**
+ * Keeps a second record of which set each run has had, in the note of the store. The first one is in `SNAPSHOT.extra`,
+ * which a full disk or a damage can lose. The run would then pass for one without files, and the store would delete them.
+ */
+import { attempt } from "../../base/attempt.ts";
+import { listOf, NUMBER, objectOf, readStored, TEXT } from "../../base/schema.ts";
+import { FILE_SET, isValidSet } from "../../transfer/file_set.ts";
+import type { Records } from "../records/records.ts";
+
+/** `id` and `atMs` are those of the run. */
+const NOTED_RUNS = listOf(objectOf({ name: TEXT, id: NUMBER, atMs: NUMBER, files: FILE_SET }));
+
+export function noteOfRuns(records: Records): string {
+  const noted = records.all.flatMap(({ name, runs }) =>
+    runs.flatMap(({ id, atMs, files }) => files ? { name, id, atMs, files } : [])
+  );
+  return JSON.stringify(noted);
+}
+
+/** Gives the recorded runs the sets that they have lost. */
+export function restoreRuns(records: Records, note: string): void {
+  for (const { name, id, atMs, files } of readStored(NOTED_RUNS, attempt(() => JSON.parse(note))) ?? []) {
+    const record = records.of(name);
+    const run = record.runs.find((run) => run.id === id && run.atMs === atMs);
+    if (run !== undefined && run.files === undefined && isValidSet(files)) {
+      records.put(record, { ...run, files });
+    }
+  }
+}

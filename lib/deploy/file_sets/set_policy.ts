@@ -1,0 +1,64 @@
+/** Decides which sets a host keeps, and which set a deployment gets if it names none. */
+import type { FileSet } from "../../transfer/file_set.ts";
+import type { MarkedRun } from "../records/marked_runs.ts";
+import type { KnownSet } from "./calls.ts";
+
+/** This many good sets stay besides the present one, so that a rollback needs no upload. */
+const EARLIER_KEPT = 2;
+
+/** A recorded run with files. */
+export interface SetUse {
+  readonly set: FileSet;
+  readonly version: string;
+  readonly isOk: boolean;
+  /** See {@linkcode KnownSet}. */
+  readonly stamp: number;
+  readonly isTakenBack: boolean;
+}
+
+/** The runs of one name that have had files. Both lists have the oldest run first. */
+export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
+  // A run without a revision is as new as those before it.
+  let highest = 0;
+  const stamps = runs.map(({ revision }) => {
+    highest = Math.max(highest, revision?.stamp ?? 0);
+    return revision?.stamp ?? highest;
+  });
+  return runs.flatMap(({ recorded: { files: set }, version, state, isTakenBack }, index) => {
+    if (set === undefined || version === undefined) return [];
+    const stamp = isTakenBack && stamps[index + 1] || stamps[index]!;
+    return { set, version, isOk: state === "ok", stamp, isTakenBack };
+  });
+}
+
+/**
+ * The sets that a host keeps for a name: that of the last run, and the newest ones that have succeeded and were not
+ * taken back.
+ * @param uses of one name, the oldest first.
+ */
+export function keptSets(uses: readonly SetUse[]): FileSet[] {
+  const present = uses.at(-1);
+  if (present === undefined) return [];
+  const good = uses.filter(({ isOk, isTakenBack }) => isOk && !isTakenBack).reverse();
+  return firstOfEachSet([present, ...good]).slice(0, 1 + EARLIER_KEPT).map(({ set }) => set);
+}
+
+/** Those of {@linkcode keptSets} that stay on a full disk too: the set of the last run, and the last good one. */
+export function requiredSets(uses: readonly SetUse[]): FileSet[] {
+  const lastGood = uses.findLast(({ isOk, isTakenBack }) => isOk && !isTakenBack);
+  return [uses.at(-1), lastGood].flatMap((use) => use?.set ?? []);
+}
+
+/**
+ * The newest set that some member has whole, and that is not taken back. If the members disagree on whether it is
+ * taken back, the one with the highest stamp decides.
+ */
+export function newestSet(known: readonly KnownSet[]): FileSet | undefined {
+  const whole = new Set(known.filter(({ isWhole }) => isWhole).map(({ set }) => set.digest));
+  const latest = known.toSorted((a, b) => b.stamp - a.stamp || Number(b.isTakenBack) - Number(a.isTakenBack));
+  return firstOfEachSet(latest).find(({ set, isTakenBack }) => !isTakenBack && whole.has(set.digest))?.set;
+}
+
+export function firstOfEachSet<T extends { readonly set: FileSet }>(items: readonly T[]): T[] {
+  return Array.from(Map.groupBy(items, ({ set }) => set.digest).values(), ([first]) => first!);
+}

@@ -1,0 +1,96 @@
+/** Lists the sets that stay on this host without a claim, and lets those of a removed handler expire. */
+import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
+import { NUMBER } from "../../base/schema.ts";
+import { Timer } from "../../base/timer_heap.ts";
+import type { FileSet } from "../../transfer/file_set.ts";
+import type { KeptSets } from "../../transfer/file_sets.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import type { Records } from "../records/records.ts";
+import type { RetainedValues } from "../retained/retained_values.ts";
+import { keptSets, requiredSets, type SetUse, usesOf } from "./set_policy.ts";
+
+/** The key of a name has the time at which this host has noticed that no handler takes its files. */
+const PREFIX = "files unused ";
+/** The removal of a handler can be a slip, so its files stay for this time. */
+const UNUSED_DAYS = 7;
+const UNUSED_MS = UNUSED_DAYS * 24 * 3_600_000;
+/** The wall clock can jump, so it is read again after this time. */
+const REVIEW_MS = 3_600_000;
+
+/** What the retention asks its host. */
+export interface RetentionHost {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly extras: ExtraFile;
+  readonly records: Records;
+  readonly retained: RetainedValues;
+  /** The set of the retained value of a name, if this host knows it. */
+  retainedSet(name: string): FileSet | undefined;
+  takesFiles(name: string): boolean;
+  /** Called from time to time while sets wait for their expiry. */
+  review(): void;
+}
+
+export class SetRetention {
+  readonly #host: RetentionHost;
+  readonly #timer = new Timer(() => this.#host.review());
+
+  constructor(host: RetentionHost) {
+    this.#host = host;
+  }
+
+  /** The sets of the retained values, and those that a rollback may need. It also notes which handlers are gone. */
+  update(): KeptSets {
+    const { records, retained, extras } = this.#host;
+    const names = new Set([...retained.table.values, ...records.all].map(({ name }) => name));
+    const required: FileSet[] = [];
+    const spare: SetUse[] = [];
+    for (const name of names) {
+      const uses = usesOf(records.markedRuns(name));
+      const retainedSet = this.#host.retainedSet(name);
+      if (uses.length === 0 && retainedSet === undefined || this.#hasExpired(name, uses)) continue;
+      required.push(...requiredSets(uses), ...retainedSet === undefined ? [] : [retainedSet]);
+      spare.push(...keptSets(uses).map(({ digest }) => uses.findLast(({ set }) => set.digest === digest)!));
+    }
+    for (const key of extras.keys(PREFIX)) {
+      if (!names.has(key.slice(PREFIX.length))) extras.set(key, undefined);
+    }
+    return { required, spare: spare.sort((a, b) => a.stamp - b.stamp).map(({ set }) => set) };
+  }
+
+  close(): void {
+    this.#host.clock.disarm(this.#timer);
+  }
+
+  #hasExpired(name: string, uses: readonly SetUse[]): boolean {
+    const { clock, extras, records, retained } = this.#host;
+    if (this.#host.takesFiles(name)) {
+      extras.set(PREFIX + name, undefined);
+      return false;
+    }
+    const entry = retained.table.get(name);
+    const lastRunMs = records.of(name).runs.at(-1)?.atMs ?? 0;
+    // A deletion before the last roll-out says nothing about the files of that roll-out.
+    if (
+      entry?.isDeleted && (entry.atMs >= lastRunMs || uses.every(({ stamp }) => stamp < entry.revision.stamp))
+    ) return true;
+    // A host can boot with its clock in 1970. The handler was not removed before its last run.
+    const sinceMs = Math.max(this.#unusedSinceMs(name), lastRunMs);
+    const leftMs = sinceMs + UNUSED_MS - clock.wallMs();
+    if (leftMs > 0) clock.arm(this.#timer, REVIEW_MS);
+    return leftMs <= 0;
+  }
+
+  #unusedSinceMs(name: string): number {
+    const { clock, extras, logger } = this.#host;
+    const saved = extras.get(PREFIX + name, NUMBER);
+    if (saved !== undefined) return saved;
+    const nowMs = Math.round(clock.wallMs());
+    extras.set(PREFIX + name, nowMs);
+    logger.log(
+      LogLevel.warn,
+      `agent: No handler takes the files of '${name}' any more. They are deleted in ${UNUSED_DAYS} days, unless it comes back`,
+    );
+    return nowMs;
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * Remembers which set belongs to each retained value. The value has no field for that, and its run drops out of the
+ * record after later runs.
+ */
+import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
+import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";
+import type { ExtraFile } from "../../support/extra_file.ts";
+import { isSameRevision, type Revision, REVISION_FIELD } from "../model/revision.ts";
+import { VALUES_MAX } from "../retained/retained_table.ts";
+import { isEmptySet } from "./empty_set.ts";
+
+const PREFIX = "files of ";
+const SETS_BY_REVISION = listOf(objectOf({ revision: REVISION_FIELD, set: FILE_SET }));
+/** Room for each retained value, and for as many roll-outs that are not retained yet. */
+const NAMES_MAX = 2 * VALUES_MAX;
+
+export class ValueSets {
+  readonly #extras: ExtraFile;
+  readonly #retainedRevision: (name: string) => Revision | undefined;
+  /** A name has at most two: that of its value, and that of a roll-out that is about to be retained. */
+  readonly #byName = new Map<string, Of<typeof SETS_BY_REVISION>>();
+
+  /** @param retainedRevision returns the revision of the present value of a name. */
+  constructor(
+    extras: ExtraFile,
+    retainedRevision: (name: string) => Revision | undefined,
+  ) {
+    this.#extras = extras;
+    this.#retainedRevision = retainedRevision;
+    for (const key of extras.keys(PREFIX)) {
+      const stored = extras.get(key, SETS_BY_REVISION) ?? [];
+      this.#byName.set(
+        key.slice(PREFIX.length),
+        stored.filter(({ set }) => isValidSet(set) || isEmptySet(set)),
+      );
+    }
+  }
+
+  at(name: string, revision: Revision | undefined): FileSet | undefined {
+    return this.#byName.get(name)?.find((each) => isSameRevision(each.revision, revision))?.set;
+  }
+
+  add(name: string, revision: Revision, set: FileSet): void {
+    if (this.at(name, revision) !== undefined) return;
+    const retained = this.#retainedRevision(name);
+    const kept = (this.#byName.get(name) ?? []).filter((each) => isSameRevision(each.revision, retained));
+    // The map is in the order of the last changes.
+    this.#byName.delete(name);
+    this.#byName.set(name, [...kept, { revision, set }]);
+    this.#extras.set(PREFIX + name, toStored(SETS_BY_REVISION, this.#byName.get(name)));
+    if (this.#byName.size > NAMES_MAX) this.#forgetOldest();
+  }
+
+  /** Forgets a name whose value was deleted, or which was never retained. */
+  #forgetOldest(): void {
+    const name = [...this.#byName.keys()].find((name) => this.#retainedRevision(name) === undefined)!;
+    this.#byName.delete(name);
+    this.#extras.set(PREFIX + name, undefined);
+  }
+}

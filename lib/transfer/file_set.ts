@@ -1,0 +1,104 @@
+/**
+ * lib/transfer stores sets of files, and moves them between members. It knows nothing of roll-outs.
+ *
+ * - upload.ts cuts files into pieces, and piece_store.ts keeps each piece under its SHA-256.
+ * - download.ts fetches missing pieces from peers, where piece_server.ts answers.
+ * - private_copy.ts joins the pieces into files for a handler.
+ * - file_sets.ts is the entry point. It decides which sets stay on the disk.
+ *
+ * This file says how members and commands name a set, and has the limits of a set.
+ */
+import type { Random } from "../base/ports.ts";
+import { listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
+
+export const FILES_MAX = 16;
+/** The size of a piece, except for the last one of a file. It takes 42 ms at 100 Mbit/s. */
+export const PIECE_BYTES = 512 * 1024;
+/** The default and the highest value of the option for the size of a set. */
+export const SET_BYTES_DEFAULT = 2 * 1024 ** 3;
+export const SET_BYTES_MAX = 16 * 1024 ** 3;
+export const ID_DIGITS = 8;
+
+const FILE_NAME = /^(?!-|\.+$)[\w.+@%~-]{1,128}$/;
+
+/** What everybody may know about a set. */
+export const SET_SUMMARY_FIELDS = {
+  id: TEXT,
+  files: listOf(objectOf({ name: TEXT, bytes: NUMBER })),
+};
+
+/**
+ * `digest` is the SHA-256 of the list of the set (file_list.ts), so two sets have the same files if their digests are equal.
+ * It must not leave the agents: with it, anybody could test guesses of a short secret. People use the random `id`.
+ */
+export const FILE_SET = objectOf({ ...SET_SUMMARY_FIELDS, digest: TEXT });
+export type FileSet = Of<typeof FILE_SET>;
+export type SetSummary = Omit<FileSet, "digest">;
+export type NamedSize = FileSet["files"][number];
+
+export function summaryOfSet({ id, files }: FileSet): SetSummary {
+  return { id, files };
+}
+
+export function totalBytes({ files }: { readonly files: readonly NamedSize[] }): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+export function isHash(text: string): boolean {
+  return /^[0-9a-f]{64}$/.test(text);
+}
+
+export function isSetId(text: string): boolean {
+  return text.length === ID_DIGITS && /^[0-9a-f]+$/.test(text);
+}
+
+export function newSetId(random: Random): string {
+  return random.below(16 ** ID_DIGITS).toString(16).padStart(ID_DIGITS, "0");
+}
+
+/** Checks a set from another member, or from the disk. */
+export function isValidSet({ id, digest, files }: FileSet): boolean {
+  return isSetId(id) && isHash(digest) && faultOfFiles(files, SET_BYTES_MAX) === "";
+}
+
+export function isFileName(name: string): boolean {
+  return FILE_NAME.test(name);
+}
+
+/** @returns why these files cannot be a set, or "". */
+export function faultOfFiles(files: readonly NamedSize[], bytesMax: number): string {
+  if (files.length === 0) return "a set needs a file";
+  if (files.length > FILES_MAX) return `a version has at most ${FILES_MAX} files. Pack them into an archive`;
+  const invalid = files.find(({ name }) => !isFileName(name));
+  if (invalid !== undefined) {
+    return `'${invalid.name.slice(0, 128)}' cannot be the name of a file. ` +
+      "Write -file=NAME=PATH, with a name of up to 128 letters, digits and ._-+@%~";
+  }
+  // Some file systems ignore the case.
+  const names = files.map(({ name }) => name.toLowerCase());
+  const repeated = files.find((_, index) => names.indexOf(names[index]!) < index);
+  if (repeated !== undefined) {
+    return `two files have the name '${repeated.name}'. Write -file=NAME=PATH for one`;
+  }
+  if (!files.every(({ bytes }) => Number.isSafeInteger(bytes) && bytes >= 0)) return "a size is invalid";
+  if (totalBytes({ files }) <= bytesMax) return "";
+  return `the files have more than ${bytesMax} bytes. Raise the agent's option files_size_limit`;
+}
+
+/** Such as `38 MB` or `1.5 kB`. */
+export function sizeText(bytes: number): string {
+  const units = ["kB", "MB", "GB", "TB"];
+  if (bytes < 1_000) return `${bytes} B`;
+  const power = units.findIndex((_, index) =>
+    bytes < 999.5 * 1_000 ** (index + 1) || index === units.length - 1
+  );
+  const value = bytes / 1_000 ** (power + 1);
+  return `${value < 9.95 ? value.toFixed(1) : value.toFixed(0)} ${units[power]}`;
+}
+
+/** Such as `app.tar.gz (38 MB)` or `3 files (38 MB)`. */
+export function filesText(set: { readonly files: readonly NamedSize[] }): string {
+  const { files } = set;
+  const names = files.length > 2 ? `${files.length} files` : files.map(({ name }) => name).join(" and ");
+  return `${names} (${sizeText(totalBytes(set))})`;
+}

@@ -1,0 +1,97 @@
+/** The configuration of checks, as `serf validate` and a start see it. */
+import { deepEqual, equal, match, rejects } from "../../support/assert.ts";
+import { parseChecks } from "../../../lib/checks/check_spec.ts";
+import { checkFiles, findingText } from "../../../lib/daemon/validate/config_faults.ts";
+import { Host, WEB } from "./host.ts";
+
+async function validate(config: object, files: Record<string, string> = {}): Promise<string> {
+  const host = new Host({ files: { ...files, "/c.json": JSON.stringify(config, null, 1) } });
+  return (await checkFiles(["/c.json"], host)).findings.map(findingText).join("\n");
+}
+
+Deno.test("serf validate says what is wrong with a check", async () => {
+  const tags = { web: "80" };
+  const cases: readonly (readonly [unknown, RegExp])[] = [
+    ["curl localhost", /checks\[0\]: must be an object/],
+    [{ tcp: ":80" }, /'tags' is missing/],
+    [{ tags: { web: 80 }, tcp: ":80" }, /'tags' must be an object of strings/],
+    [{ tags }, /exactly one of 'http', 'tcp' and 'command'/],
+    [{ tags, tcp: ":80", HTTP: "http://127.0.0.1/" }, /exactly one of/],
+    [
+      { tags, http: "localhost:80/secret" },
+      /'http' must be a URL such as "http:\/\/127.0.0.1:8080\/health"$/,
+    ],
+    [{ tags, tcp: "localhost" }, /'tcp' must be an address/],
+    [{ tags, tcp: "tcp://localhost:80" }, /'tcp' must be an address/],
+    [{ tags, command: " " }, /'command' must be a string/],
+    [{ ...WEB, intervall: "1s" }, /unknown key 'intervall'. Did you mean 'interval'\?/],
+    [{ ...WEB, interval: "25h" }, /'interval' must be a duration such as "1s", from 100ms to 24h/],
+    [{ ...WEB, interval: 5 }, /'interval' must be a duration, and its unit is missing. Write "5s"/],
+    [{ ...WEB, interval: "30" }, /its unit is missing. Write "30s"/],
+    [{ ...WEB, weight: 0 }, /'weight' must be an integer from 1 to 255/],
+    [{ ...WEB, headers: { A: "b" } }, /'headers' needs 'http'/],
+    [
+      { tags, http: "http://a/", headers: { A: "secret\r\nB: c" } },
+      /must be an object with one line of text for 'A'$/,
+    ],
+    [
+      { tags, http: "http://a/", headers: { "A: b": "c" } },
+      /'headers' must be an object with names of headers/,
+    ],
+    [{ tags, http: "http://a/", tls_server_name: "a" }, /need a URL that begins with https/],
+    [{ tags, http: "https://a/", tls_ca_file: "/ca.pem" }, /'tls_ca_file': .*ca.pem.*no such file/],
+    [{ tags, http: "https://a/", tls_ca_file: "/c.json" }, /has no certificate in the format PEM/],
+    [{ tags, http: "http:///health" }, /warning: checks\[0\]: the URL has no host/],
+    ...["8080 ", ":8080", "8080/tcp", "127.0.0.1:8080", "08080", "8080,8081"].map((web) =>
+      [{ ...WEB, tags: { web } }, /warning: .* is no port, so it gets no SRV record. Write '8080'$/] as const
+    ),
+    [{ ...WEB, timeout: "0s" }, /'timeout' must be a duration/],
+    [{ ...WEB, threshold: 1.5 }, /'threshold' must be an integer/],
+    [{ ...WEB, tls_skip_verify: true }, /'tls_skip_verify' needs 'http'/],
+  ];
+  for (const [check, fault] of cases) match(await validate({ checks: [check] }), fault);
+  match(await validate({ checks: WEB }), /checks: must be a list\. Write it as \[\{"tags"/);
+  equal(await validate({ checks: [WEB, { tags: { db: "" }, TCP: "[::1]:80", http: null }] }), "");
+});
+
+Deno.test("serf validate adds up the tags of all checks, and names a clash", async () => {
+  const long = (key: string) => ({ ...WEB, tags: { [key]: "x".repeat(200) } });
+  match(
+    await validate({ tags: long("a").tags, checks: [long("b"), long("c")] }),
+    /^\/c.json:13: checks\[1\]: With the tags of all checks, the tags have 617 bytes, and the limit is 512/,
+  );
+  const clash = /checks\[0\]: The tag 'web' belongs to the check 'web', but is also in/;
+  match(await validate({ tags: WEB.tags, checks: [WEB] }), clash);
+  match(await validate({ tags_file: "/t", checks: [WEB] }, { "/t": '{"web": "1"}' }), clash);
+  match(
+    await validate({ checks: [WEB, { ...WEB, tags: { web: "yes" } }] }),
+    /the tag 'web' with different values/,
+  );
+  match(
+    await validate({ checks: [{ ...WEB, name: "x" }, { ...WEB, name: "x" }] }),
+    /Two checks have the name 'x'/,
+  );
+  await rejects(new Host().start({ checks: Array(65).fill(WEB) }), /at most 64 checks/);
+});
+
+Deno.test("A check without a name is named after its tags", () => {
+  const specs = parseChecks(
+    [WEB, WEB, { ...WEB, name: "web #2" }, { ...WEB, tags: { a: "", b: "" } }],
+    new Host().files,
+  );
+  deepEqual(specs.map(({ name }) => name), ["web", "web #3", "web #2", "a,b"]);
+});
+
+Deno.test("serf validate warns of handlers that depend on a check, of states without room, and of DNS ports", async () => {
+  const handler = { command: "true", events: ["user:repair"], tags: { web: "8080" } };
+  match(await validate({ checks: [WEB], event_handlers: [handler] }), /does not run while that check fails/);
+  equal(await validate({ checks: [WEB], event_handlers: [{ ...handler, once: true }] }), "");
+  equal(await validate({ checks: [WEB, { ...WEB, tags: { web: "8081", version: "1.2" } }] }), "");
+  match(
+    await validate({ checks: [WEB], tags: { x: "x".repeat(494) } }),
+    /warning: .*states of the services do not fit/,
+  );
+  match(await validate({ dns_addr: "8600" }), /Write it as "127.0.0.1:8600"$/);
+  match(await validate({ dns_addr: ":7946" }), /Invalid DNS address: gossip uses the port 7946/);
+  equal(await validate({ bind: "10.1.0.1", dns_addr: ":7946" }), "");
+});
