@@ -1,5 +1,5 @@
 /** Runs the tests of `deno task ok` that have two sizes, at their full size. */
-import { ROOT } from "./lab/root.ts";
+import { ROOT } from "../scripts/support/root.ts";
 import { useFullSize } from "./support/size.ts";
 import { importTests, suiteFiles, usesSizes } from "./support/suites.ts";
 

@@ -11,7 +11,7 @@
  * runs the build. Tests use it in place of the executable.
  */
 import { resolve } from "node:path";
-import { parseOptions } from "../../tests/lab/arguments.ts";
+import { parseOptions } from "../support/arguments.ts";
 import { bundle } from "./executable/bundle.ts";
 import { packEngine } from "./executable/code_cache.ts";
 import { type Compile, compileExecutable, UnreachableRuntimeError } from "./executable/compile.ts";
@@ -20,7 +20,7 @@ import { writeDenoWrapper } from "./executable/deno_wrapper.ts";
 import { ENTRY, SCRIPT_FILES } from "./executable/file_names.ts";
 import { BuildError, run } from "./executable/run.ts";
 import { isFresh, newestSource } from "./freshness.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
 
 /** The directory for temporary files. Each build has its own directory in it, so that two builds can run at once. */

@@ -10,7 +10,7 @@ const SOURCES = [
   "scripts/build/executable",
   "scripts/build/npm",
   "scripts/build/npm_package.ts",
-  "tests/lab/root.ts",
+  "scripts/support/root.ts",
   "deno.json",
   "deno.lock",
 ];

@@ -7,7 +7,7 @@
  * ```
  */
 import { generatedDocs } from "./docs/generated_docs.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 
 for (const [path, text] of await generatedDocs()) {
   const file = `${ROOT}/${path}`;

@@ -8,7 +8,7 @@ import { writeDashboard } from "./executable/dashboard.ts";
 import { isFresh, newestSource } from "./freshness.ts";
 import { writeModules } from "./npm/modules.ts";
 import { writeTypes } from "./npm/types.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 
 const OUTPUT = `${ROOT}/dist/npm`;
 

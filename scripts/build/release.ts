@@ -18,7 +18,7 @@ import { packageName, packDebian } from "./debian_package.ts";
 import { generatedDocs } from "./docs/generated_docs.ts";
 import { installScript, releaseUrl } from "./install_script.ts";
 import { archiveNames, packRelease, packXz, readReleaseFiles, sumsOf } from "./release_archive.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 import { packRpm, rpmName } from "./rpm_package.ts";
 import { executableFor, EXIT_UNREACHABLE, TARGETS } from "./targets.ts";
 

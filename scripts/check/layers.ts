@@ -9,7 +9,7 @@
  *   of Deno.
  * - Files are short.
  */
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 
 /** The layers of the core, from the lowest to the highest. All code in them must be synchronous. */
 const ENGINE = ["base", "wire", "report", "coordinate", "memberlist", "serf"];
@@ -48,7 +48,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The folders of the project. Each may import those before it, but none after it. */
-const FOLDERS = ["lib", "tests/lab", "scripts", "tests"];
+const FOLDERS = ["lib", "scripts/support", "scripts/build", "tests/lab", "scripts", "tests"];
 
 /**
  * The layers whose folders have an order, with these folders and their other files. Each may import those before it, but
@@ -240,7 +240,7 @@ async function* sources(path: string): AsyncGenerator<string> {
 
 const violations: string[] = [];
 const imports = new Map<string, string[]>();
-for (const folder of FOLDERS.slice(0, -1)) {
+for (const folder of ["lib", "tests/lab", "scripts"]) {
   for await (const file of sources(folder)) {
     const source = await Deno.readTextFile(`${ROOT}/${file}`);
     const targets = importsOf(file, source);

@@ -3,7 +3,7 @@
  * them with the new one.
  */
 import { existsSync } from "node:fs";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 
 /** The commits of the releases, by version. Add each release. */
 export const RELEASES = {

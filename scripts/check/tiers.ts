@@ -1,6 +1,6 @@
 /** Says which tests belong to the quick tier of CI. CONTRIBUTING.md has the rule. */
 import { posix } from "node:path";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 
 /** The files that only the full tier runs. */
 const FULL_TIER = /^tests\/(?:faults|hostile)\/|_long_test\.ts$/;

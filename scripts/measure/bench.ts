@@ -21,7 +21,7 @@ import { REPAIR_GROUP } from "./bench/repair_cases.ts";
 import { prepareSides } from "./bench/subjects.ts";
 import { renderLine, renderMarkdown, renderText, type Row } from "./bench/table.ts";
 import { TRAFFIC_GROUP } from "./bench/traffic_cases.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 
 /** All groups of measurements. Those that start whole clusters are the last ones, because they take the longest time. */
 const GROUPS: readonly Group[] = [

@@ -5,11 +5,11 @@
  */
 import { OURS } from "../../tests/lab/binaries.ts";
 import { CAN_MAKE_NETWORKS, NetworkLab } from "../../tests/lab/network/network_lab.ts";
-import { parseOptions } from "../../tests/lab/arguments.ts";
+import { parseOptions } from "../support/arguments.ts";
 import { answersWithHalfDown, queriesPerSecond, timeToOmit } from "./discovery/cases.ts";
 import { CLUSTER_SIZE, consul, DnsCluster, serf } from "./discovery/dns_cluster.ts";
 import { timeToSpread } from "./discovery/simulated.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 import { count, markdownTable, median } from "./tables.ts";
 
 /** Consul needs so long for each failure of a member that more trials would not fit into five minutes. */

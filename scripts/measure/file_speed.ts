@@ -5,9 +5,9 @@
 import { resolve } from "node:path";
 import { existing } from "../../tests/lab/binaries.ts";
 import { spread } from "../../tests/lab/transfer/swarm.ts";
-import { parseNames, parseOptions } from "../../tests/lab/arguments.ts";
+import { parseNames, parseOptions } from "../support/arguments.ts";
 import { measureHosts } from "./file_speed/hosts.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 import { count, markdownTable, reported } from "./tables.ts";
 
 /** The pieces of 100 MB. */

@@ -10,12 +10,12 @@
  * docs/growth.svg. It needs the results of two or more sizes.
  */
 import { OURS } from "../../tests/lab/binaries.ts";
-import { parseOptions } from "../../tests/lab/arguments.ts";
+import { parseOptions } from "../support/arguments.ts";
 import { findProgram } from "./bench/options.ts";
 import { type Measured, type MeasuredPoint, renderGrowth } from "./growth/figures.ts";
 import { GrowthSubject } from "./growth/measure.ts";
 import { renderGrowthSvg } from "./growth/plot.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 import type { Side } from "./bench/meter.ts";
 
 async function measureSize(sides: readonly Side[], members: number): Promise<MeasuredPoint> {

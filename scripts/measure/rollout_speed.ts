@@ -11,7 +11,7 @@
  */
 import { resolve } from "node:path";
 import { existing, OURS } from "../../tests/lab/binaries.ts";
-import { parseNames, parseOptions } from "../../tests/lab/arguments.ts";
+import { parseNames, parseOptions } from "../support/arguments.ts";
 import { releasedSerf } from "../check/released.ts";
 import { ANSIBLE_PLAYBOOK, SSHD } from "./rollout_speed/ansible.ts";
 import type { Comparison } from "./rollout_speed/comparison.ts";
@@ -21,7 +21,7 @@ import {
   measureAgainstReleased,
   measureWithoutWaits,
 } from "./rollout_speed/rollouts.ts";
-import { ROOT } from "../../tests/lab/root.ts";
+import { ROOT } from "../support/root.ts";
 import { markdownTable } from "./tables.ts";
 
 const PARTS = {

@@ -3,7 +3,7 @@ import { RunError, runSeed } from "./run.ts";
 import { FAULTS, planOf } from "./plan.ts";
 import { replayArguments, shrinkFailure } from "./shrink.ts";
 import { CORPUS } from "./corpus.ts";
-import { parseSeed } from "../lab/arguments.ts";
+import { parseSeed } from "../../scripts/support/arguments.ts";
 import { parseCommand } from "./main.ts";
 import { runTask } from "./worker.ts";
 import { sized } from "../support/size.ts";

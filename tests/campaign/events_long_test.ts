@@ -15,6 +15,6 @@ for (const { name, breach, play } of CASES) {
 
 Deno.test("events: 1000 random runs keep the promise", () => {
   for (let seed = 21; seed <= 1_020; seed++) {
-    deepEqual(runEvents(seed).breaches, [], `deno run -A scripts/check/events.ts --seed ${seed}`);
+    deepEqual(runEvents(seed).breaches, [], `deno run -A scripts/campaign/events.ts --seed ${seed}`);
   }
 });

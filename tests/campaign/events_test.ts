@@ -28,7 +28,7 @@ for (const { name, older = 0, missed = 0, play } of EDGES) {
 Deno.test("events: random runs keep the promise", () => {
   for (const seed of seeds(8, 20)) {
     const { breaches, deliveries } = runEvents(seed);
-    deepEqual(breaches, [], `deno run -A scripts/check/events.ts --seed ${seed}`);
+    deepEqual(breaches, [], `deno run -A scripts/campaign/events.ts --seed ${seed}`);
     ok(deliveries > 0);
   }
 });

@@ -12,7 +12,7 @@
 import { parseArgs } from "node:util";
 import { FAULTS, planOf, type PlanOverrides } from "./plan.ts";
 import { runTask, type SeedOutcome, type SeedTask } from "./worker.ts";
-import { parseNames, parseSeed } from "../lab/arguments.ts";
+import { parseNames, parseSeed } from "../../scripts/support/arguments.ts";
 import { runInWorkers } from "../lab/worker_pool.ts";
 
 const COMMAND = "deno task campaign";

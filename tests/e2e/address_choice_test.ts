@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { OURS, THEIRS } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { BridgedHosts } from "../support/bridged_hosts.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 

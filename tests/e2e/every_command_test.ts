@@ -9,7 +9,7 @@ import { ROLES } from "../../lib/access/roles.ts";
 import { TOKEN_FILES } from "../../lib/access/token_files.ts";
 import { ROUTES } from "../../lib/http/routes.ts";
 import { type CommandSpec, RPC_COMMANDS } from "../../lib/rpc/commands.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { authRequest, HANDSHAKE, request } from "../unit/rpc/conversation.ts";
 

@@ -4,7 +4,7 @@ import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 import type { RunningChild } from "../support/running_child.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 
 /** The server's address, and the addresses of the agents. They belong to the sandbox's loopback interface. */
 const DNS = "10.0.0.1";

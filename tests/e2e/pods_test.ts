@@ -6,7 +6,7 @@ import { parseAllDocuments } from "yaml";
 import { equal, match, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { BridgedHosts, quoted } from "../support/bridged_hosts.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 

@@ -1,5 +1,5 @@
 /** A real Prometheus (Debian's package) reads an agent's metrics, and computes the values of the Grafana dashboard. */
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { eventually, PATIENCE_MS, RunningAgent, withAgents } from "../lab/agents.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { existing, OURS } from "../lab/binaries.ts";

@@ -3,7 +3,7 @@ import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { OURS, THEIRS } from "../lab/binaries.ts";
 import { EVENTS_TYPE } from "../../lib/http/route.ts";
 import { ROUTES } from "../../lib/http/routes.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { equal, match, ok } from "../support/assert.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import type { RunningChild } from "../support/running_child.ts";

@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 import { BATCH_CASES } from "./support/fuzz_run.ts";
 import { TARGETS } from "./targets/all.ts";
 import { markdownTable } from "../../scripts/measure/tables.ts";
-import { parseNames } from "../lab/arguments.ts";
+import { parseNames } from "../../scripts/support/arguments.ts";
 import { type FuzzOutcome, type FuzzTask, runTask } from "./worker.ts";
 import { runInWorkers } from "../lab/worker_pool.ts";
 

@@ -1,7 +1,7 @@
 /** The ways of installation that need no executable: with npm, and with `deno install`. */
 import { equal, match, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS, runCommand, type RunningAgent, withAgents } from "../lab/agents.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { documentedInstall, ENV, inFolder, shell } from "../support/installation.ts";
 
 /** True if Deno's or Node's debugger listens: on 127.0.0.1:9229, in the notation of Linux. */

@@ -1,7 +1,7 @@
 /** Runs library_api.js in a project with the installed package: with members and with clients, on Node.js and on Deno. */
 import { THEIRS } from "../lab/binaries.ts";
 import { PATIENCE_MS } from "../lab/waiting.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { RunningChild } from "../support/running_child.ts";

@@ -1,6 +1,6 @@
 /** npm installs the library from a git URL. TypeScript checks its types, and the programs of docs/library.md run on Deno. */
 import { THEIRS } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { PACKAGES, type Project, testPrograms } from "./library_programs.ts";
 import { testLoading } from "./loaders.ts";
 import { inProject, LIBRARY_PROGRAMS as PROGRAMS, oldDeno, run } from "./project.ts";

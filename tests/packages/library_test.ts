@@ -1,7 +1,7 @@
 /** The library as users have it: npm installs its archive in a project, where the programs of docs/library.md run. */
 import { ok } from "../support/assert.ts";
 import { THEIRS } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { testApi, testExamples } from "./library_api.ts";
 import { PACKAGES, testPrograms } from "./library_programs.ts";
 import * as loaders from "./loaders.ts";

@@ -4,7 +4,7 @@ import { existing, OURS } from "../lab/binaries.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { packDebian } from "../../scripts/build/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, equal } from "../support/assert.ts";
 import { ENV, inFolder } from "../support/installation.ts";
 

@@ -1,7 +1,7 @@
 /** The installed package in the tools that load it: `require`, Jest, a bundler, and the linters for packages. */
 import { build, stop } from "esbuild";
 import { runCommand } from "../lab/agents.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { equal, match, ok } from "../support/assert.ts";
 import { ENV } from "../support/installation.ts";
 import { run } from "./project.ts";

@@ -1,6 +1,6 @@
 /** A user's project, in which npm installs the package. */
 import { runCommand } from "../lab/agents.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { equal } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { ENV, inFolder } from "../support/installation.ts";

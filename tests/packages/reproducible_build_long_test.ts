@@ -1,7 +1,7 @@
 /** Two builds of one commit give the same executable. */
 import { equal, ok } from "../support/assert.ts";
 import { testOurs } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 
 /** Files that a build creates. `.cache` is copied, so that the runtime is not downloaded again. */
 const BUILT = ["build", "dist"];

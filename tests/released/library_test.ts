@@ -1,6 +1,6 @@
 /** The library has all exports of the released version, with the same types. */
 import { releasedSources } from "../../scripts/check/released.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, ok } from "../support/assert.ts";
 import { besideOlderAgent, checkCalls } from "../support/library_beside_older.ts";
 import { librarySurface } from "./library_surface.ts";

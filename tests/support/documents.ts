@@ -1,5 +1,5 @@
 /** Reads the project's documents for tests. */
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 
 /** The pages and pictures of the manual. */
 export const MANUAL_FILES: readonly string[] = ["docs", "docs/reference"].flatMap((folder) =>

@@ -7,7 +7,7 @@
 import { bundle } from "../../scripts/build/executable/bundle.ts";
 import { packEngine } from "../../scripts/build/executable/code_cache.ts";
 import { ENTRY } from "../../scripts/build/executable/file_names.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { ok } from "./assert.ts";
 import { runCommand } from "../lab/agents.ts";
 

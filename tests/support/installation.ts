@@ -1,7 +1,7 @@
 /** Runs the commands that install the program, for the tests that have this machine's network. */
 import { dirname } from "node:path";
 import { runCommand } from "../lab/agents.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { equal } from "./assert.ts";
 import { codeBlocks, readDocument } from "./documents.ts";
 

@@ -3,7 +3,7 @@ import { ok } from "./assert.ts";
 import { existing } from "../lab/binaries.ts";
 import type { MemberOptions } from "../../mod.ts";
 import { run } from "../../scripts/build/executable/run.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { RunningChild } from "./running_child.ts";
 
 const DENO = [Deno.execPath(), "run", "--allow-all", "--no-config", "--quiet"];

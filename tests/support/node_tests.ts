@@ -1,5 +1,5 @@
 /** Runs tests in Node.js. */
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { run } from "../../scripts/build/executable/run.ts";
 
 /**

@@ -2,7 +2,7 @@
  * Runs shell commands for a test, such as the examples in the documentation, without side effects on this machine. A
  * sandbox has its own network, its own process tree, and copies of the system directories.
  */
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { RunningChild } from "./running_child.ts";
 
 const UNSHARE = "/usr/bin/unshare";

@@ -3,7 +3,7 @@
  * isolate, which loads and compiles the agent's code anew. For 500 files, that took more time than most tests. The
  * files of a suite share one isolate, so a test must restore what it changes in a module or in a global.
  */
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 
 /**
  * The folders of each suite. A file belongs to the suite with the longest folder that contains it. Deno starts the

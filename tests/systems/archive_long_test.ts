@@ -5,7 +5,7 @@ import { BootedDebian } from "../support/booted_debian.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { archiveNames, packRelease, readReleaseFiles } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";

@@ -7,7 +7,7 @@ import { type CommandResult, eventually, PATIENCE_MS, runCommand } from "../lab/
 import { existing, OURS } from "../lab/binaries.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { Nspawn } from "../support/nspawn.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 
 /** The archive of a minimal Debian system. */
 export const BASE = existing(DEBIAN_ROOT && `${DEBIAN_ROOT}.tar`);

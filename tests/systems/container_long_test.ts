@@ -3,7 +3,7 @@ import { match, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { existing, OURS } from "../lab/binaries.ts";
 import { readDocument } from "../support/documents.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { BASE, buildOurs, Container } from "./container.ts";
 
 const CONFIG = {

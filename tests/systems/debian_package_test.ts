@@ -6,7 +6,7 @@ import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { packDebian } from "../../scripts/build/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { downloadPackage } from "./service.ts";
 

@@ -1,6 +1,6 @@
 /** What install.sh does before it installs. Each download fails, so nothing on this machine changes. */
 import { runCommand } from "../lab/agents.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 

@@ -6,7 +6,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { equal, match } from "../support/assert.ts";
 import { eventually } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { CAN_SANDBOX, Sandbox } from "../support/sandbox.ts";
 

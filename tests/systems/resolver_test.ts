@@ -1,7 +1,7 @@
 /** The examples of docs/discovery.md for systemd, in a booted Debian. The service has all restrictions of its drop-in. */
 import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { equal, match } from "../support/assert.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { example } from "../support/discovery_examples.ts";

@@ -3,7 +3,7 @@ import { RELEASE } from "../../lib/version.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { archiveNames, packRelease, readReleaseFiles, sumsOf } from "../../scripts/build/release_archive.ts";
 import { OURS } from "../lab/binaries.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";

@@ -2,7 +2,7 @@
 import { runCommand } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { packRpm, rpmName } from "../../scripts/build/rpm_package.ts";
 import { equal } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";

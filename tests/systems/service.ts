@@ -8,7 +8,7 @@ import { DEBIAN_ROOT } from "../support/foreign_system.ts";
 import { packDebian } from "../../scripts/build/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
 import { releasedSerf, releasedSources, RELEASES } from "../../scripts/check/released.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { RELEASE } from "../../lib/version.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";

@@ -3,7 +3,7 @@ import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { sumsOf } from "../../scripts/build/release_archive.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";

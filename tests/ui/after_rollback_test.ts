@@ -3,7 +3,7 @@ import type { Page } from "playwright-core";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
 import { shopAfterRollback, showShop, smallCluster } from "../lab/dashboard/example_shop.ts";
-import { withExamplePage } from "../../scripts/build/example_page.ts";
+import { withExamplePage } from "../lab/dashboard/example_page.ts";
 
 Deno.test({
   name: "dashboard: after an automatic rollback",

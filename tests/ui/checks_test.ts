@@ -4,7 +4,7 @@ import { deepEqual, equal } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
 import { diagnoseWithoutLinks } from "../../lib/doctor/diagnose.ts";
 import { withServices } from "../lab/dashboard/example_cluster.ts";
-import { withExamplePage } from "../../scripts/build/example_page.ts";
+import { withExamplePage } from "../lab/dashboard/example_page.ts";
 import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 
 /** Advances the time of the page in small steps, because it draws and applies events only after a timer. */

@@ -6,7 +6,7 @@ import { exampleCluster, type ExampleSource } from "../lab/dashboard/example_clu
 import { exampleRollout } from "../lab/dashboard/example_rollout.ts";
 import { eventually, PATIENCE_MS } from "../lab/waiting.ts";
 import type { Deployed } from "../../lib/deploy/model/inventory.ts";
-import { withExamplePage } from "../../scripts/build/example_page.ts";
+import { withExamplePage } from "../lab/dashboard/example_page.ts";
 
 /** Answers inside the page, so that a request takes no virtual time. */
 const FAKE_AGENT = `{

@@ -3,7 +3,7 @@ import { deflateRawSync } from "node:zlib";
 import type { Page } from "playwright-core";
 import { equal, ok } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
-import { withExamplePage } from "../../scripts/build/example_page.ts";
+import { withExamplePage } from "../lab/dashboard/example_page.ts";
 
 const MEMBERS = 5_000;
 

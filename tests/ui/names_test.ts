@@ -1,7 +1,7 @@
 /** Tests in Chromium that names stay text, and that the page says no more about encryption than it knows. */
 import type { Page } from "playwright-core";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
-import { withExamplePage } from "../../scripts/build/example_page.ts";
+import { withExamplePage } from "../lab/dashboard/example_page.ts";
 import { removalAdvice } from "../../lib/doctor/advice.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 

@@ -10,7 +10,7 @@ import {
   showShop,
   smallCluster,
 } from "../lab/dashboard/example_shop.ts";
-import { withExamplePage } from "../../scripts/build/example_page.ts";
+import { withExamplePage } from "../lab/dashboard/example_page.ts";
 
 Deno.test({
   name: "dashboard: services and their versions",

@@ -3,7 +3,7 @@ import type { Page } from "playwright-core";
 import { equal, ok } from "../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";
-import { type ExamplePage, withExamplePage } from "../../scripts/build/example_page.ts";
+import { type ExamplePage, withExamplePage } from "../lab/dashboard/example_page.ts";
 
 /** The time after which a change gets its own entry in the browser's history. */
 const APART_MS = 500;

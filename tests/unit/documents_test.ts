@@ -2,7 +2,7 @@
 import { deepEqual, ok } from "../support/assert.ts";
 import { DOCUMENTS, readDocument } from "../support/documents.ts";
 import { RELEASE } from "../../lib/version.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 
 const texts = new Map(
   await Promise.all(DOCUMENTS.map(async (path) => [path, await readDocument(path)] as const)),

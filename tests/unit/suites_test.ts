@@ -1,6 +1,6 @@
 /** No test file of `deno task ok` may be left out of its suites, or out of the run at full size. */
 import { quickSources } from "../../scripts/check/tiers.ts";
-import { ROOT } from "../lab/root.ts";
+import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { suiteFiles, suiteOf, SUITES, usesSizes } from "../support/suites.ts";
 

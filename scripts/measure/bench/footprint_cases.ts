@@ -1,7 +1,7 @@
 /** Measures memory, start time and file size of our executable and HashiCorp's. */
 import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { obtainFallbackRuntime } from "../../build/executable/denort.ts";
-import { ROOT } from "../../../tests/lab/root.ts";
+import { ROOT } from "../../support/root.ts";
 import { injectMembers } from "./inject.ts";
 import { memoryKib } from "./measure.ts";
 import { type Effort, figure, type Group, type OpenedGroup, type Side } from "./meter.ts";

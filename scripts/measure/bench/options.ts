@@ -1,6 +1,6 @@
 /** The arguments of `deno task bench`. */
 import { resolve } from "node:path";
-import { parseOptions } from "../../../tests/lab/arguments.ts";
+import { parseOptions } from "../../support/arguments.ts";
 
 export interface BenchOptions {
   /** The path of the peer's executable, or its name on $PATH. By default, $HASHICORP_SERF or `/usr/bin/serf`. */

@@ -10,7 +10,7 @@ import { SIMULATED_ONLY, STORY_NAMES } from "../../../tests/lab/stories/stories.
 import { Storyteller } from "../../../tests/lab/stories/storyteller.ts";
 import { eventually, sleep } from "../../../tests/lab/agents.ts";
 import { existing, OURS, THEIRS } from "../../../tests/lab/binaries.ts";
-import { ROOT } from "../../../tests/lab/root.ts";
+import { ROOT } from "../../support/root.ts";
 import { count, markdownTable, type Progress, quantile } from "../tables.ts";
 
 const SIZE = 10;

@@ -23,7 +23,9 @@ export async function assertSeeds(
     outcomes.push(await newRun(from + outcomes.length).play());
   }
   const lines = breachLines(outcomes);
-  const command = `deno run -A scripts/check/rollouts.ts ${kind === "random" ? "" : `--${kind} `}--seed SEED`;
+  const command = `deno run -A scripts/campaign/rollouts.ts ${
+    kind === "random" ? "" : `--${kind} `
+  }--seed SEED`;
   deepEqual(lines, [], [...lines, `To see a timeline: ${command}`].join("\n"));
   deepEqual(missing(), []);
 }

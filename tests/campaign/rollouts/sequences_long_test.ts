@@ -14,7 +14,7 @@ function assertNoViolation(tally: Tally): void {
   deepEqual(
     lines,
     [],
-    [...lines, "To see one: deno run -A scripts/check/sequences.ts 'SEQUENCE'"].join("\n"),
+    [...lines, "To see one: deno run -A scripts/campaign/sequences.ts 'SEQUENCE'"].join("\n"),
   );
 }
 

@@ -10,7 +10,7 @@ import { type Harm, HARM_NAMES } from "../../lab/stories/harms.ts";
 import { runTruth } from "../../lab/stories/run.ts";
 import { sum, totalOf } from "../../lab/stories/totals.ts";
 
-/** Upper estimates of the percentage of clusters that have a wrong report of a kind, from scripts/check/truth.ts. */
+/** Upper estimates of the percentage of clusters that have a wrong report of a kind, from scripts/campaign/truth.ts. */
 export type Shares = { readonly usual: number } & Readonly<Partial<Record<Harm, number>>>;
 
 /** For clusters of 6 to 14 members: the upper limits at 95 % confidence, after 200 clusters. */
@@ -47,7 +47,7 @@ export function assertCeilings(shares: Shares, from: number, count: number, size
   const above = HARM_NAMES.flatMap((harm) => {
     const { clusters: found, worstSeed } = totalOf(harm, clusters);
     const ceiling = ceilingOf(count, (shares[harm] ?? shares.usual) / 100);
-    const repeat = `scripts/check/truth.ts --seed ${worstSeed}${
+    const repeat = `scripts/campaign/truth.ts --seed ${worstSeed}${
       size === undefined ? "" : ` --size ${size}`
     } --show ${harm}`;
     return found > ceiling ? [`${harm} in ${found} clusters, at most ${ceiling}: deno run -A ${repeat}`] : [];

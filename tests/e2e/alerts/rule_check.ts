@@ -1,7 +1,7 @@
 /** promtool evaluates the alerts over the metrics that simulated agents have served. */
 import { runCommand } from "../../lab/agents.ts";
 import { existing } from "../../lab/binaries.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 import { equal } from "../../support/assert.ts";
 import { SCRAPE_MS, ScrapedCluster } from "./scraped_cluster.ts";
 import type { Situation } from "./situations.ts";

@@ -4,7 +4,7 @@
  *
  *     deno run -A tests/packages/socket_io/bench.ts [--seconds N]
  */
-import { parseOptions } from "../../lab/arguments.ts";
+import { parseOptions } from "../../../scripts/support/arguments.ts";
 import { cpuMicros } from "../../../scripts/measure/bench/measure.ts";
 import { count, markdownTable, quantile } from "../../../scripts/measure/tables.ts";
 import {

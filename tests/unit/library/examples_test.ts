@@ -1,7 +1,7 @@
 /** Runs the examples in the doc comments of the library, as a user would copy them. */
 import { deepEqual, ok } from "../../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../../lab/agents.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 import { sized } from "../../support/size.ts";
 
 /** What a program imports, and the file that it gets. */

@@ -1,6 +1,6 @@
 /** The shell functions of packaging/agents.sh, with a stand-in for systemd. */
 import { deepEqual } from "../../support/assert.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 
 /** What `systemctl show` prints for a unit without restrictions. */
 const DEFAULTS = {

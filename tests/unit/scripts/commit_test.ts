@@ -2,7 +2,7 @@
 import { pathToFileURL } from "node:url";
 import { commitOf } from "../../../scripts/build/executable/commit.ts";
 import { run } from "../../../scripts/build/executable/run.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 import { equal, ok } from "../../support/assert.ts";
 
 const FILES = [".gitattributes", "scripts/build/executable/commit.ts", "scripts/build/executable/run.ts"];

@@ -1,6 +1,6 @@
 import { deepEqual, match, rejects } from "../../support/assert.ts";
 import { LIBRARY, writeDeclarations } from "../../../scripts/build/declarations.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 
 Deno.test("the types of the library do not mention the engine", () =>
   inFolder(async (folder) => {

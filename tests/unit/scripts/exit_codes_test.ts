@@ -4,7 +4,7 @@ import { START_EXIT_CODES } from "../../../lib/daemon/signals.ts";
 import { FAULTY_CONFIGURATION } from "../../../lib/daemon/run_agent.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { BROKEN_PIPE_CODE } from "../../../lib/platform/terminal/output.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 import { FakeAgent } from "../cli/fake_agent.ts";
 import { FakePlatform } from "../cli/fake_platform.ts";
 

@@ -7,7 +7,7 @@ import { bashCompletion } from "../../../scripts/build/docs/bash_completion.ts";
 import { fishCompletion } from "../../../scripts/build/docs/fish_completion.ts";
 import { manPage } from "../../../scripts/build/docs/man_page.ts";
 import { zshCompletion } from "../../../scripts/build/docs/zsh_completion.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 
 function has(program: string): boolean {
   return (Deno.env.get("PATH") ?? "").split(":").some((directory) => {

@@ -1,6 +1,6 @@
 import { LIBRARY } from "../../../scripts/build/declarations.ts";
 import { findMissingFunctions } from "../../../scripts/build/npm/node_functions.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 import { deepEqual } from "../../support/assert.ts";
 import { longTest } from "../../support/size.ts";
 

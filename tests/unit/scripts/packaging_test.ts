@@ -15,7 +15,7 @@ import {
   sumsOf,
   templateUnit,
 } from "../../../scripts/build/release_archive.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 import { RELEASE } from "../../../lib/version.ts";
 import { executableFor, TARGETS } from "../../../scripts/build/targets.ts";
 

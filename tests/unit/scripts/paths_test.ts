@@ -1,6 +1,6 @@
 /** The project works in a folder with any name. */
 import { equal, match } from "../../support/assert.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 
 Deno.test("scripts run from a checkout whose path has a space, a percent sign and a number sign", async () => {
   const directory = await Deno.makeTempDir({ prefix: "sp ace 100%25 #1 " });

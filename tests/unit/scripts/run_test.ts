@@ -1,6 +1,6 @@
 import { deepEqual } from "../../support/assert.ts";
 import { run } from "../../../scripts/build/executable/run.ts";
-import { ROOT } from "../../lab/root.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
 
 Deno.test("a program that the build starts with an empty environment gets SystemRoot, which Windows needs", async () => {
   const program = `import { run } from "./scripts/build/executable/run.ts";

@@ -3,9 +3,9 @@
  * false if no incident explains it (tests/lab/history/expected.ts and tests/lab/history/incidents.ts).
  *
  * ```
- * deno run -A scripts/check/history.ts --seeds 500 --from 20001 --workers 2
- * deno run -A scripts/check/history.ts --seeds 20 --only healed-partition,paused --count 2
- * deno run -A scripts/check/history.ts --seed 14
+ * deno run -A scripts/campaign/history.ts --seeds 500 --from 20001 --workers 2
+ * deno run -A scripts/campaign/history.ts --seeds 20 --only healed-partition,paused --count 2
+ * deno run -A scripts/campaign/history.ts --seed 14
  * ```
  * The first command prints each mistake with its seed, and the table of evidence.md. The second one draws from some
  * incidents only. The third one repeats a cluster and prints its history. It needs the same `--only` and `--count` as the
@@ -15,7 +15,7 @@
  */
 import { parseArgs } from "node:util";
 import { type HistoryTask, INCIDENT_NAMES, runHistory } from "../../tests/lab/history/run.ts";
-import { parseNames, parseSeed } from "../../tests/lab/arguments.ts";
+import { parseNames, parseSeed } from "../support/arguments.ts";
 import { measureHistory, mistakesOf, tableOf } from "../measure/evidence/history.ts";
 
 async function runOne(task: HistoryTask): Promise<boolean> {

@@ -9,7 +9,7 @@
  */
 import { OURS, THEIRS } from "../../tests/lab/binaries.ts";
 import { type AgentTrend, SIZE, soak, type SoakReport } from "../../tests/lab/faults/soak.ts";
-import { parseOptions } from "../../tests/lab/arguments.ts";
+import { parseOptions } from "../support/arguments.ts";
 import { markdownTable, quantile } from "../measure/tables.ts";
 import { withCluster } from "../../tests/lab/faults/fault_cluster.ts";
 

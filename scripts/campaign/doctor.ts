@@ -3,9 +3,9 @@
  * false if it accuses a member without a fault, or gives a cause that is not there (tests/lab/doctor/fault_list.ts).
  *
  * ```
- * deno run -A scripts/check/doctor.ts --seeds 2000 --from 515f1a0 --workers 2
- * deno run -A scripts/check/doctor.ts --seeds 100 --only crashed,small-mtu --count 1
- * deno run -A scripts/check/doctor.ts --seed 14
+ * deno run -A scripts/campaign/doctor.ts --seeds 2000 --from 515f1a0 --workers 2
+ * deno run -A scripts/campaign/doctor.ts --seeds 100 --only crashed,small-mtu --count 1
+ * deno run -A scripts/campaign/doctor.ts --seed 14
  * ```
  * The first command prints the missed faults and the false findings, each with a seed, and the tables of
  * evidence.md. `--from` is the first seed: a number or a commit's hash. The second has only some faults, one at a time. The third repeats one
@@ -18,7 +18,7 @@
 import { parseArgs } from "node:util";
 import { HELD_OUT_NAMES, KNOWN_FAULTS } from "../../tests/lab/doctor/plan.ts";
 import { type DoctorTask, runDoctor } from "../../tests/lab/doctor/run.ts";
-import { parseNames, parseSeed } from "../../tests/lab/arguments.ts";
+import { parseNames, parseSeed } from "../support/arguments.ts";
 import { measureDoctor, mistakesOf, tablesOf } from "../measure/evidence/doctor.ts";
 
 async function runOne(task: DoctorTask): Promise<boolean> {

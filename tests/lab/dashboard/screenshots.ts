@@ -1,16 +1,10 @@
 /** Makes the pictures of the dashboard in docs/. Needs Chromium. */
 import type { BrowserContextOptions, Page } from "playwright-core";
-import manifest from "../../deno.json" with { type: "json" };
-import { ROOT } from "../../tests/lab/root.ts";
-import { withBrowser, withPage } from "../../tests/lab/dashboard/browser.ts";
-import type { Example } from "../../tests/lab/dashboard/example_cluster.ts";
-import {
-  type Shop,
-  shopAfterFailure,
-  shopInRollout,
-  showShop,
-  smallCluster,
-} from "../../tests/lab/dashboard/example_shop.ts";
+import manifest from "../../../deno.json" with { type: "json" };
+import { ROOT } from "../../../scripts/support/root.ts";
+import { withBrowser, withPage } from "./browser.ts";
+import type { Example } from "./example_cluster.ts";
+import { type Shop, shopAfterFailure, shopInRollout, showShop, smallCluster } from "./example_shop.ts";
 import { withExamplePage } from "./example_page.ts";
 
 const MEMBERS = 60;

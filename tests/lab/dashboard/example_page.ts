@@ -1,11 +1,11 @@
 /** Builds the dashboard from its sources, and serves it with a cluster in memory. */
-import { AccessTokens } from "../../lib/access/access_tokens.ts";
+import { AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { stop } from "esbuild";
-import { HttpServer } from "../../lib/http/http_server.ts";
-import { createPlatform } from "../../lib/platform/deno_platform.ts";
-import { dashboard } from "./executable/dashboard.ts";
-import { ROOT } from "../../tests/lab/root.ts";
-import { exampleCluster, exampleFindings, ExampleSource } from "../../tests/lab/dashboard/example_cluster.ts";
+import { HttpServer } from "../../../lib/http/http_server.ts";
+import { createPlatform } from "../../../lib/platform/deno_platform.ts";
+import { dashboard } from "../../../scripts/build/executable/dashboard.ts";
+import { ROOT } from "../../../scripts/support/root.ts";
+import { exampleCluster, exampleFindings, ExampleSource } from "./example_cluster.ts";
 
 /** A served page. */
 export interface ExamplePage {

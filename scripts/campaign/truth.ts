@@ -2,9 +2,9 @@
  * Holds the reports of simulated members against what really happened to them (tests/lab/stories/record.ts).
  *
  * ```
- * deno run -A scripts/check/truth.ts --clusters 200 --from 515f1a0 --workers 2
- * deno run -A scripts/check/truth.ts --seed 55,111 --size 100
- * deno run -A scripts/check/truth.ts --seed 14 --show call-left,entry-missing
+ * deno run -A scripts/campaign/truth.ts --clusters 200 --from 515f1a0 --workers 2
+ * deno run -A scripts/campaign/truth.ts --seed 55,111 --size 100
+ * deno run -A scripts/campaign/truth.ts --seed 14 --show call-left,entry-missing
  * ```
  * The first command simulates 200 clusters, and prints the totals of each kind of wrong report (tests/lab/stories/harms.ts).
  * `--from` is the first seed: a number or a commit's hash. `--seed` names the seeds instead. `--size` sets the number
@@ -19,7 +19,7 @@ import { explain } from "../../tests/lab/stories/explain.ts";
 import { type Harm, HARM_NAMES } from "../../tests/lab/stories/harms.ts";
 import { runTruth, type TruthOverrides } from "../../tests/lab/stories/run.ts";
 import { STORY_NAMES } from "../../tests/lab/stories/stories.ts";
-import { parseNames, parseSeed } from "../../tests/lab/arguments.ts";
+import { parseNames, parseSeed } from "../support/arguments.ts";
 import { delayTable, harmTable, runClusters, summary } from "../measure/evidence/truth.ts";
 
 /** @returns the number of incidents. */

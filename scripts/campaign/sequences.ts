@@ -3,9 +3,9 @@
  * tests/lab/rollouts/sequences has the notation, the operations and the invariants.
  *
  * ```
- * deno run -A scripts/check/sequences.ts --hosts 'a b' 'v1 R; v2 R fail=b; rb'
- * deno run -A scripts/check/sequences.ts --all 3 --save verdicts.jsonl
- * deno run -A scripts/check/sequences.ts --random 1000 --from 1
+ * deno run -A scripts/campaign/sequences.ts --hosts 'a b' 'v1 R; v2 R fail=b; rb'
+ * deno run -A scripts/campaign/sequences.ts --all 3 --save verdicts.jsonl
+ * deno run -A scripts/campaign/sequences.ts --random 1000 --from 1
  * ```
  * The first command prints the output of each step, and what runs after it. The second plays all sequences of three
  * operations, and the third random ones of up to eight. Both print the shortest `--examples` of each kind of violation.
@@ -17,7 +17,7 @@
  * The exit code is 1 after a violation, or if too many rollbacks refuse.
  */
 import { parseArgs } from "node:util";
-import { parseSeed } from "../../tests/lab/arguments.ts";
+import { parseSeed } from "../support/arguments.ts";
 import { actText } from "../../tests/lab/rollouts/sequences/act.ts";
 import { FAMILIES } from "../../tests/lab/rollouts/sequences/operations.ts";
 import {

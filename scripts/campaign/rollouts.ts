@@ -3,8 +3,8 @@
  * truth, and tests/lab/rollouts/judge holds DNS and the output of the commands against it.
  *
  * ```
- * deno run -A scripts/check/rollouts.ts --seeds 2000 --from 1
- * deno run -A scripts/check/rollouts.ts --seed 14
+ * deno run -A scripts/campaign/rollouts.ts --seeds 2000 --from 1
+ * deno run -A scripts/campaign/rollouts.ts --seed 14
  * ```
  * The first command prints each breach, how often each rule has judged, and the seeds by the kind of their breach.
  * Ctrl-C ends it early, with the same summary. `--from` is the first seed: a number or a commit's hash. `--save DIR`
@@ -25,7 +25,7 @@ import type { Outcome, RandomRun } from "../../tests/lab/rollouts/run.ts";
 import { loadRunKind, type NewRun } from "../../tests/lab/rollouts/run_kinds.ts";
 import { breachLines, totalsOf } from "../../tests/lab/rollouts/summary.ts";
 import { timeText } from "../../tests/lab/rollouts/world/stage.ts";
-import { parseSeed } from "../../tests/lab/arguments.ts";
+import { parseSeed } from "../support/arguments.ts";
 
 function lineOf({ kind, atMs, text }: Breach): string {
   return `BREACH ${kind} at ${timeText(atMs)}: ${text}`;

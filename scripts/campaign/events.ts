@@ -2,9 +2,9 @@
  * Holds simulated clusters to the promise about user events.
  *
  * ```
- * deno run -A scripts/check/events.ts --seeds 10000      random runs; exit code 1 after a breach
- * deno run -A scripts/check/events.ts --seed 17          tells the story of one run
- * deno run -A scripts/check/events.ts --older            the same runs with the rules of HashiCorp's agents
+ * deno run -A scripts/campaign/events.ts --seeds 10000      random runs; exit code 1 after a breach
+ * deno run -A scripts/campaign/events.ts --seed 17          tells the story of one run
+ * deno run -A scripts/campaign/events.ts --older            the same runs with the rules of HashiCorp's agents
  * ```
  */
 import { parseArgs } from "node:util";
