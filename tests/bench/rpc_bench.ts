@@ -5,9 +5,9 @@ import type { StreamConnection } from "../../lib/platform/platform.ts";
 import { RpcContext } from "../../lib/rpc/rpc_context.ts";
 import { SERVED_COMMANDS } from "../../lib/rpc/rpc_handlers.ts";
 import { RpcSession } from "../../lib/rpc/rpc_session.ts";
-import { HANDSHAKE, request } from "../unit/rpc/conversation.ts";
-import { FakeBackend, FakeClock, fakeMember } from "../unit/rpc/fake_backend.ts";
-import { concat } from "../unit/rpc/fake_stream.ts";
+import { HANDSHAKE, request } from "../support/rpc_conversation.ts";
+import { FakeBackend, FakeClock, fakeMember } from "../support/fakes/rpc_backend.ts";
+import { concat } from "../support/fakes/rpc_stream.ts";
 
 /** The number of requests that arrive together, as from a busy client. */
 const DEPTH = 64;

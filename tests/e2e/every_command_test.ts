@@ -11,7 +11,7 @@ import { ROUTES } from "../../lib/http/routes.ts";
 import { type CommandSpec, RPC_COMMANDS } from "../../lib/rpc/commands.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, equal } from "../support/assert.ts";
-import { authRequest, HANDSHAKE, request } from "../unit/rpc/conversation.ts";
+import { authRequest, HANDSHAKE, request } from "../support/rpc_conversation.ts";
 
 const HTTP_PORT = 7380;
 const SEQ = 3;

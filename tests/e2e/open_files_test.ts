@@ -11,8 +11,8 @@ import { deepEqual, equal } from "../support/assert.ts";
 import { isScript, testOurs } from "../lab/binaries.ts";
 import { close } from "../support/hostile_client.ts";
 import { allowOpenFiles } from "../support/process_facts.ts";
-import { command, HANDSHAKE } from "../unit/rpc/conversation.ts";
-import { concat } from "../unit/rpc/fake_stream.ts";
+import { command, HANDSHAKE } from "../support/rpc_conversation.ts";
+import { concat } from "../support/fakes/rpc_stream.ts";
 
 const RPC = 7373;
 const SUBSCRIBERS = 600;

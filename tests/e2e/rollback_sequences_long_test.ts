@@ -1,4 +1,4 @@
-/** Some rows of tests/campaign/rollouts/rows.ts on real agents. */
+/** Some rows of tests/scenario/rollouts/rows.ts on real agents. */
 import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { testOurs } from "../lab/binaries.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";

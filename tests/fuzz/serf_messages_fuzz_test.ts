@@ -3,7 +3,7 @@ import { fc } from "../support/property.ts";
 import { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import { encodeUserEvent } from "../../lib/serf/events/event_messages.ts";
 import { encodeQuery, encodeQueryResponse } from "../../lib/serf/queries/query_messages.ts";
-import { encoded, partsFixture } from "../unit/serf/parts.ts";
+import { encoded, partsFixture } from "../support/fakes/serf_parts.ts";
 
 const NAMES = [
   "load",

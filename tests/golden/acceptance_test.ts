@@ -4,7 +4,7 @@
  */
 import { equal } from "../support/assert.ts";
 import { Address } from "../../lib/base/address.ts";
-import { messagesOf, World } from "../unit/memberlist/fakes.ts";
+import { messagesOf, World } from "../support/fakes/memberlist.ts";
 import acceptance from "./acceptance.json" with { type: "json" };
 
 const AGENT = Address.fromHost("127.0.0.71", 21700);

@@ -1,9 +1,9 @@
 /** Conversations recorded with HashiCorp's Serf 0.9.4: this agent sends the same replies to the same bytes. */
 import { deepEqual, equal } from "../support/assert.ts";
-import { fakeMember } from "../unit/rpc/fake_backend.ts";
+import { fakeMember } from "../support/fakes/rpc_backend.ts";
 import { encodeResponseHeader } from "../../lib/rpc/headers.ts";
 import { RPC_COMMANDS } from "../../lib/rpc/commands.ts";
-import { Conversation, encoded } from "../unit/rpc/conversation.ts";
+import { Conversation, encoded } from "../support/rpc_conversation.ts";
 import golden from "./rpc_conversations.json" with { type: "json" };
 
 type Sample = typeof golden.conversations[number];

@@ -3,7 +3,7 @@ import { deepEqual, equal } from "../support/assert.ts";
 import { QUERY_EVENT_RECORD, QUERY_RECORD, USER_EVENT_RECORD } from "../../lib/rpc/messages.ts";
 import { MsgpackReader } from "../../lib/wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
-import { encoded } from "../unit/rpc/conversation.ts";
+import { encoded } from "../support/rpc_conversation.ts";
 
 const NONE = new Uint8Array(0);
 const ABC = Uint8Array.of(0x61, 0x62, 0x63);

@@ -22,8 +22,8 @@ import {
   sendSlowly,
   STREAM_LIMIT_MS,
 } from "../support/hostile_gossip.ts";
-import { HANDSHAKE, request } from "../unit/rpc/conversation.ts";
-import { concat } from "../unit/rpc/fake_stream.ts";
+import { HANDSHAKE, request } from "../support/rpc_conversation.ts";
+import { concat } from "../support/fakes/rpc_stream.ts";
 
 const RPC = 7373;
 /**

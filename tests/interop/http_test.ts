@@ -9,7 +9,7 @@ import { RpcClient } from "../../lib/rpc/rpc_client.ts";
 import { commandAt, eventually, PATIENCE_MS, type RunningAgent, withPeers } from "../lab/agents.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { testBoth } from "../lab/binaries.ts";
-import { eventsOf } from "../unit/http/http_client.ts";
+import { eventsOf } from "../support/http_client.ts";
 
 const NET = "127.0.72";
 const KEY = "-encrypt=AAECAwQFBgcICQoLDA0ODw==";

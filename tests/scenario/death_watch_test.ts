@@ -5,7 +5,7 @@ import { NodeStatus } from "../../lib/memberlist/state/node_state.ts";
 import { crashAndDetect } from "../lab/paper/detection.ts";
 import { ANY_HOST, CutKind, type LinkConditions } from "../../lib/sim/faults.ts";
 import type { MemberlistLife } from "../../lib/sim/memberlist_life.ts";
-import { dead } from "../unit/memberlist/fakes.ts";
+import { dead } from "../support/fakes/memberlist.ts";
 import { memberlistCluster, type SimCluster } from "../../lib/sim/sim_cluster.ts";
 import { seeds, sized } from "../support/size.ts";
 

@@ -2,7 +2,7 @@
 import { equal, ok } from "../support/assert.ts";
 import { Timer } from "../../lib/base/timer_heap.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
-import { ping } from "../unit/memberlist/fakes.ts";
+import { ping } from "../support/fakes/memberlist.ts";
 
 /** From now on, each of `nodes` gets 100 pings per second from invented members at addresses where nobody answers. */
 function flood(cluster: SerfCluster, nodes: SerfCluster["nodes"]): void {

@@ -1,7 +1,7 @@
 /** What handlers and RPC streams receive after a crash, and how soon: Serf's events pass through the agent's outlet. */
 import { deepEqual, equal, ok } from "../support/assert.ts";
 import { EventOutlet } from "../../lib/agent/event_outlet.ts";
-import { serfCluster } from "../unit/serf/serf_world.ts";
+import { serfCluster } from "../support/serf_world.ts";
 import { seeds, sized } from "../support/size.ts";
 
 interface Delivery {

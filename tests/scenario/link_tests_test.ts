@@ -5,7 +5,7 @@ import { Keyring } from "../../lib/memberlist/network/keyring.ts";
 import { CutKind } from "../../lib/sim/faults.ts";
 import type { SerfLife } from "../../lib/sim/serf_life.ts";
 import type { SimCluster } from "../../lib/sim/sim_cluster.ts";
-import { formedCluster } from "../unit/serf/serf_world.ts";
+import { formedCluster } from "../support/serf_world.ts";
 
 const KEY = new Uint8Array(32).fill(7);
 /** More than a check takes. */

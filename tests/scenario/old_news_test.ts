@@ -4,7 +4,7 @@ import { MessageType } from "../../lib/memberlist/messages/messages.ts";
 import { encodeLeave } from "../../lib/serf/intents/intent_messages.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
-import { dead, suspect } from "../unit/memberlist/fakes.ts";
+import { dead, suspect } from "../support/fakes/memberlist.ts";
 
 const SEEDS = [1, 2, 3, 4];
 

@@ -1,7 +1,7 @@
 import { equal, ok } from "../support/assert.ts";
 import { Address } from "../../lib/base/address.ts";
 import { memberlistCluster } from "../../lib/sim/sim_cluster.ts";
-import { suspect } from "../unit/memberlist/fakes.ts";
+import { suspect } from "../support/fakes/memberlist.ts";
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 

@@ -9,7 +9,7 @@ import { encodeAlive } from "../../lib/memberlist/messages/messages.ts";
 import { SerfLife } from "../../lib/sim/serf_life.ts";
 import { SimCluster } from "../../lib/sim/sim_cluster.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
-import { SERF_VSN } from "../unit/memberlist/fakes.ts";
+import { SERF_VSN } from "../support/fakes/memberlist.ts";
 
 /** A request can list this many members. */
 const LISTED = 32;

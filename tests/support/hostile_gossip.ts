@@ -6,7 +6,7 @@ import { lzwBoundBytes, lzwCompressInto } from "../../lib/wire/lzw.ts";
 import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
 import { injectMembers } from "../../scripts/measure/bench/inject.ts";
 import { run } from "../../scripts/build/executable/run.ts";
-import { concat } from "../unit/rpc/fake_stream.ts";
+import { concat } from "./fakes/rpc_stream.ts";
 import { close, sendTo } from "./hostile_client.ts";
 import { RUNTIMES } from "./member_runtimes.ts";
 import { RunningChild } from "./running_child.ts";

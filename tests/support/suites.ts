@@ -10,9 +10,9 @@ import { ROOT } from "../../scripts/support/root.ts";
  * suites in the order of their names, so the long ones come first, and the short ones even out the workers.
  */
 export const SUITES: Readonly<Record<string, readonly string[]>> = {
-  "1_deployments": ["campaign/rollouts", "campaign/deploy"],
+  "1_deployments": ["campaign/rollouts", "scenario/rollouts", "scenario/deploy"],
   "2_scenarios": ["scenario", "paper"],
-  "3_campaigns": ["campaign", "bench"],
+  "3_campaigns": ["campaign", "scenario/doctor", "bench"],
   "4_agent": ["unit", "golden"],
   "5_core": ["unit/base", "unit/wire", "unit/memberlist", "unit/serf", "unit/coordinate", "unit/sim"],
   "6_system": ["contract", "unit/platform", "unit/scripts"],

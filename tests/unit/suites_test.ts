@@ -17,8 +17,8 @@ Deno.test("suites: each has a file that imports it", () => {
 });
 
 Deno.test("suites: a file belongs to the suite with the longest folder that contains it", () => {
-  equal(suiteOf("campaign/deploy/new/a_test.ts"), "1_deployments");
-  equal(suiteOf("campaign/deployment/a_test.ts"), "3_campaigns");
+  equal(suiteOf("scenario/deploy/new/a_test.ts"), "1_deployments");
+  equal(suiteOf("scenario/deployment/a_test.ts"), "2_scenarios");
   equal(suiteOf("e2e/a_test.ts"), undefined);
 });
 

@@ -8,9 +8,9 @@ import type { HttpHandler, Platform, SignalName } from "../../../lib/platform/pl
 import type { SimNetwork, SimTransport } from "../../../lib/sim/sim_network.ts";
 import { SimProcess } from "../../../lib/sim/sim_process.ts";
 import type { SimDisk } from "../../../lib/sim/sim_storage.ts";
-import { FakePlatform } from "../../unit/agent/fake_platform.ts";
-import { command, HANDSHAKE } from "../../unit/rpc/conversation.ts";
-import { FakeConnection, FakeListener } from "../../unit/rpc/fake_stream.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
+import { command, HANDSHAKE } from "../../support/rpc_conversation.ts";
+import { FakeConnection, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/checks/service_checks.ts");

@@ -1,7 +1,7 @@
 /** Simulated agents whose `/metrics` are read at a fixed interval, as Prometheus does. */
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
-import { settle } from "../../unit/agent/fake_platform.ts";
+import { settle } from "../../support/fakes/platform.ts";
 import { Host } from "./host.ts";
 
 export const SECOND = 1_000;

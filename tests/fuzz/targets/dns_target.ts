@@ -6,7 +6,7 @@ import { isQuery } from "../../../lib/dns/query.ts";
 import { Responder } from "../../../lib/dns/responder.ts";
 import { Zone } from "../../../lib/dns/zone.ts";
 import { deepEqual, ok } from "../../support/assert.ts";
-import { FakeMembers } from "../../unit/dns/fake_members.ts";
+import { FakeMembers } from "../../support/fakes/dns_members.ts";
 import type { Target } from "../support/target.ts";
 
 const OPTIONS = { dnsDomain: "serf", dnsTtlMs: 0 };

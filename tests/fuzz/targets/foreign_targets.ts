@@ -13,7 +13,7 @@ import { Address } from "../../../lib/base/address.ts";
 import { runToEnd } from "../../../lib/base/sliced_work.ts";
 import { MemberFilter } from "../../../lib/rpc/member_filter.ts";
 import { RpcError } from "../../../lib/rpc/rpc_error.ts";
-import { fakeMember } from "../../unit/rpc/fake_backend.ts";
+import { fakeMember } from "../../support/fakes/rpc_backend.ts";
 import type { Target } from "../support/target.ts";
 import { textTarget } from "./text_target.ts";
 

@@ -16,7 +16,7 @@ import {
 } from "../../../lib/memberlist/network/stream_frames.ts";
 import { Label } from "../../../lib/wire/label.ts";
 import { concat } from "../../golden/sample.ts";
-import { compound, ping, World } from "../../unit/memberlist/fakes.ts";
+import { compound, ping, World } from "../../support/fakes/memberlist.ts";
 import { attempted } from "../support/attempted.ts";
 import { Digest } from "../support/digest.ts";
 import type { Subject, Target } from "../support/target.ts";

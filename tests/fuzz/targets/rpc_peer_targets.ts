@@ -9,9 +9,9 @@ import {
   HANDSHAKE,
   request,
   settle,
-} from "../../unit/rpc/conversation.ts";
-import { FakeBackend, FakeClock } from "../../unit/rpc/fake_backend.ts";
-import { FakeConnection } from "../../unit/rpc/fake_stream.ts";
+} from "../../support/rpc_conversation.ts";
+import { FakeBackend, FakeClock } from "../../support/fakes/rpc_backend.ts";
+import { FakeConnection } from "../../support/fakes/rpc_stream.ts";
 import type { Subject, Target } from "../support/target.ts";
 import { RECEIVED, RPC_WORDS, SENT } from "./rpc_targets.ts";
 

@@ -13,7 +13,7 @@ import { MsgpackReader } from "../../../lib/wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
 import { leafMessages } from "../../golden/leaves.ts";
 import { fromHex } from "../../golden/sample.ts";
-import { partsFixture } from "../../unit/serf/parts.ts";
+import { partsFixture } from "../../support/fakes/serf_parts.ts";
 import type { Target } from "../support/target.ts";
 import {
   bytes,

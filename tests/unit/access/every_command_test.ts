@@ -9,10 +9,10 @@ import { SERVED_COMMANDS } from "../../../lib/rpc/rpc_handlers.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
 import { RpcSession } from "../../../lib/rpc/rpc_session.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { eventsOf, HOST, send, withServer } from "../http/http_client.ts";
-import { authRequest, command, HANDSHAKE, request, settle } from "../rpc/conversation.ts";
-import { FakeBackend, FakeClock } from "../rpc/fake_backend.ts";
-import { FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
+import { eventsOf, HOST, send, withServer } from "../../support/http_client.ts";
+import { authRequest, command, HANDSHAKE, request, settle } from "../../support/rpc_conversation.ts";
+import { FakeBackend, FakeClock } from "../../support/fakes/rpc_backend.ts";
+import { FakeConnection, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 /** The tokens of an agent with `token_dir`. Each is the name of its role. */
 function issued(access = new AccessTokens([])): AccessTokens {

@@ -6,10 +6,10 @@ import { TokenDirectory } from "../../../lib/daemon/token_directory.ts";
 import { connectWithFoundToken } from "../../../lib/rpc/local_login.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
 import { equal, rejects, throws } from "../../support/assert.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
-import { settle } from "../rpc/conversation.ts";
-import { FakeBackend } from "../rpc/fake_backend.ts";
-import { connectionPair, FakeListener } from "../rpc/fake_stream.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
+import { settle } from "../../support/rpc_conversation.ts";
+import { FakeBackend } from "../../support/fakes/rpc_backend.ts";
+import { connectionPair, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 const ADDRESS = "127.0.0.1:7373";
 

@@ -11,7 +11,7 @@ import { QUERY_DEFAULTS } from "../../../lib/serf/queries/query_sender.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { decodeText } from "../../../lib/wire/text.ts";
-import { FakePlatform, type FakeWorld, inTime, pass } from "./fake_platform.ts";
+import { FakePlatform, type FakeWorld, inTime, pass } from "../../support/fakes/platform.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const KEY16 = "AAECAwQFBgcICQoLDA0ODw==";

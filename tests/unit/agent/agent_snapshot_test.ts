@@ -5,7 +5,7 @@ import { readSettings, resolveConfig } from "../../../lib/agent/config/config_va
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
-import { FakePlatform, inTime, pass } from "./fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 async function create(flags: CommandLine, platform: FakePlatform): Promise<Agent> {
   const config = await resolveConfig(readSettings(flags, platform, () => {}), platform, () => {});

@@ -8,7 +8,7 @@ import { LogLevel } from "../../../lib/base/ports.ts";
 import type { MemberEvent } from "../../../lib/serf/members/member.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
-import { FakePlatform, type FakeWorld, inTime, pass } from "./fake_platform.ts";
+import { FakePlatform, type FakeWorld, inTime, pass } from "../../support/fakes/platform.ts";
 
 const KEY16 = "AAECAwQFBgcICQoLDA0ODw==";
 const KEY24 = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYX";

@@ -8,7 +8,7 @@ import {
   readTagsFile,
   writeTagsFile,
 } from "../../../lib/agent/tags_file.ts";
-import { FakeFiles } from "./fake_platform.ts";
+import { FakeFiles } from "../../support/fakes/platform.ts";
 
 const KEY16 = "AAECAwQFBgcICQoLDA0ODw==";
 const KEY24 = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYX";

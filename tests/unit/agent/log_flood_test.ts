@@ -15,7 +15,7 @@ import { encodeJoin, encodeLeave } from "../../../lib/serf/intents/intent_messag
 import { encodeQuery, encodeQueryResponse } from "../../../lib/serf/queries/query_messages.ts";
 import { encodeRelay } from "../../../lib/serf/queries/relay_message.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
-import { FakePlatform, pass } from "./fake_platform.ts";
+import { FakePlatform, pass } from "../../support/fakes/platform.ts";
 import { longTest } from "../../support/size.ts";
 
 const MESSAGES = 20_000;

@@ -12,8 +12,8 @@ import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
-import { connectionPair, type FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
-import { FakePlatform, inTime, pass } from "./fake_platform.ts";
+import { connectionPair, type FakeConnection, FakeListener } from "../../support/fakes/rpc_stream.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/agent/history/cluster_history.ts");

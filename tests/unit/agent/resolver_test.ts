@@ -3,7 +3,7 @@ import { deepEqual, rejects } from "../../support/assert.ts";
 import type { AddressFamily } from "../../../lib/base/address.ts";
 import { resolveJoinAddress } from "../../../lib/agent/resolver.ts";
 import type { ServiceTarget } from "../../../lib/platform/platform.ts";
-import { FakePlatform } from "./fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 
 const HOSTS: Record<string, string[]> = {
   name: ["10.0.0.1"],

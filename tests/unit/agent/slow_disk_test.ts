@@ -5,7 +5,7 @@ import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
-import { FakePlatform, inTime, pass } from "./fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 async function create(flags: CommandLine) {
   const platform = new FakePlatform({});

@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../support/assert.ts";
 import { LogLimiter } from "../../../lib/base/log_limiter.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
-import { RecordingLogger } from "../memberlist/fakes.ts";
+import { RecordingLogger } from "../../support/fakes/memberlist.ts";
 
 Deno.test("LogLimiter.log() passes a burst, then a steady rate, and reports suppressed lines", () => {
   const clock = new SimClock();

@@ -5,7 +5,7 @@ import { readSettings, resolveConfig } from "../../../lib/agent/config/config_va
 import { AgentLogger } from "../../../lib/agent/log/agent_logger.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import type { ScriptOptions, ScriptResult } from "../../../lib/platform/platform.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 // An agent loads these modules on demand. The first `import()` of a module takes real time, and time is virtual here.
 await import("../../../lib/checks/closed_copies.ts");

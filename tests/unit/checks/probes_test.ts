@@ -3,7 +3,7 @@ import { deepEqual, equal } from "../../support/assert.ts";
 import { parseChecks } from "../../../lib/checks/check_spec.ts";
 import { probe } from "../../../lib/checks/probes.ts";
 import type { StreamConnection } from "../../../lib/platform/platform.ts";
-import { FakePlatform, inTime } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime } from "../../support/fakes/platform.ts";
 
 /** @param pieces what each read returns. Afterwards, the server keeps the connection open and silent. */
 async function ask(pieces: Iterable<string | null>, http = "http://127.0.0.1/") {

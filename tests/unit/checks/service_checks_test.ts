@@ -1,7 +1,7 @@
 /** The tags of checks, and the drain, with whole agents in virtual time. */
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import type { ScriptResult } from "../../../lib/platform/platform.ts";
-import { pass } from "../agent/fake_platform.ts";
+import { pass } from "../../support/fakes/platform.ts";
 import { DB, ended, Host, WEB } from "./host.ts";
 
 const ROLE = new Map([["role", "x"]]);

@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../support/assert.ts";
 import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
 import agent, { readCommandLine } from "../../../lib/cli/commands/agent.ts";
 import { parseFlags } from "../../../lib/cli/flags.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 
 const FLAGS = agent.spec.flags;
 

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
 import { FakeFiles } from "../../lab/platform/fake_files.ts";
-import { fakeReport } from "../doctor/fake_reports.ts";
+import { fakeReport } from "../../support/fakes/reports.ts";
 import { FakePlatform } from "./fake_platform.ts";
 
 interface Outcome {

@@ -4,7 +4,7 @@ import { runCli } from "../../../lib/cli/all_commands.ts";
 import type { Diagnosis, Finding } from "../../../lib/doctor/finding.ts";
 import type { AgentReport } from "../../../lib/report/report.ts";
 import { RELEASE } from "../../../lib/version.ts";
-import { fakeCheck, fakeMemberReport, fakeReport, NOW_MS } from "../doctor/fake_reports.ts";
+import { fakeCheck, fakeMemberReport, fakeReport, NOW_MS } from "../../support/fakes/reports.ts";
 import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
 
 const FAILED = fakeMemberReport("b", {

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import handlers from "../../../lib/cli/commands/handlers.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 const CONFIG = JSON.stringify({
   node_name: "web1",

@@ -3,7 +3,7 @@ import { defineCommand } from "../../../lib/cli/command.ts";
 import { givenToken, RPC_FLAGS } from "../../../lib/cli/rpc_options.ts";
 import { parseFlags } from "../../../lib/cli/flags.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 
 Deno.test("after -cluster, a suggested command is followed by a reminder", async () => {
   const errorsOf = async (text: string, ...args: string[]) => {

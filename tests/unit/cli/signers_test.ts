@@ -1,7 +1,7 @@
 /** How `serf validate` and `serf handlers test` treat the `signers` key. */
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { equal, match } from "../../support/assert.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 
 const SIGNED = { command: "deploy", events: ["user:shop"], files: true, signers: "/signers" };
 const KEY = "ssh-ed25519 AAAAC3Nz";

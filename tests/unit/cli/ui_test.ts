@@ -3,7 +3,7 @@ import { equal, match } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { shareFiles } from "../../../lib/platform/process/open_files.ts";
 import type { HttpHandler } from "../../../lib/platform/platform.ts";
-import { fakeReport } from "../doctor/fake_reports.ts";
+import { fakeReport } from "../../support/fakes/reports.ts";
 import { FakeAgent } from "./fake_agent.ts";
 import { FakePlatform } from "./fake_platform.ts";
 

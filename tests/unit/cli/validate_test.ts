@@ -1,7 +1,7 @@
 /** `serf validate` reads all files that the user names, and says how many it has read. */
 import { deepEqual } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 
 const FILES = {
   "/a.json": '{"node_name": "a"}',

@@ -3,7 +3,7 @@ import { equal, match, ok } from "../../support/assert.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { WatchScreen } from "../../../lib/cli/diagnostics/watch_screen.ts";
 import type { Finding } from "../../../lib/doctor/finding.ts";
-import { fakeMemberReport, fakeReport, NOW_MS } from "../doctor/fake_reports.ts";
+import { fakeMemberReport, fakeReport, NOW_MS } from "../../support/fakes/reports.ts";
 import { FakeAgent } from "./fake_agent.ts";
 import { eventually, nextTurn, PATIENCE_MS } from "../../lab/waiting.ts";
 

@@ -5,7 +5,7 @@ import { SignalWatch } from "../../../lib/daemon/signals.ts";
 import { runAgent } from "../../../lib/daemon/run_agent.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 /** Starts agents in one network. Its DNS has the names in `hosts`, which the test can change. */
 function agents(hosts: Record<string, string[]>) {

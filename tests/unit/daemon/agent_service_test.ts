@@ -5,7 +5,7 @@ import { SignalWatch } from "../../../lib/daemon/signals.ts";
 import { runAgent } from "../../../lib/daemon/run_agent.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
-import { FakePlatform, type FakeWorld, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, type FakeWorld, inTime, pass } from "../../support/fakes/platform.ts";
 
 const SOCKET = "/run/systemd/notify";
 

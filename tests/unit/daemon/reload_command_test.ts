@@ -7,8 +7,8 @@ import { runAgent } from "../../../lib/daemon/run_agent.ts";
 import { SignalWatch } from "../../../lib/daemon/signals.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
-import { connectionPair, FakeListener } from "../rpc/fake_stream.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
+import { connectionPair, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 const SOCKET = "/run/serf/reload-77.sock";
 

@@ -4,7 +4,7 @@ import "../../../lib/daemon/validate/config_faults.ts";
 import { runAgent } from "../../../lib/daemon/run_agent.ts";
 import { SignalWatch } from "../../../lib/daemon/signals.ts";
 import { equal, match, ok } from "../../support/assert.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 /** The text of files by their paths. Undefined removes a file. */
 type Change = Readonly<Record<string, string | undefined>>;

@@ -3,7 +3,7 @@ import { Agent } from "../../../lib/agent/agent.ts";
 import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
 import { reloadSerf, restartKeys } from "../../../lib/daemon/reload.ts";
-import { FakePlatform, inTime } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime } from "../../support/fakes/platform.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODw==";
 

@@ -10,7 +10,7 @@ import agent from "../../../lib/cli/commands/agent.ts";
 import { SignalWatch } from "../../../lib/daemon/signals.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
-import { FakePlatform, type FakeWorld, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, type FakeWorld, inTime, pass } from "../../support/fakes/platform.ts";
 
 const FLAGS: CommandLine = { nodeName: "a", bind: "10.1.0.1", rpcAddr: "127.0.0.1:7373" };
 

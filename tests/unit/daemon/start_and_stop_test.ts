@@ -2,7 +2,7 @@
 import { deepEqual, equal } from "../../support/assert.ts";
 import { bannerText } from "../../../lib/daemon/banner.ts";
 import { SIGNAL_TEXTS, SignalWatch } from "../../../lib/daemon/signals.ts";
-import { FakePlatform, settle } from "../agent/fake_platform.ts";
+import { FakePlatform, settle } from "../../support/fakes/platform.ts";
 
 const CONFIG = {
   nodeName: "a",

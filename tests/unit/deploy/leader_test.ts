@@ -5,7 +5,7 @@ import { PLAN } from "../../../lib/deploy/peers/calls.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { equal } from "../../support/assert.ts";
-import { pass } from "../agent/fake_platform.ts";
+import { pass } from "../../support/fakes/platform.ts";
 
 /** @param word the state of its copy of `web`, or `none`, and marks after slashes. */
 function memberOf(word, name) {

@@ -10,7 +10,7 @@ import type { StreamConnection } from "../../../lib/platform/platform.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { RecordingLogger } from "../../support/recording_logger.ts";
-import { FakeMembers } from "./fake_members.ts";
+import { FakeMembers } from "../../support/fakes/dns_members.ts";
 
 const QUERY = encodeQuery("web.service.serf", "A", { udpPayloadSize: 65_535 });
 

@@ -6,7 +6,7 @@ import { Responder } from "../../../lib/dns/responder.ts";
 import { Zone } from "../../../lib/dns/zone.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { fc } from "../../support/property.ts";
-import { FakeMembers } from "./fake_members.ts";
+import { FakeMembers } from "../../support/fakes/dns_members.ts";
 
 function serve(members: FakeMembers, { dnsDomain = "serf", dnsTtlMs = 0, entriesMax = 1e6 } = {}) {
   const zone = new Zone(members.serf, new SeededRandom(1, "dns"), entriesMax);

@@ -5,7 +5,7 @@ import type { CopyState } from "../../../lib/base/service_copy.ts";
 import { Responder } from "../../../lib/dns/responder.ts";
 import { Zone } from "../../../lib/dns/zone.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
-import { FakeMembers } from "./fake_members.ts";
+import { FakeMembers } from "../../support/fakes/dns_members.ts";
 
 function serve(members: FakeMembers, dnsFallback = false) {
   const responder = new Responder(new Zone(members.serf, new SeededRandom(1, "dns")), () => false);

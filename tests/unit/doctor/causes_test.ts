@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { diagnose } from "../../../lib/doctor/diagnose.ts";
 import type { Finding } from "../../../lib/doctor/finding.ts";
 import type { AgentReport } from "../../../lib/report/report.ts";
-import { fakeMemberReport } from "./fake_reports.ts";
+import { fakeMemberReport } from "../../support/fakes/reports.ts";
 import { factsOf, type Faults, noTcp, noUdp, NOW_MS, TIMEOUT } from "./fake_network.ts";
 
 const NAMES = "abcdefgh";

@@ -1,7 +1,7 @@
 /** Facts of a diagnosis in a small network, derived from what each pair of hosts can send to each other. */
 import type { Facts } from "../../../lib/doctor/finding.ts";
 import type { AgentReport, LinkTest, MemberReport } from "../../../lib/report/report.ts";
-import { addressOf, fakeCheck, fakeMemberReport, fakeReport, NOW_MS } from "./fake_reports.ts";
+import { addressOf, fakeCheck, fakeMemberReport, fakeReport, NOW_MS } from "../../support/fakes/reports.ts";
 
 const SIZES = [100, 576, 1000, 1200, 1300, 1400];
 const TIMEOUT = "dial tcp: i/o timeout";

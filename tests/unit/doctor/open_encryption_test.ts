@@ -7,7 +7,7 @@ import type { AgentReport } from "../../../lib/report/report.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { factsOf } from "./fake_network.ts";
-import { fakeReport } from "./fake_reports.ts";
+import { fakeReport } from "../../support/fakes/reports.ts";
 
 type Part = Partial<AgentReport>;
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
 import { StateError } from "../../../lib/base/errors.ts";
-import { pass, settle } from "../agent/fake_platform.ts";
+import { pass, settle } from "../../support/fakes/platform.ts";
 import { Fixture } from "./fixture.ts";
 import { member, memberEvent, queryEvent, userEvent } from "./handler_events.ts";
 

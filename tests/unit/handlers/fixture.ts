@@ -3,7 +3,7 @@ import { equal } from "../../support/assert.ts";
 import { type HandlerSpec, parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
 import { EventHandlers } from "../../../lib/handlers/event_handlers.ts";
 import type { LogLevel } from "../../../lib/base/ports.ts";
-import { FakePlatform, type FakeScript, settle } from "../agent/fake_platform.ts";
+import { FakePlatform, type FakeScript, settle } from "../../support/fakes/platform.ts";
 import { FakeCluster } from "./fake_cluster.ts";
 
 const LEVELS = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"];

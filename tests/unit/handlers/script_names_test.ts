@@ -2,7 +2,7 @@
 import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
 import { EventHandlers } from "../../../lib/handlers/event_handlers.ts";
 import { deepEqual } from "../../support/assert.ts";
-import { FakePlatform, settle } from "../agent/fake_platform.ts";
+import { FakePlatform, settle } from "../../support/fakes/platform.ts";
 import { FakeCluster } from "./fake_cluster.ts";
 import { userEvent } from "./handler_events.ts";
 

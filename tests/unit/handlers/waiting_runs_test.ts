@@ -10,7 +10,7 @@ import { LogLevel } from "../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { decodeText, encodeText } from "../../../lib/wire/text.ts";
-import { FakePlatform, inTime, pass, settle } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass, settle } from "../../support/fakes/platform.ts";
 
 type Disks = ReadonlyMap<string, SimDisk>;
 

@@ -5,8 +5,8 @@ import { AuditLog } from "../../../lib/access/audit_log.ts";
 import type { Role } from "../../../lib/access/roles.ts";
 import { ROUTES } from "../../../lib/http/routes.ts";
 import { RecordingLogger } from "../../support/recording_logger.ts";
-import { FakeClock } from "../rpc/fake_backend.ts";
-import { HOST, send, withServer } from "./http_client.ts";
+import { FakeClock } from "../../support/fakes/rpc_backend.ts";
+import { HOST, send, withServer } from "../../support/http_client.ts";
 import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 
 const TOKEN = { Authorization: "Bearer secret" };

@@ -3,8 +3,8 @@ import { equal, ok, rejects } from "../../support/assert.ts";
 import { DenoHttpListener } from "../../../lib/platform/net/deno_http.ts";
 import { BODY_BYTES_MAX } from "../../../lib/http/request_body.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
-import { FakeClock } from "../rpc/fake_backend.ts";
-import { eventsOf, HOST, send, withServer } from "./http_client.ts";
+import { FakeClock } from "../../support/fakes/rpc_backend.ts";
+import { eventsOf, HOST, send, withServer } from "../../support/http_client.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const JSON_TYPE = { "Content-Type": "application/json" };

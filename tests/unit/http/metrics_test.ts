@@ -3,7 +3,7 @@ import { Histogram } from "../../../lib/base/histogram.ts";
 import { metricsText } from "../../../lib/http/metric_text.ts";
 import { reportMetrics } from "../../../lib/http/report_metrics.ts";
 import { equal, ok } from "../../support/assert.ts";
-import { fakeMemberReport, fakeReport } from "./fake_source.ts";
+import { fakeMemberReport, fakeReport } from "../../support/fakes/http_source.ts";
 
 Deno.test("metricsText() escapes labels, and takes the type from the name", () => {
   equal(

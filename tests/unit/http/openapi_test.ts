@@ -3,7 +3,7 @@ import { Validator } from "@seriousme/openapi-schema-validator";
 import { faultOf } from "../../../lib/base/schema.ts";
 import { ROUTES } from "../../../lib/http/routes.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
-import { withServer } from "./http_client.ts";
+import { withServer } from "../../support/http_client.ts";
 
 Deno.test("the OpenAPI document is valid, and has every route", async () => {
   await withServer({}, async ({ url }) => {

@@ -4,7 +4,7 @@ import { readSettings, resolveConfig } from "../../../lib/agent/config/config_va
 import type { Finding } from "../../../lib/doctor/finding.ts";
 import { processMetrics } from "../../../lib/http/process_metrics.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 
 /** Runs a test with an agent that remembers two earlier runs, and a function that reads its metrics by their names. */
 async function withMetrics(

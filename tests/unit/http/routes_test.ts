@@ -1,7 +1,7 @@
 /** Tests the answers of the HTTP API. */
 import { deepEqual, equal, match } from "../../support/assert.ts";
-import { eventsOf, withServer } from "./http_client.ts";
-import { fakeMemberReport, fakeReport } from "./fake_source.ts";
+import { eventsOf, withServer } from "../../support/http_client.ts";
+import { fakeMemberReport, fakeReport } from "../../support/fakes/http_source.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 async function get(url: string): Promise<{ status: number; body: unknown }> {

@@ -13,8 +13,8 @@ import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
 import { SERVED_COMMANDS } from "../../../lib/rpc/rpc_handlers.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
 import type { ServedCommand } from "../../../lib/rpc/rpc_session.ts";
-import { FakeBackend, fakeMember } from "../rpc/fake_backend.ts";
-import { fakeReport } from "./fake_source.ts";
+import { FakeBackend, fakeMember } from "../../support/fakes/rpc_backend.ts";
+import { fakeReport } from "../../support/fakes/http_source.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
 const HOST = "127.0.33.3";

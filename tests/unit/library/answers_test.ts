@@ -1,6 +1,6 @@
 import { deepEqual } from "../../support/assert.ts";
 import { Answers } from "../../../lib/library/answers.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 
 Deno.test("Answers: if a program never finishes its answers, the log and the asker learn why there are no more", () => {
   const lines: string[] = [];

@@ -6,10 +6,10 @@ import { connectClient } from "../../../lib/library/client.ts";
 import type { ClientOptions } from "../../../lib/library/client.ts";
 import type { QueryEvent } from "../../../lib/serf/events.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
-import { settle } from "../rpc/conversation.ts";
-import { FakeBackend, fakeMember } from "../rpc/fake_backend.ts";
-import { connectionPair, type FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
+import { settle } from "../../support/rpc_conversation.ts";
+import { FakeBackend, fakeMember } from "../../support/fakes/rpc_backend.ts";
+import { connectionPair, type FakeConnection, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 /** An agent that the client reaches, and that a test can stop and start. */
 class Agent {

@@ -6,7 +6,7 @@ import { toSerfOptions } from "../../../lib/library/option_checks.ts";
 import { resolveMemberlistOptions } from "../../../lib/memberlist/options.ts";
 import { ANY_HOST } from "../../../lib/sim/faults.ts";
 import { deepEqual, equal, match, ok, rejects, throws } from "../../support/assert.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 import { testBoth, World } from "./world.ts";
 
 const KEYS = ["MDEyMzQ1Njc4OWFiY2RlZg==", "ZmVkY2JhOTg3NjU0MzIxMA=="] as const;

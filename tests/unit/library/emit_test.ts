@@ -1,7 +1,7 @@
 /** When `emit` resolves, and what becomes of its message if the member ends. */
 import { deepEqual, equal } from "../../support/assert.ts";
 import { startMember } from "../../../lib/library/member.ts";
-import { FakePlatform, inTime, pass, settle } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass, settle } from "../../support/fakes/platform.ts";
 
 async function pair() {
   const platform = new FakePlatform();

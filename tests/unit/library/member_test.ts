@@ -6,7 +6,7 @@ import { type Member, startMember } from "../../../lib/library/member.ts";
 import type { Log, MemberOptions } from "../../../lib/library/member_options.ts";
 import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
-import { FakePlatform, type FakeWorld, inTime, pass, settle } from "../agent/fake_platform.ts";
+import { FakePlatform, type FakeWorld, inTime, pass, settle } from "../../support/fakes/platform.ts";
 
 /** Starts members in one simulated network. */
 function newNetwork(world: FakeWorld = {}) {

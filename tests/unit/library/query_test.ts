@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects } from "../../support/assert.ts";
 import { loadRe2 } from "../../../lib/support/regex/re2_engine.ts";
 import { startMember } from "../../../lib/library/member.ts";
-import { FakePlatform, inTime } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime } from "../../support/fakes/platform.ts";
 
 async function pair() {
   await loadRe2();

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from "../../support/assert.ts";
 import { type Member, startMember } from "../../../lib/library/member.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 /** Starts the member `a`, and reads the first event of its first stream. */
 async function start(platform: FakePlatform) {

@@ -7,8 +7,8 @@ import type { ClusterEvent } from "../../../lib/library/cluster.ts";
 import { type Member, startMember } from "../../../lib/library/member.ts";
 import type { MemberOptions } from "../../../lib/library/member_options.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
-import { connectionPair, type FakeConnection, FakeListener } from "../rpc/fake_stream.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
+import { connectionPair, type FakeConnection, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 export type Kind = "Member" | "Client";
 

@@ -5,7 +5,16 @@ import { SizeLimitError, StateError, TransportError } from "../../../lib/base/er
 import type { JoinResult } from "../../../lib/memberlist/push_pull/joiner.ts";
 import { NodeState, NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import { memberlistCluster } from "../../../lib/sim/sim_cluster.ts";
-import { alive, dead, messagesOf, ping, pushPull, suspect, World, type WorldOptions } from "./fakes.ts";
+import {
+  alive,
+  dead,
+  messagesOf,
+  ping,
+  pushPull,
+  suspect,
+  World,
+  type WorldOptions,
+} from "../../support/fakes/memberlist.ts";
 
 const QUIET: WorldOptions = { options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0 } };
 const at = (host: number) => Address.fromHost(`127.0.0.${host}`, 7946);

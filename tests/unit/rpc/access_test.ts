@@ -4,9 +4,16 @@ import { decodeMulti } from "@msgpack/msgpack";
 import { type AccessToken, AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { RpcContext } from "../../../lib/rpc/rpc_context.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
-import { authRequest, command, Conversation, HANDSHAKE, request, settle } from "./conversation.ts";
-import { FakeBackend, FakeClock } from "./fake_backend.ts";
-import { FakeConnection, FakeListener } from "./fake_stream.ts";
+import {
+  authRequest,
+  command,
+  Conversation,
+  HANDSHAKE,
+  request,
+  settle,
+} from "../../support/rpc_conversation.ts";
+import { FakeBackend, FakeClock } from "../../support/fakes/rpc_backend.ts";
+import { FakeConnection, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 const GRAFANA: AccessToken = { name: "grafana", role: "read", token: "g-secret" };
 const DEPLOY: AccessToken = { name: "deploy", role: "write", token: "d-secret" };

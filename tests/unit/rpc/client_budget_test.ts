@@ -3,8 +3,8 @@ import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { BUDGET_LIMITS, type BudgetedClient, ClientBudget } from "../../../lib/rpc/client_budget.ts";
 import { shareFiles } from "../../../lib/platform/process/open_files.ts";
 import { RpcContext } from "../../../lib/rpc/rpc_context.ts";
-import { command, Conversation, request, settle } from "./conversation.ts";
-import { FakeBackend, FakeClock, fakeMember } from "./fake_backend.ts";
+import { command, Conversation, request, settle } from "../../support/rpc_conversation.ts";
+import { FakeBackend, FakeClock, fakeMember } from "../../support/fakes/rpc_backend.ts";
 
 const KIB = 1024;
 const LIMITS = { softBytesMax: 400 * KIB, hardBytesMax: 1000 * KIB };

@@ -3,7 +3,7 @@ import { fc } from "../../support/property.ts";
 import { encode, Encoder } from "@msgpack/msgpack";
 import { WireError } from "../../../lib/base/errors.ts";
 import { FrameDecoder } from "../../../lib/rpc/frame_decoder.ts";
-import { concat } from "./fake_stream.ts";
+import { concat } from "../../support/fakes/rpc_stream.ts";
 
 const LIMIT = 1 << 20;
 

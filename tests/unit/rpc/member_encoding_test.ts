@@ -4,8 +4,8 @@ import { MemberEncoder } from "../../../lib/rpc/member_encoding.ts";
 import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import { MsgpackReader } from "../../../lib/wire/msgpack_reader.ts";
-import { encoded } from "./conversation.ts";
-import { fakeMember } from "./fake_backend.ts";
+import { encoded } from "../../support/rpc_conversation.ts";
+import { fakeMember } from "../../support/fakes/rpc_backend.ts";
 
 const listOf = (encoder: MemberEncoder, members: ListedMember[]) =>
   encoded((w) => encoder.encodeList(w, members));

@@ -4,7 +4,7 @@ import { loadRe2 } from "../../../lib/support/regex/re2_engine.ts";
 import { isLiteralRequest, MemberFilter } from "../../../lib/rpc/member_filter.ts";
 import { RpcError } from "../../../lib/rpc/rpc_error.ts";
 import { MemberStatus } from "../../../lib/serf/members/member.ts";
-import { fakeMember } from "./fake_backend.ts";
+import { fakeMember } from "../../support/fakes/rpc_backend.ts";
 
 const request = (name: string, status = "", tags: Record<string, string> = {}) => ({
   name,

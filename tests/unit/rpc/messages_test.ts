@@ -8,7 +8,7 @@ import { StatsEncoder } from "../../../lib/rpc/stats_encoding.ts";
 import { decodeValue } from "../../../lib/rpc/rpc_value.ts";
 import { MsgpackReader } from "../../../lib/wire/msgpack_reader.ts";
 import type { Codec } from "../../../lib/wire/record.ts";
-import { encoded } from "./conversation.ts";
+import { encoded } from "../../support/rpc_conversation.ts";
 
 const reader = (bytes: Uint8Array) => new MsgpackReader().reset(bytes);
 const bytes = (...values: number[]) => Uint8Array.from(values);

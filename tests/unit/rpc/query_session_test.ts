@@ -5,7 +5,7 @@ import type { Seq } from "../../../lib/rpc/headers.ts";
 import type { RpcQuery } from "../../../lib/rpc/messages.ts";
 import { PENDING_QUERIES_MAX } from "../../../lib/rpc/pending_queries.ts";
 import type { QueryEvent, UserEvent } from "../../../lib/serf/events.ts";
-import { command, Conversation, request, settle } from "./conversation.ts";
+import { command, Conversation, request, settle } from "../../support/rpc_conversation.ts";
 
 const values = (bytes: Uint8Array) => [...decodeMulti(bytes)] as Record<string, unknown>[];
 const done = (seq: number) => ({ Error: "", Seq: seq });

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "../../support/assert.ts";
 import { decodeMulti } from "@msgpack/msgpack";
-import { Conversation, request } from "./conversation.ts";
-import { concat } from "./fake_stream.ts";
+import { Conversation, request } from "../../support/rpc_conversation.ts";
+import { concat } from "../../support/fakes/rpc_stream.ts";
 
 const values = (bytes: Uint8Array) => [...decodeMulti(bytes)] as Record<string, unknown>[];
 

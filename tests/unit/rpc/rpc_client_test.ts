@@ -6,9 +6,9 @@ import { type EventRecord, RpcClient } from "../../../lib/rpc/rpc_client.ts";
 import { RpcContext } from "../../../lib/rpc/rpc_context.ts";
 import { SERVED_COMMANDS } from "../../../lib/rpc/rpc_handlers.ts";
 import { RpcSession } from "../../../lib/rpc/rpc_session.ts";
-import { encoded, settle } from "./conversation.ts";
-import { FakeBackend, FakeClock, fakeMember } from "./fake_backend.ts";
-import { connectionPair, FakeConnection } from "./fake_stream.ts";
+import { encoded, settle } from "../../support/rpc_conversation.ts";
+import { FakeBackend, FakeClock, fakeMember } from "../../support/fakes/rpc_backend.ts";
+import { connectionPair, FakeConnection } from "../../support/fakes/rpc_stream.ts";
 
 /** A client that is connected to a server session in memory. */
 async function connected(authKey = "", token = authKey) {

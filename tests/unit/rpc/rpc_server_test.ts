@@ -2,9 +2,9 @@ import { AccessTokens } from "../../../lib/access/access_tokens.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { decodeMulti } from "@msgpack/msgpack";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
-import { command, HANDSHAKE, request, settle } from "./conversation.ts";
-import { FakeBackend, FakeClock } from "./fake_backend.ts";
-import { FakeConnection, FakeListener } from "./fake_stream.ts";
+import { command, HANDSHAKE, request, settle } from "../../support/rpc_conversation.ts";
+import { FakeBackend, FakeClock } from "../../support/fakes/rpc_backend.ts";
+import { FakeConnection, FakeListener } from "../../support/fakes/rpc_stream.ts";
 
 function started(clientsMax = 100, authKey = "") {
   const backend = new FakeBackend();

@@ -5,9 +5,17 @@ import { encodeResponseHeader } from "../../../lib/rpc/headers.ts";
 import { RPC_COMMANDS } from "../../../lib/rpc/commands.ts";
 import { EARLY_REQUEST_BYTES_MAX, REQUEST_BYTES_MAX } from "../../../lib/rpc/rpc_session.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
-import { authRequest, command, Conversation, encoded, HANDSHAKE, request, settle } from "./conversation.ts";
-import { FakeBackend, fakeMember } from "./fake_backend.ts";
-import { concat } from "./fake_stream.ts";
+import {
+  authRequest,
+  command,
+  Conversation,
+  encoded,
+  HANDSHAKE,
+  request,
+  settle,
+} from "../../support/rpc_conversation.ts";
+import { FakeBackend, fakeMember } from "../../support/fakes/rpc_backend.ts";
+import { concat } from "../../support/fakes/rpc_stream.ts";
 
 /** Decodes all values with a general decoder. */
 const values = (bytes: Uint8Array) => [...decodeMulti(bytes)] as Record<string, unknown>[];

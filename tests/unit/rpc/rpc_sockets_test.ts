@@ -4,9 +4,9 @@ import { deepEqual, equal, rejects } from "../../support/assert.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
 import { RpcServer } from "../../../lib/rpc/rpc_server.ts";
-import { HANDSHAKE, request, settle } from "./conversation.ts";
-import { FakeBackend, fakeMember } from "./fake_backend.ts";
-import { concat } from "./fake_stream.ts";
+import { HANDSHAKE, request, settle } from "../../support/rpc_conversation.ts";
+import { FakeBackend, fakeMember } from "../../support/fakes/rpc_backend.ts";
+import { concat } from "../../support/fakes/rpc_stream.ts";
 
 const HOST = "127.0.20.7";
 

@@ -8,7 +8,7 @@ import { OPTION_ENTRIES } from "../../../lib/agent/config/config_layer.ts";
 import { runAgent } from "../../../lib/daemon/run_agent.ts";
 import { GROUP_NOTES, OPTION_NOTES, OPTION_TEXTS } from "../../../scripts/build/docs/configuration_notes.ts";
 import { configurationPage } from "../../../scripts/build/docs/configuration_page.ts";
-import { FakePlatform, inTime, pass } from "../agent/fake_platform.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 const PAGE = configurationPage();
 

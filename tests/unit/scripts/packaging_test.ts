@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { MANUAL_FILES } from "../../support/documents.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
-import { FakePlatform } from "../agent/fake_platform.ts";
+import { FakePlatform } from "../../support/fakes/platform.ts";
 import { maintainerOf, packageName, packDebian } from "../../../scripts/build/debian_package.ts";
 import {
   archiveNames,

@@ -1,7 +1,7 @@
 import { deepEqual, equal, throws } from "../../support/assert.ts";
 import { Keyring } from "../../../lib/memberlist/network/keyring.ts";
 import type { Serf } from "../../../lib/serf/serf.ts";
-import { formedCluster, serfCluster, untilAllSee } from "./serf_world.ts";
+import { formedCluster, serfCluster, untilAllSee } from "../../support/serf_world.ts";
 
 const MINUTE = 60_000;
 const HOUR = 3_600_000;

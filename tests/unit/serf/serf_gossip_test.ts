@@ -7,9 +7,9 @@ import { encodeJoin, encodeLeave } from "../../../lib/serf/intents/intent_messag
 import { decodeQueryResponse, encodeQuery } from "../../../lib/serf/queries/query_messages.ts";
 import type { SimCluster } from "../../../lib/sim/sim_cluster.ts";
 import { encodeCompound } from "../../../lib/wire/compound.ts";
-import { encoded } from "./parts.ts";
+import { encoded } from "../../support/fakes/serf_parts.ts";
 import type { SerfLife } from "../../../lib/sim/serf_life.ts";
-import { formedCluster, untilAllSee } from "./serf_world.ts";
+import { formedCluster, untilAllSee } from "../../support/serf_world.ts";
 
 const MINUTE = 60_000;
 

@@ -17,8 +17,8 @@ import { ResponseFlag } from "../../../lib/serf/queries/query_messages.ts";
 import { EventBuffer } from "../../../lib/serf/events/event_buffer.ts";
 import { Address } from "../../../lib/base/address.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
-import { ascii, FakeSink, makeNode } from "./fakes.ts";
-import { makeEngine } from "./parts.ts";
+import { ascii, FakeSink, makeNode } from "../../support/fakes/serf.ts";
+import { makeEngine } from "../../support/fakes/serf_parts.ts";
 
 const SILENT: Logger = { enabled: () => false, log() {} };
 

@@ -10,7 +10,7 @@ import {
 import { isForwardable, isLinkLocal, isPrivate } from "../../../../lib/base/special_addresses.ts";
 import { Address, parseIp, toV4Mapped } from "../../../../lib/base/address.ts";
 import type { InterfaceAddress } from "../../../../lib/platform/platform.ts";
-import { FakePlatform } from "../fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 const at = (interfaceName: string, host: string, prefixLength: number): InterfaceAddress => ({
   interfaceName,

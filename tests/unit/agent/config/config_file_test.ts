@@ -3,7 +3,7 @@ import { deepEqual, equal, throws } from "../../../support/assert.ts";
 import { checkFiles } from "../../../../lib/daemon/validate/config_faults.ts";
 import { decodeConfig } from "../../../../lib/agent/config/config_decoder.ts";
 import { readConfigFiles, readConfigPaths } from "../../../../lib/agent/config/config_file.ts";
-import { FakeFiles, FakePlatform } from "../fake_platform.ts";
+import { FakeFiles, FakePlatform } from "../../../support/fakes/platform.ts";
 
 const typed = (name: string, wanted: string, got: string, value: string) =>
   `* '${name}' expected type '${wanted}', got unconvertible type '${got}', value: '${value}'`;

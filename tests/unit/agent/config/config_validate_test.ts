@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects, throws } from "../../../support/asser
 import type { CommandLine } from "../../../../lib/agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../../../lib/agent/config/config_validate.ts";
 import { LogLevel } from "../../../../lib/base/ports.ts";
-import { FakePlatform, type FakeWorld } from "../fake_platform.ts";
+import { FakePlatform, type FakeWorld } from "../../../support/fakes/platform.ts";
 
 const KEY = "AAECAwQFBgcICQoLDA0ODw==";
 

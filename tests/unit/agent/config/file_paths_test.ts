@@ -1,6 +1,6 @@
 import { equal, match, throws } from "../../../support/assert.ts";
 import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
-import { FakePlatform } from "../fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 Deno.test("readSettings() refuses one file for the history and the snapshot, which would destroy each other", () => {
   const read = (historyPath: string, snapshotPath: string) =>

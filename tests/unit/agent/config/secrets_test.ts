@@ -1,7 +1,7 @@
 import { deepEqual, equal, throws } from "../../../support/assert.ts";
 import { decodeConfig } from "../../../../lib/agent/config/config_decoder.ts";
 import { readSettings } from "../../../../lib/agent/config/config_validate.ts";
-import { FakePlatform, type FakeWorld } from "../fake_platform.ts";
+import { FakePlatform, type FakeWorld } from "../../../support/fakes/platform.ts";
 
 /** Reads a configuration file `/c`. @param readable the files that every user can read. */
 function read(config: Record<string, unknown>, world: FakeWorld = {}, readable: readonly string[] = []) {

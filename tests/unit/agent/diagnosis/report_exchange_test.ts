@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../support/assert.ts";
 import { decodeReport, encodeReport } from "../../../../lib/agent/diagnosis/report_exchange.ts";
-import { fakeCheck, fakeMemberReport, fakeReport } from "../../doctor/fake_reports.ts";
+import { fakeCheck, fakeMemberReport, fakeReport } from "../../../support/fakes/reports.ts";
 
 Deno.test("encodeReport() leaves out the oldest link checks of a report that is too long", () => {
   // An agent keeps 128 checks, the newest last.

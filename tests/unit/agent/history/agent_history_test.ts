@@ -11,7 +11,7 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
 import { decodeText, encodeText } from "../../../../lib/wire/text.ts";
-import { FakePlatform } from "../fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 const SILENT = { enabled: () => true, log: () => {} };
 const ALL = { beginAgeMs: 1e9, endAgeMs: 0, member: "" };

@@ -5,7 +5,7 @@ import { type JoiningMember, JoinLoop } from "../../../../lib/agent/join/join_lo
 import type { JoinResult } from "../../../../lib/memberlist/push_pull/joiner.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
-import { settle } from "../fake_platform.ts";
+import { settle } from "../../../support/fakes/platform.ts";
 
 const REFUSED = new JoinError([{ text: "Failed to join x: refused", cause: new Error("refused") }]);
 

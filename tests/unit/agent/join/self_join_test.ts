@@ -6,7 +6,7 @@ import { LogLevel } from "../../../../lib/base/ports.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../../lib/sim/sim_network.ts";
 import { deepEqual, equal, match } from "../../../support/assert.ts";
-import { FakePlatform, inTime } from "../fake_platform.ts";
+import { FakePlatform, inTime } from "../../../support/fakes/platform.ts";
 
 /** Starts an agent at each address. The first one makes the joins. @returns its warnings. */
 async function warningsOf(binds: string[], ...joins: string[][]): Promise<string[]> {

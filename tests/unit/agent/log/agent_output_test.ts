@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { AgentOutput } from "../../../../lib/agent/log/agent_output.ts";
 import { LogLevel } from "../../../../lib/base/ports.ts";
-import { FakePlatform } from "../fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 function output(isJournal: boolean) {
   const printed: string[] = [];

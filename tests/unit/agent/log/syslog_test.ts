@@ -5,7 +5,7 @@ import { Syslog } from "../../../../lib/agent/log/syslog.ts";
 import { LogLevel } from "../../../../lib/base/ports.ts";
 import { createPlatform } from "../../../../lib/platform/deno_platform.ts";
 import { useTimeZone } from "../../../../lib/support/local_time.ts";
-import { FakePlatform, inTime } from "../fake_platform.ts";
+import { FakePlatform, inTime } from "../../../support/fakes/platform.ts";
 
 function create() {
   const platform = new FakePlatform();

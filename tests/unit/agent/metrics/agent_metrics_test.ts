@@ -3,7 +3,7 @@ import { AgentMetrics } from "../../../../lib/agent/metrics/agent_metrics.ts";
 import { parseEventHandler } from "../../../../lib/agent/config/handler_spec.ts";
 import { EventHandlers } from "../../../../lib/handlers/event_handlers.ts";
 import { FakeCluster } from "../../handlers/fake_cluster.ts";
-import { FakePlatform, pass, settle } from "../fake_platform.ts";
+import { FakePlatform, pass, settle } from "../../../support/fakes/platform.ts";
 
 const NO_LOG = { enabled: () => true, log() {} };
 

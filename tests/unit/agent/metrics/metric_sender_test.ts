@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { metricLine, MetricSender, type MetricTarget } from "../../../../lib/agent/metrics/metric_sender.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { settle } from "../fake_platform.ts";
+import { settle } from "../../../support/fakes/platform.ts";
 
 /** A metrics collector. The test decides whether it can be reached, and when the connection breaks. */
 class Collector {

@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../support/assert.ts";
 import { statsd } from "../../../../lib/agent/metrics/metric_targets.ts";
-import { FakePlatform, pass } from "../fake_platform.ts";
+import { FakePlatform, pass } from "../../../support/fakes/platform.ts";
 
 Deno.test("statsd: the host name is resolved again every minute, because the server can move", async () => {
   const hosts: Record<string, string[]> = { stats: ["10.0.0.1", "10.0.0.2"] };

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { statsite } from "../../../../lib/agent/metrics/metric_targets.ts";
 import type { Platform, StreamConnection } from "../../../../lib/platform/platform.ts";
-import { settle } from "../fake_platform.ts";
+import { settle } from "../../../support/fakes/platform.ts";
 
 /** A stream to a fake statsite. */
 function createStream() {

@@ -5,7 +5,7 @@ import { ListenError, TransportError } from "../../../../lib/base/errors.ts";
 import { keyFingerprint } from "../../../../lib/agent/diagnosis/key_fingerprint.ts";
 import { decodeGoBase64 } from "../../../../lib/base/go_base64.ts";
 import { deepEqual, equal, match } from "../../../support/assert.ts";
-import { FakePlatform } from "../../agent/fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 import { FakeAgent } from "../fake_agent.ts";
 
 const KEY = btoa("sixteen bytes ok");

@@ -2,7 +2,7 @@
 import { FAULTS, tryAddresses } from "../../../../lib/cli/init/try_addresses.ts";
 import type { StreamConnection } from "../../../../lib/platform/platform.ts";
 import { deepEqual } from "../../../support/assert.ts";
-import { FakePlatform, inTime } from "../../agent/fake_platform.ts";
+import { FakePlatform, inTime } from "../../../support/fakes/platform.ts";
 
 const INVITATION = {
   key: "MDEyMzQ1Njc4OWFiY2RlZg==",

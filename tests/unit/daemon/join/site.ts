@@ -13,7 +13,7 @@ import type { GossipTransport, InterfaceAddress, ScriptOptions } from "../../../
 import { sleep } from "../../../../lib/support/timing.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimNetwork, type SimTransport } from "../../../../lib/sim/sim_network.ts";
-import { FakePlatform, settle } from "../../agent/fake_platform.ts";
+import { FakePlatform, settle } from "../../../support/fakes/platform.ts";
 
 const PORT = 7946;
 

@@ -4,7 +4,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { ConfigError, ServerError, UnknownEventError } from "../../../../lib/support/config_error.ts";
 import { configFailure } from "../../../../lib/daemon/validate/config_failure.ts";
 import { checkFiles, findingText } from "../../../../lib/daemon/validate/config_faults.ts";
-import { FakePlatform } from "../../agent/fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 async function validate(json: string): Promise<string> {
   const { findings } = await checkFiles(["/c.serf"], new FakePlatform({ files: { "/c.serf": json } }));

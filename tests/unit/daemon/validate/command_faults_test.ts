@@ -4,7 +4,7 @@ import { findCommandFaults, warnOfHandlers } from "../../../../lib/daemon/valida
 import { parseEventHandler } from "../../../../lib/agent/config/handler_spec.ts";
 import { readSettingsOf } from "../../../../lib/daemon/validate/file_faults.ts";
 import { runScript } from "../../../../lib/platform/process/deno_process.ts";
-import { FakePlatform } from "../../agent/fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
 
 const { runtime, clock } = new FakePlatform({});

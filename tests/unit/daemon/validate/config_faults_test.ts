@@ -2,7 +2,7 @@ import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { checkFiles } from "../../../../lib/daemon/validate/config_faults.ts";
 import { runCli } from "../../../../lib/cli/all_commands.ts";
 import { resolveHost } from "../../../../lib/platform/deno_host.ts";
-import { FakePlatform } from "../../agent/fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 const KEY = btoa("0123456789abcdef");
 

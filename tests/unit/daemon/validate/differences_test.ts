@@ -1,7 +1,7 @@
 /** `serf validate` warns where a configuration of HashiCorp's agent works differently with this one. */
 import { deepEqual, equal, match } from "../../../support/assert.ts";
 import { runCli } from "../../../../lib/cli/all_commands.ts";
-import { FakePlatform } from "../../agent/fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 /** The warnings about these files in `/d` that name HashiCorp's agent. The files must be valid. */
 async function warnings(files: Record<string, object>, args = ["/d"]): Promise<string[]> {

@@ -5,7 +5,7 @@ import { encodeRequest } from "../../../../lib/agent/diagnosis/report_exchange.t
 import { tryNextStart } from "../../../../lib/daemon/validate/next_start.ts";
 import type { KeyResult } from "../../../../lib/serf/keys/key_manager.ts";
 import { ended, Host } from "../../checks/host.ts";
-import { pass } from "../../agent/fake_platform.ts";
+import { pass } from "../../../support/fakes/platform.ts";
 
 const KEY = btoa("the old test key");
 const NEW_KEY = btoa("the new test key");

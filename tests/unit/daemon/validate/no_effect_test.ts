@@ -1,7 +1,7 @@
 /** Empty values in configuration files that change nothing. */
 import { deepEqual } from "../../../support/assert.ts";
 import { checkFiles } from "../../../../lib/daemon/validate/config_faults.ts";
-import { FakePlatform } from "../../agent/fake_platform.ts";
+import { FakePlatform } from "../../../support/fakes/platform.ts";
 
 async function withoutEffect(files: Record<string, string>): Promise<string[]> {
   const { findings } = await checkFiles(Object.keys(files), new FakePlatform({ files }));

@@ -5,7 +5,16 @@ import { TransportError, type TransportErrorKind } from "../../../../lib/base/er
 import { suspicionMinMs } from "../../../../lib/memberlist/formulas.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import type { MemberlistOptions } from "../../../../lib/memberlist/options.ts";
-import { ack, alive, dead, FakeStream, type OpenedExchange, ping, suspect, World } from "../fakes.ts";
+import {
+  ack,
+  alive,
+  dead,
+  FakeStream,
+  type OpenedExchange,
+  ping,
+  suspect,
+  World,
+} from "../../../support/fakes/memberlist.ts";
 
 const FROM = Address.fromHost("127.0.0.2", 5000);
 /** There are no regular probes: their interval is an hour. */

@@ -3,7 +3,15 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { Timer } from "../../../../lib/base/timer_heap.ts";
-import { ack, encode, FakeStream, messagesOf, type OpenedExchange, ping, World } from "../fakes.ts";
+import {
+  ack,
+  encode,
+  FakeStream,
+  messagesOf,
+  type OpenedExchange,
+  ping,
+  World,
+} from "../../../support/fakes/memberlist.ts";
 import { encodeAck } from "../../../../lib/memberlist/messages/messages.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 5000);

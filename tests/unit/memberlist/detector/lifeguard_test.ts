@@ -7,7 +7,7 @@ import {
   resolveMemberlistOptions,
 } from "../../../../lib/memberlist/options.ts";
 import { suspicionMinMs } from "../../../../lib/memberlist/formulas.ts";
-import { alive, dead, suspect, World } from "../fakes.ts";
+import { alive, dead, suspect, World } from "../../../support/fakes/memberlist.ts";
 
 const without = (mechanism: keyof LifeguardOptions) => ({ lifeguard: { ...LIFEGUARD, [mechanism]: false } });
 

@@ -1,7 +1,7 @@
 /** The answers to pings and indirect pings. protocol.md C.10. */
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address, toV4Mapped } from "../../../../lib/base/address.ts";
-import { ack, indirectPing, nack, ping, World } from "../fakes.ts";
+import { ack, indirectPing, nack, ping, World } from "../../../support/fakes/memberlist.ts";
 
 /** Creates a memberlist with empty queues and without probes. */
 function quiet(): World {

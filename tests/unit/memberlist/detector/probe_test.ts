@@ -13,7 +13,7 @@ import { Probe, ProbeOutcome } from "../../../../lib/memberlist/detector/probe.t
 import { StreamFrames } from "../../../../lib/memberlist/network/stream_frames.ts";
 import { Label } from "../../../../lib/wire/label.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
-import { ack, createEngine, messagesOf, SERF_VSN } from "../fakes.ts";
+import { ack, createEngine, messagesOf, SERF_VSN } from "../../../support/fakes/memberlist.ts";
 
 const NOTHING = new Uint8Array(0);
 

@@ -4,7 +4,16 @@ import { TransportError } from "../../../../lib/base/errors.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/messages.ts";
 import { type NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { memberlistCluster } from "../../../../lib/sim/sim_cluster.ts";
-import { ack, alive, dead, type Message, nack, suspect, World, type WorldOptions } from "../fakes.ts";
+import {
+  ack,
+  alive,
+  dead,
+  type Message,
+  nack,
+  suspect,
+  World,
+  type WorldOptions,
+} from "../../../support/fakes/memberlist.ts";
 
 /** Creates a memberlist with "other" and `helpers` more nodes, and with empty queues. */
 function probing(helpers = 0, chosen: WorldOptions = {}): { world: World; other: NodeState } {

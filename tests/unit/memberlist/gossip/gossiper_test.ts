@@ -4,7 +4,7 @@ import { Address } from "../../../../lib/base/address.ts";
 import { BroadcastQueue } from "../../../../lib/memberlist/state/broadcast_queue.ts";
 import { MembershipBroadcasts } from "../../../../lib/memberlist/membership/membership_broadcasts.ts";
 import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { alive, dead, messagesOf, suspect, World } from "../fakes.ts";
+import { alive, dead, messagesOf, suspect, World } from "../../../support/fakes/memberlist.ts";
 
 /** There are no probes, so that all packets are gossip. */
 const GOSSIP_ONLY = { options: { probeIntervalMs: 1e9, pushPullIntervalMs: 0 } };

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { decodeUserStream } from "../../../../lib/memberlist/messages/messages.ts";
-import { dead, type OpenedExchange, World } from "../fakes.ts";
+import { dead, type OpenedExchange, World } from "../../../support/fakes/memberlist.ts";
 
 /** Creates a memberlist with `others` other members. Nothing else opens connections. */
 function alone(others: number): World {

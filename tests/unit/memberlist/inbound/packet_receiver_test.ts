@@ -10,7 +10,18 @@ import {
   MessageType,
 } from "../../../../lib/memberlist/messages/messages.ts";
 import { writeCrcHeader } from "../../../../lib/wire/crc32.ts";
-import { ack, alive, compound, dead, encode, indirectPing, nack, ping, suspect, World } from "../fakes.ts";
+import {
+  ack,
+  alive,
+  compound,
+  dead,
+  encode,
+  indirectPing,
+  nack,
+  ping,
+  suspect,
+  World,
+} from "../../../support/fakes/memberlist.ts";
 
 const QUIET = { probeIntervalMs: 1e9, pushPullIntervalMs: 0, gossipNodes: 0 };
 const quiet = () => new World({ options: QUIET });

@@ -12,7 +12,14 @@ import {
 } from "../../../../lib/memberlist/messages/messages.ts";
 import { StreamFrames } from "../../../../lib/memberlist/network/stream_frames.ts";
 import { Label } from "../../../../lib/wire/label.ts";
-import { encode, messagesOf, ping, pushPull, World, type WorldOptions } from "../fakes.ts";
+import {
+  encode,
+  messagesOf,
+  ping,
+  pushPull,
+  World,
+  type WorldOptions,
+} from "../../../support/fakes/memberlist.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 5000);
 const QUIET: WorldOptions = { options: { probeIntervalMs: 1e9, gossipNodes: 0 } };

@@ -3,7 +3,16 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import { ack, alive, compound, dead, failExchange, nack, suspect, World } from "../fakes.ts";
+import {
+  ack,
+  alive,
+  compound,
+  dead,
+  failExchange,
+  nack,
+  suspect,
+  World,
+} from "../../../support/fakes/memberlist.ts";
 
 const NEW = Uint8Array.of(127, 0, 0, 3);
 const OLD_ADDRESS = "127.0.0.2:7946";

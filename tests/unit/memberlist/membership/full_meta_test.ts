@@ -1,6 +1,6 @@
 /** A node with the longest metadata announces another minimum version (protocol.md D.9). */
 import { deepEqual } from "../../../support/assert.ts";
-import { alive, World } from "../fakes.ts";
+import { alive, World } from "../../../support/fakes/memberlist.ts";
 
 Deno.test("alive: a new minimum version with the same metadata is an update, as after an upgrade with full tags", () => {
   const world = new World({ isAnswering: true });

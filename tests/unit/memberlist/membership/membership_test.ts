@@ -10,7 +10,17 @@ import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { NodeTable } from "../../../../lib/memberlist/state/node_table.ts";
 import { PacketSender } from "../../../../lib/memberlist/network/packet_sender.ts";
 import { Label } from "../../../../lib/wire/label.ts";
-import { alive, createEngine, dead, messagesOf, ping, pushPull, SERF_VSN, suspect, World } from "../fakes.ts";
+import {
+  alive,
+  createEngine,
+  dead,
+  messagesOf,
+  ping,
+  pushPull,
+  SERF_VSN,
+  suspect,
+  World,
+} from "../../../support/fakes/memberlist.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 const ME = { node: "me", addr: Uint8Array.of(127, 0, 0, 1), meta: Uint8Array.of(0xff, 0x80) };

@@ -2,7 +2,15 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/message_type.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { compound, dead, type Message, ping, pushPull, suspect, World } from "../fakes.ts";
+import {
+  compound,
+  dead,
+  type Message,
+  ping,
+  pushPull,
+  suspect,
+  World,
+} from "../../../support/fakes/memberlist.ts";
 
 /** The minimum timeout of a suspicion. In a cluster of two, every suspicion has this timeout. */
 const TIMEOUT_MS = 4000;

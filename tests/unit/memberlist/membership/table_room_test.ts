@@ -7,7 +7,14 @@ import { NODES_MAX } from "../../../../lib/memberlist/state/node_table.ts";
 import { resolveMemberlistOptions } from "../../../../lib/memberlist/options.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { RecordingLogger } from "../../../support/recording_logger.ts";
-import { alive, FakeStream, FakeTransport, pushPull, RecordingDelegate, suspect } from "../fakes.ts";
+import {
+  alive,
+  FakeStream,
+  FakeTransport,
+  pushPull,
+  RecordingDelegate,
+  suspect,
+} from "../../../support/fakes/memberlist.ts";
 import type { LocalNode } from "../../../../lib/memberlist/state/node_state.ts";
 import { longTest } from "../../../support/size.ts";
 

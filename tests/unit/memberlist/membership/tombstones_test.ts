@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { Tombstones } from "../../../../lib/memberlist/membership/tombstones.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { alive, dead, pushPull, World } from "../fakes.ts";
+import { alive, dead, pushPull, World } from "../../../support/fakes/memberlist.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 

@@ -3,7 +3,7 @@ import { sharedVersions } from "../../../../lib/memberlist/messages/messages.ts"
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { PushPullMessage } from "../../../../lib/memberlist/messages/push_pull_messages.ts";
 import { findIncompatibility, isCompatible } from "../../../../lib/memberlist/membership/version_check.ts";
-import { pushPull, SERF_VSN } from "../fakes.ts";
+import { pushPull, SERF_VSN } from "../../../support/fakes/memberlist.ts";
 
 const LOCAL = sharedVersions(SERF_VSN);
 const remote = (name: string, vsn: number[], state: number = NodeStatus.alive) => ({

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { parseNetwork } from "../../../../lib/base/ip_network.ts";
-import { alive, ping, World } from "../fakes.ts";
+import { alive, ping, World } from "../../../support/fakes/memberlist.ts";
 
 const INSIDE = { options: { allowedNetworks: [parseNetwork("127.0.0.0/24")!] } };
 

@@ -1,6 +1,6 @@
 import { equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import { alive, World } from "../fakes.ts";
+import { alive, World } from "../../../support/fakes/memberlist.ts";
 
 Deno.test("a member with a loopback address is refused only if another host announces it", () => {
   const cases = [

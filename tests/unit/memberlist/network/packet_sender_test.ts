@@ -4,7 +4,7 @@ import { Address } from "../../../../lib/base/address.ts";
 import { Keyring } from "../../../../lib/memberlist/network/keyring.ts";
 import { decompressMessage, MessageType } from "../../../../lib/memberlist/messages/messages.ts";
 import { checkCrcHeader } from "../../../../lib/wire/crc32.ts";
-import { messagesOf, ping, World, type WorldOptions } from "../fakes.ts";
+import { messagesOf, ping, World, type WorldOptions } from "../../../support/fakes/memberlist.ts";
 
 const QUIET = { probeIntervalMs: 1e9, pushPullIntervalMs: 0 };
 const PEER = Address.fromHost("127.0.0.9", 7946);

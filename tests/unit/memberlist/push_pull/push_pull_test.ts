@@ -5,7 +5,16 @@ import { Address } from "../../../../lib/base/address.ts";
 import { TransportError, WireError } from "../../../../lib/base/errors.ts";
 import { encodeErr, PushPullMessage } from "../../../../lib/memberlist/messages/messages.ts";
 import { type LocalNode, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { ack, alive, dead, encode, pushPull, suspect, World, type WorldOptions } from "../fakes.ts";
+import {
+  ack,
+  alive,
+  dead,
+  encode,
+  pushPull,
+  suspect,
+  World,
+  type WorldOptions,
+} from "../../../support/fakes/memberlist.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 const QUIET: WorldOptions = { options: { refutableDeaths: false, probeIntervalMs: 1e9, gossipNodes: 0 } };

@@ -8,7 +8,7 @@ import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { StreamFrames } from "../../../../lib/memberlist/network/stream_frames.ts";
 import { Label } from "../../../../lib/wire/label.ts";
 import { PushPullMessage, type PushPullNode } from "../../../../lib/memberlist/messages/messages.ts";
-import { alive, dead, messagesOf, ping, pushPull, World } from "../fakes.ts";
+import { alive, dead, messagesOf, ping, pushPull, World } from "../../../support/fakes/memberlist.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 const COUNT = 2_000;

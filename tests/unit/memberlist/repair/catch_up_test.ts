@@ -4,7 +4,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { PushPullMessage } from "../../../../lib/memberlist/messages/messages.ts";
-import { alive, pushPull, World } from "../fakes.ts";
+import { alive, pushPull, World } from "../../../support/fakes/memberlist.ts";
 
 const FROM = Address.fromHost("127.0.0.9", 7946);
 const STRANGER = pushPull(["n1", "n2", "n3", "n4"].map((name) => ({ name })));

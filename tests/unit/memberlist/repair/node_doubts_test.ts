@@ -1,7 +1,7 @@
 /** The doubts that messages of other nodes raise. */
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
-import { ack, alive, dead, ping, pushPull, suspect, World } from "../fakes.ts";
+import { ack, alive, dead, ping, pushPull, suspect, World } from "../../../support/fakes/memberlist.ts";
 
 /** Creates a member that knows that `other` has left, and which calls of the layer above it makes. */
 function createWorld(): { world: World; missed: string[] } {

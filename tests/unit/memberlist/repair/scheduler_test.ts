@@ -8,7 +8,7 @@ import type { Doubt, Reason } from "../../../../lib/memberlist/repair/doubt.ts";
 import { RepairScheduler } from "../../../../lib/memberlist/repair/scheduler.ts";
 import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { NodeTable } from "../../../../lib/memberlist/state/node_table.ts";
-import { createEngine } from "../fakes.ts";
+import { createEngine } from "../../../support/fakes/memberlist.ts";
 
 /**
  * A scheduler whose pings wait for the test. A port stands for a node.

@@ -4,7 +4,7 @@ import { NewestEvents } from "../../../../lib/serf/event_log/newest_events.ts";
 import { type LoggedEvent, SenderLog } from "../../../../lib/serf/event_log/sender_log.ts";
 import { encodeUserEvent } from "../../../../lib/serf/events/event_messages.ts";
 import { MsgpackWriter } from "../../../../lib/wire/msgpack_writer.ts";
-import { makeEngine } from "../parts.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 /** Delivers one event of each of `count` logs, which become ready in the reverse order of their Lamport times. */
 function deliverLogs(count: number): { logs: number[]; looks: number } {

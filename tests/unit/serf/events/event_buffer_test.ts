@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import fc from "fast-check";
 import { LamportClock } from "../../../../lib/serf/lamport/lamport_clock.ts";
 import { EventBuffer } from "../../../../lib/serf/events/event_buffer.ts";
-import { ascii } from "../fakes.ts";
+import { ascii } from "../../../support/fakes/serf.ts";
 import { cpuMsOf } from "../../../support/thread_cpu.ts";
 
 function fixture(size = 512) {

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { decodeUserEvent, encodeUserEvent, NUMBER_MAX } from "../../../../lib/serf/events/event_messages.ts";
-import { encoded } from "../parts.ts";
+import { encoded } from "../../../support/fakes/serf_parts.ts";
 
 const EVENT = { lTime: 7n, name: "deploy", payload: null, coalesce: true };
 const decode = (bytes: Uint8Array) => decodeUserEvent(bytes, 1, bytes.length);

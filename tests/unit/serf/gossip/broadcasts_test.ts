@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { Broadcasts } from "../../../../lib/serf/gossip/broadcasts.ts";
-import { ascii, FakeSink, RecordingLogger } from "../fakes.ts";
+import { ascii, FakeSink, RecordingLogger } from "../../../support/fakes/serf.ts";
 
 function fixture(maxQueueDepth = 4096) {
   const clock = new SimClock();

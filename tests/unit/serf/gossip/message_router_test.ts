@@ -5,8 +5,8 @@ import { encodeJoin, encodeLeave } from "../../../../lib/serf/intents/intent_mes
 import { encodeQueryResponse } from "../../../../lib/serf/queries/query_messages.ts";
 import { encodeRelay } from "../../../../lib/serf/queries/relay_message.ts";
 import { encodePushPull } from "../../../../lib/serf/gossip/push_pull_messages.ts";
-import { ascii } from "../fakes.ts";
-import { encoded, partsFixture, queryMessage } from "../parts.ts";
+import { ascii } from "../../../support/fakes/serf.ts";
+import { encoded, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 
 const join = (lTime: number | bigint, node: string) =>
   encoded((writer) => encodeJoin(writer, { lTime: BigInt(lTime), node }));

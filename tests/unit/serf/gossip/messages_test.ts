@@ -1,4 +1,4 @@
-import { ascii } from "../fakes.ts";
+import { ascii } from "../../../support/fakes/serf.ts";
 import { deepEqual, equal, throws } from "../../../support/assert.ts";
 import { fc } from "../../../support/property.ts";
 import { WireError } from "../../../../lib/base/errors.ts";

@@ -5,8 +5,8 @@ import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
 import { runToEnd } from "../../../../lib/base/sliced_work.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { ascii, eventTexts, goneNode, makeNode } from "../fakes.ts";
-import { encoded, partsFixture } from "../parts.ts";
+import { ascii, eventTexts, goneNode, makeNode } from "../../../support/fakes/serf.ts";
+import { encoded, partsFixture } from "../../../support/fakes/serf_parts.ts";
 
 /** An encoded state. Fields that are not given are 0 or empty. */
 function stateOf(state: Partial<PushPullState>): Uint8Array {

@@ -4,8 +4,8 @@ import { Intents } from "../../../../lib/serf/intents/intents.ts";
 import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { eventTexts, liveMember, makeNode, RecordingLogger } from "../fakes.ts";
-import { makeEngine } from "../parts.ts";
+import { eventTexts, liveMember, makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 

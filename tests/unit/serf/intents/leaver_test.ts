@@ -3,8 +3,8 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { Intents } from "../../../../lib/serf/intents/intents.ts";
 import { Leaver } from "../../../../lib/serf/intents/leaver.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
-import { RecordingLogger } from "../fakes.ts";
-import { makeEngine } from "../parts.ts";
+import { RecordingLogger } from "../../../support/fakes/serf.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 function fixture() {
   const clock = new SimClock();

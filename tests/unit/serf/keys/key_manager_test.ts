@@ -16,8 +16,8 @@ import {
   type QuerySender,
 } from "../../../../lib/serf/queries/query_sender.ts";
 import { createSerfParts } from "../../../../lib/serf/serf_parts.ts";
-import { makeNode, RecordingLogger } from "../fakes.ts";
-import { encoded, makeEngine } from "../parts.ts";
+import { makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
+import { encoded, makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 /** A manager in a cluster of the nodes `a`, `b`, .... `send` replaces QuerySender.send(). */
 function makeManager(

@@ -2,7 +2,7 @@ import { deepEqual, equal } from "../../../support/assert.ts";
 import { Keyring, NOT_STRICT_TEXT } from "../../../../lib/memberlist/network/keyring.ts";
 import { decodeKeyResponse, encodeKeyRequest } from "../../../../lib/serf/keys/key_messages.ts";
 import { decodeQueryResponse } from "../../../../lib/serf/queries/query_messages.ts";
-import { encoded, partsFixture, queryMessage } from "../parts.ts";
+import { encoded, partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 
 const key = (fill: number, length = 32) => new Uint8Array(length).fill(fill);
 const base64 = (bytes: Uint8Array) => btoa(String.fromCharCode(...bytes));

@@ -4,8 +4,8 @@ import type { Doubt, Reason } from "../../../../lib/memberlist/repair/doubt.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { MemberDoubts } from "../../../../lib/serf/members/member_doubts.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { makeNode, RecordingLogger } from "../fakes.ts";
-import { makeEngine } from "../parts.ts";
+import { makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 const INTERVAL = 30_000;

@@ -4,7 +4,7 @@ import { MemberEventSource } from "../../../../lib/serf/members/member_event_sou
 import { MemberLog } from "../../../../lib/serf/members/member_log.ts";
 import type { MemberRecord } from "../../../../lib/serf/members/member_table.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { RecordingLogger } from "../fakes.ts";
+import { RecordingLogger } from "../../../support/fakes/serf.ts";
 
 Deno.test("MemberEventSource emits and logs member events, with the texts of HashiCorp's agents", () => {
   const logger = new RecordingLogger();

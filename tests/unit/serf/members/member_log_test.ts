@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { MemberLog } from "../../../../lib/serf/members/member_log.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { RecordingLogger } from "../fakes.ts";
+import { RecordingLogger } from "../../../support/fakes/serf.ts";
 
 function create() {
   const clock = new SimClock();

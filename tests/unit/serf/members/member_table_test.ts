@@ -4,7 +4,7 @@ import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { MemberTable } from "../../../../lib/serf/members/member_table.ts";
 import { encodeMeta } from "../../../../lib/serf/members/tags.ts";
-import { ascii, liveMember, makeNode } from "../fakes.ts";
+import { ascii, liveMember, makeNode } from "../../../support/fakes/serf.ts";
 import { cpuMsOf } from "../../../support/thread_cpu.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
-import { makeNode } from "../fakes.ts";
-import { partsFixture } from "../parts.ts";
+import { makeNode } from "../../../support/fakes/serf.ts";
+import { partsFixture } from "../../../support/fakes/serf_parts.ts";
 
 Deno.test("interfaces 2.15: a conflict about the local name is logged as an error; without a vote the node stays", () => {
   const f = partsFixture([], { resolveNameConflicts: false });

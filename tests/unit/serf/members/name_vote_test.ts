@@ -6,8 +6,8 @@ import {
   encodeQueryResponse,
   type QueryMessage,
 } from "../../../../lib/serf/queries/query_messages.ts";
-import { makeNode } from "../fakes.ts";
-import { encoded, partsFixture } from "../parts.ts";
+import { makeNode } from "../../../support/fakes/serf.ts";
+import { encoded, partsFixture } from "../../../support/fakes/serf_parts.ts";
 
 type Fixture = ReturnType<typeof partsFixture>;
 

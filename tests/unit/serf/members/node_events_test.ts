@@ -5,8 +5,8 @@ import { NODES_MAX } from "../../../../lib/memberlist/state/node_table.ts";
 import type { SerfEvent } from "../../../../lib/serf/events.ts";
 import { type MemberEvent, MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { NodeEvents } from "../../../../lib/serf/members/node_events.ts";
-import { ascii, eventTexts, liveMember, makeNode, RecordingLogger } from "../fakes.ts";
-import { makeEngine } from "../parts.ts";
+import { ascii, eventTexts, liveMember, makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 

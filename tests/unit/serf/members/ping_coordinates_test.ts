@@ -4,7 +4,7 @@ import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { PingCoordinates } from "../../../../lib/serf/members/ping_coordinates.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { MsgpackWriter } from "../../../../lib/wire/msgpack_writer.ts";
-import { RecordingLogger } from "../fakes.ts";
+import { RecordingLogger } from "../../../support/fakes/serf.ts";
 
 function fixture() {
   const logger = new RecordingLogger();

@@ -4,8 +4,8 @@ import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { encodeTags } from "../../../../lib/serf/members/tags.ts";
 import type { TagTimeout } from "../../../../lib/serf/options.ts";
 import { Reaper } from "../../../../lib/serf/members/reaper.ts";
-import { makeNode } from "../fakes.ts";
-import { makeEngine } from "../parts.ts";
+import { makeNode } from "../../../support/fakes/serf.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 const { alive, left, failed } = MemberStatus;
 const SECOND = 1000;

@@ -8,7 +8,7 @@ import {
 } from "../../../../lib/serf/members/tags.ts";
 import { fromHex, toHex } from "../../../golden/sample.ts";
 import { unicodeText } from "../../../support/unicode_text.ts";
-import { makeNode } from "../fakes.ts";
+import { makeNode } from "../../../support/fakes/serf.ts";
 
 const decode = (hex: string) => Object.fromEntries(decodeTags(fromHex(hex)));
 const encode = (tags: Record<string, string>, protocol = 5) =>

@@ -1,8 +1,8 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { fc } from "../../../support/property.ts";
 import { NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
-import { eventTexts, goneNode, makeNode } from "../fakes.ts";
-import { partsFixture } from "../parts.ts";
+import { eventTexts, goneNode, makeNode } from "../../../support/fakes/serf.ts";
+import { partsFixture } from "../../../support/fakes/serf_parts.ts";
 
 const HELD_MS = 3_000;
 

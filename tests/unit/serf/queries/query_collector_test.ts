@@ -2,7 +2,7 @@ import { deepEqual, equal, throws } from "../../../support/assert.ts";
 import { QueryCollector } from "../../../../lib/serf/queries/query_collector.ts";
 import { QueryFlag, ResponseFlag } from "../../../../lib/serf/queries/query_messages.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
-import { ascii, RecordingLogger } from "../fakes.ts";
+import { ascii, RecordingLogger } from "../../../support/fakes/serf.ts";
 
 function fixture() {
   const clock = new SimClock();

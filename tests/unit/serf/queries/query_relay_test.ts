@@ -1,8 +1,8 @@
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { decodeQueryResponse } from "../../../../lib/serf/queries/query_messages.ts";
 import { decodeRelay } from "../../../../lib/serf/queries/relay_message.ts";
-import { makeNode } from "../fakes.ts";
-import { partsFixture, queryMessage } from "../parts.ts";
+import { makeNode } from "../../../support/fakes/serf.ts";
+import { partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 import type { LocalNode } from "../../../../lib/memberlist/state/node_state.ts";
 
 /** Sends a query with acks and relays to the fixture. @returns the destinations of all messages that were sent. */

@@ -9,8 +9,8 @@ import {
   type QueryMessage,
   ResponseFlag,
 } from "../../../../lib/serf/queries/query_messages.ts";
-import { ascii, makeNode } from "../fakes.ts";
-import { partsFixture, queryMessage } from "../parts.ts";
+import { ascii, makeNode } from "../../../support/fakes/serf.ts";
+import { partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 
 type Fixture = ReturnType<typeof partsFixture>;
 

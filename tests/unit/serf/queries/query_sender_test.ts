@@ -5,8 +5,8 @@ import { defaultQueryTimeoutMs, QUERY_DEFAULTS } from "../../../../lib/serf/quer
 import { decodeUserEvent } from "../../../../lib/serf/events/event_messages.ts";
 import { MessageType } from "../../../../lib/memberlist/messages/message_type.ts";
 import { SerfMessageType } from "../../../../lib/serf/gossip/message_type.ts";
-import { ascii, makeNode } from "../fakes.ts";
-import { partsFixture, queryMessage } from "../parts.ts";
+import { ascii, makeNode } from "../../../support/fakes/serf.ts";
+import { partsFixture, queryMessage } from "../../../support/fakes/serf_parts.ts";
 
 const SINK = { onAck() {}, onResponse() {}, onDone() {} };
 const NONE = new Uint8Array(0);

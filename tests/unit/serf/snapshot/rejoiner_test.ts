@@ -5,8 +5,8 @@ import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { Rejoiner } from "../../../../lib/serf/snapshot/rejoiner.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
-import { makeNode } from "../fakes.ts";
-import { makeEngine } from "../parts.ts";
+import { makeNode } from "../../../support/fakes/serf.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 function setUp(names: readonly string[], seed = 1, addressOf = (i: number) => `10.0.0.${i + 1}:7946`) {
   const lines: string[] = [];

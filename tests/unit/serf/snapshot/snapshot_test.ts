@@ -10,7 +10,7 @@ import { Snapshot } from "../../../../lib/serf/snapshot/snapshot.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { SimProcess } from "../../../../lib/sim/sim_process.ts";
 import { SimDisk } from "../../../../lib/sim/sim_storage.ts";
-import { makeEngine } from "../parts.ts";
+import { makeEngine } from "../../../support/fakes/serf_parts.ts";
 
 /** A disk, and the consecutive runs of an agent that uses it. */
 class World {

@@ -1,13 +1,13 @@
 /** `serf doctor` in simulated clusters without a fault that needs a person. */
-import { deepEqual, equal, match, ok } from "../support/assert.ts";
-import { reportingCluster } from "../support/reporting_cluster.ts";
-import { type DiagnosingAgent, runDiagnosis } from "../../lib/agent/diagnosis/run_diagnosis.ts";
-import type { LinkConditions } from "../../lib/sim/faults.ts";
-import type { Reporter } from "../../lib/agent/diagnosis/reporter.ts";
-import type { SerfCluster } from "../../lib/sim/serf_cluster.ts";
-import { SeededRandom } from "../../lib/base/seeded_random.ts";
-import type { Diagnosis, Finding } from "../../lib/doctor/finding.ts";
-import { seeds, sized } from "../support/size.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { reportingCluster } from "../../support/reporting_cluster.ts";
+import { type DiagnosingAgent, runDiagnosis } from "../../../lib/agent/diagnosis/run_diagnosis.ts";
+import type { LinkConditions } from "../../../lib/sim/faults.ts";
+import type { Reporter } from "../../../lib/agent/diagnosis/reporter.ts";
+import type { SerfCluster } from "../../../lib/sim/serf_cluster.ts";
+import { SeededRandom } from "../../../lib/base/seeded_random.ts";
+import type { Diagnosis, Finding } from "../../../lib/doctor/finding.ts";
+import { seeds, sized } from "../../support/size.ts";
 
 const MEMBERS = 50;
 const SEEDS = seeds(1, 10);

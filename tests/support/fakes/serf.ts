@@ -6,7 +6,7 @@ import { type LocalNode, NodeState, NodeStatus } from "../../../lib/memberlist/s
 import type { MemberEvent } from "../../../lib/serf/members/member.ts";
 import type { MemberRecord, MemberTable } from "../../../lib/serf/members/member_table.ts";
 
-export { RecordingLogger } from "../../support/recording_logger.ts";
+export { RecordingLogger } from "../recording_logger.ts";
 
 /** Returns given values in order. */
 export class ScriptedRandom implements Random {

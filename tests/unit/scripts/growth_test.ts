@@ -1,11 +1,11 @@
 /** The parts of the growth measurement (scripts/measure/growth), without agents: table, picture and sent packets. */
-import { type Measured, type MeasuredPoint, renderGrowth } from "../../scripts/measure/growth/figures.ts";
-import { gossipPackets } from "../../scripts/measure/growth/measure.ts";
-import { renderGrowthSvg } from "../../scripts/measure/growth/plot.ts";
-import { repliesTo } from "../../scripts/measure/bench/responder_answers.ts";
-import { createAlive, decodeAlive, MessageType } from "../../lib/memberlist/messages/messages.ts";
-import { decodeCompound } from "../../lib/wire/compound.ts";
-import { equal, ok } from "../support/assert.ts";
+import { type Measured, type MeasuredPoint, renderGrowth } from "../../../scripts/measure/growth/figures.ts";
+import { gossipPackets } from "../../../scripts/measure/growth/measure.ts";
+import { renderGrowthSvg } from "../../../scripts/measure/growth/plot.ts";
+import { repliesTo } from "../../../scripts/measure/bench/responder_answers.ts";
+import { createAlive, decodeAlive, MessageType } from "../../../lib/memberlist/messages/messages.ts";
+import { decodeCompound } from "../../../lib/wire/compound.ts";
+import { equal, ok } from "../../support/assert.ts";
 
 const measured = (factor: number): Measured => ({
   restCpuMs: 1,

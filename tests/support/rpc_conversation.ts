@@ -1,18 +1,13 @@
 /** Connects a test client to a server session, in memory. */
-import { AccessTokens } from "../../../lib/access/access_tokens.ts";
-import { RpcContext } from "../../../lib/rpc/rpc_context.ts";
-import { SERVED_COMMANDS } from "../../../lib/rpc/rpc_handlers.ts";
-import { RpcSession } from "../../../lib/rpc/rpc_session.ts";
-import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
-import { encodeRequestHeader, type Seq } from "../../../lib/rpc/headers.ts";
-import {
-  type CommandSpec,
-  type RequestOf,
-  RPC_COMMANDS,
-  type RpcCommand,
-} from "../../../lib/rpc/commands.ts";
-import { FakeBackend, FakeClock } from "./fake_backend.ts";
-import { FakeConnection } from "./fake_stream.ts";
+import { AccessTokens } from "../../lib/access/access_tokens.ts";
+import { RpcContext } from "../../lib/rpc/rpc_context.ts";
+import { SERVED_COMMANDS } from "../../lib/rpc/rpc_handlers.ts";
+import { RpcSession } from "../../lib/rpc/rpc_session.ts";
+import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
+import { encodeRequestHeader, type Seq } from "../../lib/rpc/headers.ts";
+import { type CommandSpec, type RequestOf, RPC_COMMANDS, type RpcCommand } from "../../lib/rpc/commands.ts";
+import { FakeBackend, FakeClock } from "./fakes/rpc_backend.ts";
+import { FakeConnection } from "./fakes/rpc_stream.ts";
 
 /** A session and its fake environment. */
 export class Conversation {

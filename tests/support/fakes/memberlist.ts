@@ -10,8 +10,8 @@ import type {
 } from "../../../lib/base/ports.ts";
 import { LogLimiter } from "../../../lib/base/log_limiter.ts";
 import { NO_METRICS } from "../../../lib/base/metrics.ts";
-import { RecordingMetrics } from "../../support/recording_metrics.ts";
-import { RecordingLogger } from "../../support/recording_logger.ts";
+import { RecordingMetrics } from "../recording_metrics.ts";
+import { RecordingLogger } from "../recording_logger.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { AckRegistry } from "../../../lib/memberlist/state/ack_registry.ts";
 import { Awareness } from "../../../lib/memberlist/state/awareness.ts";

@@ -1,22 +1,22 @@
 /** The parts of the benchmark that compares this agent with HashiCorp's (scripts/measure/bench), without agents. */
-import { nodesOf } from "../support/push_pull_nodes.ts";
-import { encodeMembers } from "../../scripts/measure/bench/inject.ts";
-import { alternate, type Group, measureGroup, type Side } from "../../scripts/measure/bench/meter.ts";
-import { findProgram, parseBenchOptions } from "../../scripts/measure/bench/options.ts";
-import { pingBytes } from "../../scripts/measure/bench/ping_flood.ts";
-import { startResponder } from "../../scripts/measure/bench/responder.ts";
-import { repliesTo } from "../../scripts/measure/bench/responder_answers.ts";
-import { isReached, renderMarkdown, renderText, type Row } from "../../scripts/measure/bench/table.ts";
+import { nodesOf } from "../../support/push_pull_nodes.ts";
+import { encodeMembers } from "../../../scripts/measure/bench/inject.ts";
+import { alternate, type Group, measureGroup, type Side } from "../../../scripts/measure/bench/meter.ts";
+import { findProgram, parseBenchOptions } from "../../../scripts/measure/bench/options.ts";
+import { pingBytes } from "../../../scripts/measure/bench/ping_flood.ts";
+import { startResponder } from "../../../scripts/measure/bench/responder.ts";
+import { repliesTo } from "../../../scripts/measure/bench/responder_answers.ts";
+import { isReached, renderMarkdown, renderText, type Row } from "../../../scripts/measure/bench/table.ts";
 import {
   compressMessage,
   createAck,
   decodeAck,
   MessageType,
   PushPullMessage,
-} from "../../lib/memberlist/messages/messages.ts";
-import { encodeCompound } from "../../lib/wire/compound.ts";
-import { MsgpackWriter } from "../../lib/wire/msgpack_writer.ts";
-import { deepEqual, equal, ok, throws } from "../support/assert.ts";
+} from "../../../lib/memberlist/messages/messages.ts";
+import { encodeCompound } from "../../../lib/wire/compound.ts";
+import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
+import { deepEqual, equal, ok, throws } from "../../support/assert.ts";
 
 const side = (role: Side["role"]): Side => ({ role, binary: role, network: "127.0.0" });
 

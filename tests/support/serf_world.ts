@@ -1,8 +1,8 @@
 /** Small simulated clusters of Serf nodes. */
-import { LogLevel } from "../../../lib/base/ports.ts";
-import { SerfLife, type SerfLifeOptions } from "../../../lib/sim/serf_life.ts";
-import { SimCluster } from "../../../lib/sim/sim_cluster.ts";
-import type { SimNode } from "../../../lib/sim/sim_node.ts";
+import { LogLevel } from "../../lib/base/ports.ts";
+import { SerfLife, type SerfLifeOptions } from "../../lib/sim/serf_life.ts";
+import { SimCluster } from "../../lib/sim/sim_cluster.ts";
+import type { SimNode } from "../../lib/sim/sim_node.ts";
 
 /** Creates a cluster, but does not start its nodes. */
 export function serfCluster(

@@ -17,8 +17,8 @@ import type { KeyResult } from "../../../lib/serf/keys/key_manager.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import type { QuerySink, RunningQuery } from "../../../lib/serf/queries/query_collector.ts";
 import type { QueryParams } from "../../../lib/serf/queries/query_sender.ts";
-import { fakeReport } from "../doctor/fake_reports.ts";
-import { FakeRetained, NOTHING_DEPLOYED } from "../http/fake_source.ts";
+import { fakeReport } from "./reports.ts";
+import { FakeRetained, NOTHING_DEPLOYED } from "./http_source.ts";
 
 /** The time of all log lines: 2026/11/23 03:44:02. */
 const WALL_MS = new Date(2026, 10, 23, 3, 44, 2).getTime();

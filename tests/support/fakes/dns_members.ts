@@ -4,7 +4,7 @@ import type { ServiceCopy } from "../../../lib/base/service_copy.ts";
 import { NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import { type ListedMember, MemberStatus } from "../../../lib/serf/members/member.ts";
 import type { Serf } from "../../../lib/serf/serf.ts";
-import { fakeMember } from "../rpc/fake_backend.ts";
+import { fakeMember } from "./rpc_backend.ts";
 
 export class FakeMembers {
   readonly suspected = new Set<string>();

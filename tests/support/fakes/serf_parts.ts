@@ -12,7 +12,7 @@ import type { SerfPorts } from "../../../lib/serf/serf_ports.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SIM_REGEX } from "../../../lib/sim/sim_regex.ts";
 import { MsgpackWriter } from "../../../lib/wire/msgpack_writer.ts";
-import { FakeSink, makeNode, RecordingLogger } from "./fakes.ts";
+import { FakeSink, makeNode, RecordingLogger } from "./serf.ts";
 
 /** These values replace the defaults of {@linkcode makeEngine}. */
 export interface EngineOverrides {

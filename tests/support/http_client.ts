@@ -1,8 +1,8 @@
 /** Sends HTTP requests with any headers. With `fetch`, a test cannot choose some of them, such as `Host`. */
-import { AccessTokens } from "../../../lib/access/access_tokens.ts";
-import { createPlatform } from "../../../lib/platform/deno_platform.ts";
-import { HttpServer, type HttpServerOptions } from "../../../lib/http/http_server.ts";
-import { FakeSource } from "./fake_source.ts";
+import { AccessTokens } from "../../lib/access/access_tokens.ts";
+import { createPlatform } from "../../lib/platform/deno_platform.ts";
+import { HttpServer, type HttpServerOptions } from "../../lib/http/http_server.ts";
+import { FakeSource } from "./fakes/http_source.ts";
 
 export const HOST = "127.0.33.1";
 

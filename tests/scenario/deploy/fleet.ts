@@ -17,7 +17,7 @@ import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { SimNetwork } from "../../../lib/sim/sim_network.ts";
 import { SimDisk } from "../../../lib/sim/sim_storage.ts";
 import { nextTurn } from "../../lab/waiting.ts";
-import { FakePlatform, pass } from "../../unit/agent/fake_platform.ts";
+import { FakePlatform, pass } from "../../support/fakes/platform.ts";
 import type { RolloutRequest } from "../../../lib/deploy/model/request.ts";
 import { parseEventHandler } from "../../../lib/agent/config/handler_spec.ts";
 import type { JsonObject } from "../../../lib/base/go_json.ts";
