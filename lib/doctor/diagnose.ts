@@ -48,7 +48,7 @@ import {
   unboundCopies,
   unknownNames,
   vanishedServices,
-} from "./rules/setup_slips.ts";
+} from "./rules/setup_mistakes.ts";
 import { rejections } from "./rules/rejections.ts";
 import { unremovedFiles } from "./rules/unremoved_files.ts";
 import { lostFiles, lostWaysBack, missingFiles } from "./rules/missing_files.ts";

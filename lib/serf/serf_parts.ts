@@ -13,7 +13,7 @@ import { StateExchange } from "./gossip/push_pull_state.ts";
 import { QueryResponder } from "./queries/query_responder.ts";
 import { QuerySender } from "./queries/query_sender.ts";
 import { Reaper } from "./members/reaper.ts";
-import { MemberDoubts } from "./members/member_doubts.ts";
+import { MemberDoubts } from "./members/member_repairs.ts";
 
 export type SerfParts = ReturnType<typeof createSerfParts>;
 

@@ -8,7 +8,7 @@ import type { OptionField } from "./agent_options.ts";
 import { OPTION_ENTRIES } from "./config_layer.ts";
 import { findForeignEncoding } from "./foreign_encoding.ts";
 import { KeyLines } from "./key_lines.ts";
-import { findNumberSlip } from "./number_slips.ts";
+import { findNumberSlip } from "./number_mistakes.ts";
 
 /** A part of a configuration file that has no effect. */
 export interface DroppedText {

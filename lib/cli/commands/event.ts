@@ -5,7 +5,7 @@ import { orFailIfOlder } from "../newer_command.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { requesterOf } from "../deploy/requester.ts";
-import { checkPayload } from "../deploy/slips.ts";
+import { checkPayload } from "../deploy/mistakes.ts";
 
 /** Broadcasts a user event. The command does not wait until other members have received the event. */
 export default defineCommand({

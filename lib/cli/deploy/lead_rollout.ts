@@ -15,7 +15,7 @@ import { failureText, nothingLeftText, stillRetainedText, takingBackText } from 
 import { type Followed, RolloutFollower } from "./follow_rollout.ts";
 import { checkOptions, readRequest, type SentRequest } from "./option_flags.ts";
 import { keptText, planLines, planWarnings } from "./rollout_text.ts";
-import { checkPayload } from "./slips.ts";
+import { checkPayload } from "./mistakes.ts";
 import { openFiles, uploadFiles } from "./upload_files.ts";
 
 type Request = SentRequest & {

@@ -7,7 +7,7 @@ import { type CommandContext, CommandFailure } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";
 import { requesterOf } from "./requester.ts";
-import { checkFilters } from "./slips.ts";
+import { checkFilters } from "./mistakes.ts";
 
 /** The part of a request that both commands send. */
 export type SentRequest = Omit<Required<CommonRequest>, "name"> & { readonly dryRun: boolean };

@@ -16,7 +16,7 @@ import { TokenBucket } from "../../base/token_bucket.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import type { Pinger, PingOptions } from "../ping/pinger.ts";
 import type { PushPull } from "../push_pull/push_pull.ts";
-import { type Doubt, type Reason, REASONS, REMEDIES } from "./doubt.ts";
+import { type Doubt, type Reason, REASONS, REMEDIES } from "./repair_request.ts";
 
 /** The budget in tokens: 4 push/pulls or 40 datagrams per second, after a burst of 30 push/pulls. */
 const TOKENS_BURST = 300;

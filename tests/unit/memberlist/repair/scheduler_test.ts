@@ -4,7 +4,7 @@ import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import type { PingEnd } from "../../../../lib/memberlist/ping/pinger.ts";
 import { addressOf } from "../../../../lib/memberlist/push_pull/partner.ts";
 import { ExchangeSlot } from "../../../../lib/memberlist/push_pull/exchange_slot.ts";
-import type { Doubt, Reason } from "../../../../lib/memberlist/repair/doubt.ts";
+import type { Doubt, Reason } from "../../../../lib/memberlist/repair/repair_request.ts";
 import { RepairScheduler } from "../../../../lib/memberlist/repair/scheduler.ts";
 import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { NodeTable } from "../../../../lib/memberlist/state/node_table.ts";

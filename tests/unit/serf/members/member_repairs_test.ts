@@ -1,8 +1,8 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
-import type { Doubt, Reason } from "../../../../lib/memberlist/repair/doubt.ts";
+import type { Doubt, Reason } from "../../../../lib/memberlist/repair/repair_request.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
-import { MemberDoubts } from "../../../../lib/serf/members/member_doubts.ts";
+import { MemberDoubts } from "../../../../lib/serf/members/member_repairs.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
 import { makeEngine } from "../../../support/fakes/serf_parts.ts";
