@@ -81,7 +81,7 @@ export function parseApp(name: string, processes: readonly string[], host?: stri
 function parseProcess(text: string): Process {
   const [, name, loopback, digits, path] = PROCESS.exec(text) ?? [];
   const port = digits === undefined ? undefined : Number(digits);
-  // A name with these characters is a slip in the form, such as `web:8080/health`.
+  // A name with these characters is a mistake in the form, such as `web:8080/health`.
   if (name === undefined || /[:/ ]/.test(name) || port !== undefined && (port < 1 || port > PORT_MAX)) {
     throw new AppError(
       `'${

@@ -15,8 +15,8 @@ import { Label } from "../wire/label.ts";
 import { refuseAddress } from "./network/address_filter.ts";
 import { BroadcastWaits } from "./gossip/broadcast_wait.ts";
 import { CatchUp } from "./repair/catch_up.ts";
-import type { Doubt } from "./repair/repair_request.ts";
-import { NodeDoubts } from "./repair/node_repairs.ts";
+import type { RepairRequest } from "./repair/repair_request.ts";
+import { NodeRepairs } from "./repair/node_repairs.ts";
 import { RepairScheduler } from "./repair/scheduler.ts";
 import { TcpAnnouncer } from "./repair/tcp_announcer.ts";
 import type { MemberlistCounters } from "./counters.ts";
@@ -118,19 +118,19 @@ export class Memberlist implements TransportSink {
     const parts = { engine, sender, frames, pinger, membership };
     this.#parts = parts;
     const catchUp = new CatchUp(engine, membership, {
-      ask: (asked, persists) => doubts.onBehind("cutOff", asked, persists),
+      ask: (asked, persists) => nodeRepairs.onBehind("cutOff", asked, persists),
       isWaiting: () => this.#repairs.isWaiting("cutOff"),
     });
     engine.queue.isRelaying = () => !catchUp.isResuming;
     this.#pushPull = new PushPull(parts, catchUp);
     this.#repairs = new RepairScheduler(engine, pinger, this.#pushPull);
-    const doubts = new NodeDoubts(parts, this.#repairs, this.#pushPull);
-    const responder = new PingResponder(engine, sender, (caller) => doubts.onPing(caller));
+    const nodeRepairs = new NodeRepairs(parts, this.#repairs, this.#pushPull);
+    const responder = new PingResponder(engine, sender, (caller) => nodeRepairs.onPing(caller));
     this.#responder = responder;
     this.#deathWatch = new DeathWatch(parts);
     this.#receiver = new PacketReceiver(engine, label, keyring, membership, responder, this.#deathWatch);
     this.#waits = new BroadcastWaits(clock);
-    this.#addressClaims = new AddressClaims(parts, () => doubts.onBehind("moved"));
+    this.#addressClaims = new AddressClaims(parts, () => nodeRepairs.onBehind("moved"));
     this.linkTests = new LinkTests(parts);
     const announcer = new TcpAnnouncer(engine, this.#repairs);
     this.#unreached = new UnreachedNodes(parts);
@@ -301,12 +301,12 @@ export class Memberlist implements TransportSink {
   /** Suspects a node for a short time, because its process refuses connections. A running node refutes that. */
   suspect(name: string): void {
     const node = this.liveNode(name);
-    if (node !== undefined && this.#state === "running") this.#parts.membership.doubt(node);
+    if (node !== undefined && this.#state === "running") this.#parts.membership.suspectLocally(node);
   }
 
-  /** Reports a doubt to the repair scheduler. */
-  repair(doubt: Doubt): void {
-    this.#repairs.report(doubt);
+  /** Reports a request to the repair scheduler. */
+  repair(request: RepairRequest): void {
+    this.#repairs.report(request);
   }
 
   /**

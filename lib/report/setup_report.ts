@@ -1,10 +1,10 @@
-/** The part of an agent's report about slips in the setup of its host, which no check notices. */
+/** The part of an agent's report about mistakes in the setup of its host, which no check notices. */
 import { OUTPUT } from "../base/guest_view.ts";
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 /** The maximum length of each list, and of each text in it. So they need only a small part of a report. */
-export const SLIPS_MAX = 8;
-export const SLIP_LENGTH_MAX = 256;
+export const MISTAKES_MAX = 8;
+export const MISTAKE_LENGTH_MAX = 256;
 
 const VANISHED_SERVICE = objectOf({
   service: TEXT,

@@ -129,7 +129,7 @@ export class Serf {
    */
   shutdown(): void {
     const engine = this.#engine;
-    const { reaper, doubts, leaver, conflicts, responder } = this.#parts;
+    const { reaper, repairs, leaver, conflicts, responder } = this.#parts;
     if (engine.state === "shutdown") return;
     if (engine.state !== "left") engine.logger.log(LogLevel.warn, "serf: Shutdown without a Leave");
     this.#parts.eventLog.stop();
@@ -137,7 +137,7 @@ export class Serf {
     engine.state = "shutdown";
     reaper.stop();
     this.#parts.intents.stop();
-    doubts.stop();
+    repairs.stop();
     // Stop the rejoin before memberlist, so that the log does not show a failed rejoin.
     this.#recovery?.stop();
     this.memberlist.stop();
@@ -225,7 +225,7 @@ export class Serf {
     engine.state = "leaving";
     // Stop the doubts, because a node that leaves must not contact failed members. Stop the reaper, because it
     // would later erase the local node.
-    this.#parts.doubts.stop();
+    this.#parts.repairs.stop();
     this.#parts.reaper.stop();
     this.#recovery?.leave();
     const end = this.#pending.guard(done, () => new StateError("Leave interrupted by Shutdown"));
@@ -276,7 +276,7 @@ export class Serf {
     for (const field of LIVE_SERF_OPTIONS) Object.assign(this.#engine.options, { [field]: options[field] });
     this.memberlist.change(options.memberlist);
     this.#parts.reaper.rearm();
-    this.#parts.doubts.rearm();
+    this.#parts.repairs.rearm();
   }
 
   /**

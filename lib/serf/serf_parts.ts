@@ -13,16 +13,16 @@ import { StateExchange } from "./gossip/push_pull_state.ts";
 import { QueryResponder } from "./queries/query_responder.ts";
 import { QuerySender } from "./queries/query_sender.ts";
 import { Reaper } from "./members/reaper.ts";
-import { MemberDoubts } from "./members/member_repairs.ts";
+import { MemberRepairs } from "./members/member_repairs.ts";
 
 export type SerfParts = ReturnType<typeof createSerfParts>;
 
 /** @param onVoteLost called when this node must shut down, because it has lost the vote about its name. */
 export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const reaper = new Reaper(engine);
-  const doubts = new MemberDoubts(engine);
+  const repairs = new MemberRepairs(engine);
   const nodeEvents = new NodeEvents(engine);
-  const intents = new Intents(engine, nodeEvents, doubts);
+  const intents = new Intents(engine, nodeEvents, repairs);
   const eventLog = new EventLog(engine);
   const extension = new Extension(engine, eventLog, SUMMARY_BYTES);
   engine.coordinates.trailer = extension;
@@ -35,12 +35,12 @@ export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const leaver = new Leaver(engine, intents, eventLog.sender, conflicts);
   engine.table.onGone = (member) => {
     reaper.onGone(member);
-    doubts.onFailed();
+    repairs.onFailed();
     engine.collector.onGone(member.name);
   };
   return {
     reaper,
-    doubts,
+    repairs,
     nodeEvents,
     intents,
     states,

@@ -40,7 +40,7 @@ export type ConfigFile =
     | {
       readonly skipped: string;
       /** True if the user probably expects that the file is read. */
-      readonly isSlip: boolean;
+      readonly isMistake: boolean;
     }
   );
 
@@ -63,7 +63,7 @@ export function readConfigPaths(
       const { file } = found;
       if ("error" in found) throw found.error;
       if ("skipped" in found) {
-        if (found.isSlip) notice(`Warning: ${file}: ${found.skipped}`);
+        if (found.isMistake) notice(`Warning: ${file}: ${found.skipped}`);
         continue;
       }
       if (file !== path && file.endsWith(".serf")) notice(`Using the configuration file '${file}'`);
@@ -91,14 +91,14 @@ export function readConfigFiles(path: string, files: Files): ConfigFile[] {
     .map((name) => readDirectoryEntry(`${directory}/${name}`, name, files));
   if (found.length === 0) {
     // After an installation, the directory has only an example.
-    const isSlip = names.some((name) => !name.endsWith(".example"));
-    found.push({ file: path, skipped: "has no *.json or *.serf file", isSlip });
+    const isMistake = names.some((name) => !name.endsWith(".example"));
+    found.push({ file: path, skipped: "has no *.json or *.serf file", isMistake });
   }
   return found;
 }
 
 function readDirectoryEntry(file: string, name: string, files: Files): ConfigFile {
-  const skip = (why: string, isSlip = false) => ({ file, skipped: `not read, because ${why}`, isSlip });
+  const skip = (why: string, isMistake = false) => ({ file, skipped: `not read, because ${why}`, isMistake });
   if (LEFTOVER.test(name)) return skip("it belongs to another program");
   if (!ENDING.test(name)) {
     return skip("its name must end in .json or .serf, in small letters. Rename the file", true);

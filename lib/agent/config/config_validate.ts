@@ -13,11 +13,11 @@ import { chooseBind, resolveAdvertised } from "./address_choice.ts";
 import { ConfigError, orExplain, orExplainAsync } from "../../support/config_error.ts";
 import { readConfigPaths } from "./config_file.ts";
 import { type ConfigValues, DEFAULTS, mergeLayers, OPTION_ENTRIES } from "./config_layer.ts";
-import { findHandlerSlip, parseEventHandler } from "./handler_spec.ts";
+import { findHandlerMistake, parseEventHandler } from "./handler_spec.ts";
 import { checkSigners } from "./signers_check.ts";
 import { resolveLiveOptions } from "./live_options.ts";
 import { readableSecretText, readSecrets } from "./secrets.ts";
-import { findRuleSlip, parseTagTimeouts } from "./tag_timeouts.ts";
+import { findRuleMistake, parseTagTimeouts } from "./tag_timeouts.ts";
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { LOG_FORMATS, LOG_LEVEL_NAMES, type LogFormat, parseLogLevel } from "../log/log_format.ts";
@@ -53,8 +53,8 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
   const { role, ...values } = merged;
   const nodeName = values.nodeName || orExplain("Error determining hostname", () => platform.hostname());
   const eventHandlers = values.eventHandlers.map(parseEventHandler);
-  for (const slip of values.eventHandlers.map(findHandlerSlip)) {
-    if (slip !== undefined) notice(`Warning: ${slip}`);
+  for (const mistake of values.eventHandlers.map(findHandlerMistake)) {
+    if (mistake !== undefined) notice(`Warning: ${mistake}`);
   }
   checkSigners(eventHandlers, platform, notice);
   if (![...values.startJoin, ...values.retryJoin].every(isGiven)) {
@@ -86,8 +86,8 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     retryIntervalMs: atLeast("RetryInterval", values.retryIntervalMs, notice),
     broadcastTimeoutMs: atLeast("BroadcastTimeout", values.broadcastTimeoutMs, notice),
   };
-  for (const slip of settings.reconnectTimeoutByTag.map(findRuleSlip)) {
-    if (slip !== undefined) notice(`Warning: ${slip}`);
+  for (const mistake of settings.reconnectTimeoutByTag.map(findRuleMistake)) {
+    if (mistake !== undefined) notice(`Warning: ${mistake}`);
   }
   checkSnapshotPath(settings, platform, notice);
   if (settings.snapshotPath === "" && eventHandlers.some(({ retained }) => retained)) {

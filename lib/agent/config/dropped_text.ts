@@ -8,7 +8,7 @@ import type { OptionField } from "./agent_options.ts";
 import { OPTION_ENTRIES } from "./config_layer.ts";
 import { findForeignEncoding } from "./foreign_encoding.ts";
 import { KeyLines } from "./key_lines.ts";
-import { findNumberSlip } from "./number_mistakes.ts";
+import { findNumberMistake } from "./number_mistakes.ts";
 
 /** A part of a configuration file that has no effect. */
 export interface DroppedText {
@@ -55,7 +55,7 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
     dropped.push({ ...place, text: "is empty, so it has no effect. Set it, or remove it", isFault: false });
   }
   for (const { key, line, value } of lines.numbers) {
-    const text = findNumberSlip(key, value);
+    const text = findNumberMistake(key, value);
     if (text !== undefined) dropped.push({ line, key, text, isFault: false });
   }
   const foreign = findForeignEncoding(json.slice(0, lines.end));

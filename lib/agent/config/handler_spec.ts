@@ -210,8 +210,8 @@ function parseString(spec: string): EventHandler {
  * Finds a handler that is valid, but probably not what the user means.
  * @returns the warning, or undefined.
  */
-export function findHandlerSlip(spec: HandlerSpec): string | undefined {
-  if (typeof spec !== "string") return findObjectSlip(parseObject(spec));
+export function findHandlerMistake(spec: HandlerSpec): string | undefined {
+  if (typeof spec !== "string") return findObjectMistake(parseObject(spec));
   if (spec.trim() === "") return "an empty event handler has no effect";
   const split = spec.indexOf("=");
   const filters = spec.slice(0, Math.max(0, split));
@@ -239,8 +239,8 @@ function findListInName(filters: readonly EventFilter[]): string | undefined {
     `'${list.name}' counts as the name of one event. For several, write user:a,user:b without spaces`;
 }
 
-/** Finds an empty command, and an event or a tag that begins or ends with a space: nearly always a slip. */
-function findObjectSlip({ script, filters, tags }: EventHandler): string | undefined {
+/** Finds an empty command, and an event or a tag that begins or ends with a space: nearly always a mistake. */
+function findObjectMistake({ script, filters, tags }: EventHandler): string | undefined {
   if (script.trim() === "") return "an empty event handler has no effect";
   const words = [...filters.map(({ name }) => name), ...[...tags].flat()];
   const word = words.find((each) => each !== each.trim());

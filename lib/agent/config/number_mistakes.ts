@@ -12,7 +12,7 @@ const SIZES_MAX: Readonly<Record<string, number>> = {
 };
 
 /** Returns the warning about a number, if it needs one. @param key in any case. */
-export function findNumberSlip(key: string, value: number): string | undefined {
+export function findNumberMistake(key: string, value: number): string | undefined {
   const option = OPTION_ENTRIES.find(([, option]) => option.key === key.toLowerCase())?.[1];
   if (option?.type !== "int" && option?.type !== "positive") return undefined;
   if (value < 0) {

@@ -3,7 +3,7 @@ import { parseGoDuration } from "../../base/go_duration.ts";
 import type { TagTimeout } from "../../serf/options.ts";
 import { ConfigError } from "../../support/config_error.ts";
 
-/** Matches `TAG=VALUE`. A space at an end of the tag or the value is a slip: no member would match. */
+/** Matches `TAG=VALUE`. A space at an end of the tag or the value is a mistake: no member would match. */
 const RULE = /^(?! )([^=]*[^= ])=(?! )(.*)(?<! )$/s;
 
 /**
@@ -24,7 +24,7 @@ const UNLIKELY_VALUE = /[,;|*?^$[\](){}"']|^[=~]|\s\S+=/;
 const UNLIKELY_TAG = /[,;|*?^$[\](){}"'!~]/;
 
 /** Returns a warning if a rule looks like a list or a pattern. It is no error, because a tag can have such a value. */
-export function findRuleSlip({ tag, value }: TagTimeout): string | undefined {
+export function findRuleMistake({ tag, value }: TagTimeout): string | undefined {
   if (!UNLIKELY_TAG.test(tag) && !UNLIKELY_VALUE.test(value)) return undefined;
   return `the rule '${tag}=${value}' is not read as a list or pattern: it matches only members whose tag '${tag}' is exactly ` +
     `'${value}'. Write one rule for each value`;

@@ -7,8 +7,8 @@ import type { NextStart } from "../../report/next_start.ts";
 import type { AgentReport } from "../../report/report.ts";
 import {
   type ConfigWarning,
+  MISTAKES_MAX,
   type SilentName,
-  SLIPS_MAX,
   type UnboundCopy,
   type UnknownName,
 } from "../../report/setup_report.ts";
@@ -32,7 +32,7 @@ import type { Logger } from "../../base/ports.ts";
 import type { ClosedCopy } from "../../report/service_checks.ts";
 
 export type { NextStart, StartFault } from "../../report/next_start.ts";
-export { type ConfigWarning, SLIP_LENGTH_MAX } from "../../report/setup_report.ts";
+export { type ConfigWarning, MISTAKE_LENGTH_MAX } from "../../report/setup_report.ts";
 
 /**
  * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
@@ -189,7 +189,7 @@ export class Inquiries {
     } satisfies HostReport;
     return Object.fromEntries(
       Object.entries(lists).flatMap(([key, list]) =>
-        list.length === 0 ? [] : [[key, list.slice(0, SLIPS_MAX)]]
+        list.length === 0 ? [] : [[key, list.slice(0, MISTAKES_MAX)]]
       ),
     );
   }

@@ -93,7 +93,7 @@ function decodeHead([cluster = "", portText, access]: readonly string[]): Partia
   };
 }
 
-/** Covers the digit of the later versions too, so that no slip opens a host. */
+/** Covers the digit of the later versions too, so that no mistake opens a host. */
 function checksumOf(version: string, body: string): string {
   const covered = version === OPEN ? body : `${version}:${body}`;
   return crc32(new TextEncoder().encode(covered)).toString(16).padStart(8, "0");

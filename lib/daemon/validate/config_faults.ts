@@ -75,7 +75,7 @@ export async function findWarnings(
   platform: Platform,
 ): Promise<FileFinding[]> {
   const found = paths.flatMap((path) => readConfigFiles(path, platform.files));
-  const { findings, settings } = readAll(found.filter((each) => !("skipped" in each) || each.isSlip));
+  const { findings, settings } = readAll(found.filter((each) => !("skipped" in each) || each.isMistake));
   return [
     ...findings,
     ...findCheckWarnings(settings, valid, platform.files),

@@ -2,7 +2,7 @@
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { readSettings } from "../../agent/config/config_validate.ts";
-import { type ConfigWarning, SLIP_LENGTH_MAX } from "../../agent/diagnosis/inquiries.ts";
+import { type ConfigWarning, MISTAKE_LENGTH_MAX } from "../../agent/diagnosis/inquiries.ts";
 import { ConfigError } from "../../support/config_error.ts";
 import type { AgentProcess } from "../listeners.ts";
 import { findWarnings } from "./config_faults.ts";
@@ -34,7 +34,7 @@ function warningOf({ file, line, key, text, advice }: FileFinding): ConfigWarnin
   const option = OPTION_ENTRIES.map(([, { key }]) => key).find((name) => name === key?.split(/[.[]/)[0]);
   const place = `${file}${line === undefined ? "" : `:${line}`}${option === undefined ? "" : `: ${option}`}`;
   return {
-    place: place.slice(-SLIP_LENGTH_MAX),
-    text: (advice === undefined ? text : `${text}. ${advice}`).slice(0, SLIP_LENGTH_MAX),
+    place: place.slice(-MISTAKE_LENGTH_MAX),
+    text: (advice === undefined ? text : `${text}. ${advice}`).slice(0, MISTAKE_LENGTH_MAX),
   };
 }

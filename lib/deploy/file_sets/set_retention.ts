@@ -11,7 +11,7 @@ import { keptSets, requiredSets, type SetUse, usesOf } from "./set_policy.ts";
 
 /** The key of a name has the time at which this host has noticed that no handler takes its files. */
 const PREFIX = "files unused ";
-/** The removal of a handler can be a slip, so its files stay for this time. */
+/** The removal of a handler can be a mistake, so its files stay for this time. */
 const UNUSED_DAYS = 7;
 const UNUSED_MS = UNUSED_DAYS * 24 * 3_600_000;
 /** The wall clock can jump, so it is read again after this time. */

@@ -1,4 +1,4 @@
-/** Remarks on what is probably a slip in the setup of a host, but can also be intended. */
+/** Remarks on what is probably a mistake in the setup of a host, but can also be intended. */
 import { nearestWord } from "../../base/spelling.ts";
 import type { Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
@@ -65,7 +65,7 @@ export function unboundCopies({ reports }: ReportIndex): Remark[] {
   return sharedRemarks("port-unused", remarks);
 }
 
-/** A service without a passing copy is missing in DNS too. That is no slip, and has its own finding. */
+/** A service without a passing copy is missing in DNS too. That is no mistake, and has its own finding. */
 export function unknownNames({ self, reports }: ReportIndex): Remark[] {
   const asked = reports.flatMap(({ name: member, unknownNames = [] }) =>
     unknownNames.map((unknown) => ({ member, ...unknown }))

@@ -14,7 +14,7 @@
  *         --deadline---------------------> ended: the node is dead
  *         --refutation-------------------> ended
  * ```
- * Each ping also goes over TCP (node_doubts.ts), in case UDP is blocked. The suspect then learns of the suspicion in one
+ * Each ping also goes over TCP (node_repairs.ts), in case UDP is blocked. The suspect then learns of the suspicion in one
  * push/pull, and its refutation arrives with the next.
  *
  * A dead node acknowledges no ping, so its deadline moves only if the timer fires late. A node that acknowledges pings

@@ -40,9 +40,9 @@ const SUSPECTED_MAX = 128;
 
 /** How a catch-up gets its push/pulls. */
 interface Asker {
-  /** Reports a doubt about a random live member, if possible one that is not in `asked`. @returns its name. */
+  /** Reports a request about a random live member, if possible one that is not in `asked`. @returns its name. */
   ask(asked: ReadonlySet<string>, persists: () => boolean): string | undefined;
-  /** True if the push/pull for the previous doubt has not started yet. */
+  /** True if the push/pull for the previous request has not started yet. */
   isWaiting(): boolean;
 }
 
@@ -127,7 +127,7 @@ export class CatchUp implements TableReview {
     const { table, local } = this.#engine;
     const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);
     const live = this.isOutdated ? lacking.filter((node) => !isGone(node) && !this.#isNewcomer(node)) : [];
-    for (const node of live.slice(0, SUSPECTED_MAX)) this.#membership.doubt(node);
+    for (const node of live.slice(0, SUSPECTED_MAX)) this.#membership.suspectLocally(node);
     this.#repliesLeft--;
     const mayHaveLeft = lacking.some(({ status }) => status === NodeStatus.dead);
     this.#isFinished = !this.isOutdated && !mayHaveLeft;

@@ -1,4 +1,4 @@
-/** Reports the doubts of the memberlist to the scheduler. Serf's member_doubts.ts reports the others. */
+/** Reports the requests of the memberlist to the scheduler. Serf's member_repairs.ts reports the others. */
 import type { Parts } from "../membership/parts.ts";
 import { refuseAddress } from "../network/address_filter.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
@@ -11,7 +11,7 @@ const SETTLED_MS = 1_000;
 /** In a larger cluster, only about this number of members look into a missed leave. */
 const CHECKERS = 50;
 
-export class NodeDoubts {
+export class NodeRepairs {
   readonly #parts: Parts;
   readonly #repairs: RepairScheduler;
   readonly #pushPull: PushPull;

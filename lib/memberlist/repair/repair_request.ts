@@ -1,4 +1,4 @@
-/** What a member can doubt, and how it finds out. See "The way of a repair" in architecture.md. */
+/** What a member can request, and how it finds out. See "The way of a repair" in architecture.md. */
 import type { PingEnd, PingOptions } from "../ping/pinger.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
@@ -7,7 +7,7 @@ export interface Remedy {
   readonly ping?: PingOptions;
   readonly pushPull?: "plain" | "join";
   /**
-   * True if gossip is likely to settle the doubt soon. The push/pull then waits for a random time that grows with the
+   * True if gossip is likely to settle the request soon. The push/pull then waits for a random time that grows with the
    * cluster, so that a few members do the work, and the others hear the result.
    */
   readonly isSpread?: boolean;
@@ -19,7 +19,7 @@ export interface Remedy {
  */
 // deno-fmt-ignore
 const TABLE = {
-  /** This member was cut off, and has missed gossip. The doubt names a random live member. */
+  /** This member was cut off, and has missed gossip. The request names a random live member. */
   cutOff:      {                               pushPull: "plain" },
   /** The same, because gossip went to an old address of this member. */
   moved:       {                               pushPull: "plain" },
@@ -47,11 +47,11 @@ export type Reason = keyof typeof TABLE;
 export const REMEDIES: Readonly<Record<Reason, Remedy>> = TABLE;
 export const REASONS = Object.keys(TABLE) as readonly Reason[];
 
-/** A doubt about a node at an address. Its callbacks must not report further doubts. */
-export interface Doubt {
+/** A request about a node at an address. Its callbacks must not report further requests. */
+export interface RepairRequest {
   readonly reason: Reason;
   readonly about: PingTarget;
-  /** Asked before each step, and before {@linkcode onPinged}. False if the doubt was settled in another way. */
+  /** Asked before each step, and before {@linkcode onPinged}. False if the request was settled in another way. */
   readonly persists?: () => boolean;
   /** When the push/pull would be too late. Halfway to that time, it starts even if the slot is occupied. */
   readonly deadlineMs?: () => number;

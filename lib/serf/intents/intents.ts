@@ -26,15 +26,15 @@ const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
 export class Intents {
   readonly #engine: SerfEngine;
   readonly #nodeEvents: NodeEvents;
-  readonly #doubts: { onLeaving(): void };
+  readonly #repairs: { onLeaving(): void };
   readonly #pendingLeaves: PendingLeaves;
   readonly #limiter: LogLimiter;
   readonly #writer = new MsgpackWriter(256);
 
-  constructor(engine: SerfEngine, nodeEvents: NodeEvents, doubts: { onLeaving(): void }) {
+  constructor(engine: SerfEngine, nodeEvents: NodeEvents, repairs: { onLeaving(): void }) {
     this.#engine = engine;
     this.#nodeEvents = nodeEvents;
-    this.#doubts = doubts;
+    this.#repairs = repairs;
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
     this.#pendingLeaves = new PendingLeaves(engine);
   }
@@ -72,7 +72,7 @@ export class Intents {
     const stands = prune || reason.kind === "requested" || isCertainEnd(member.reason);
     if (!applyNews(this.#engine, member, stands ? "leaveStands" : "leaveIntent", reason, lTime)) return false;
     if (member.status === MemberStatus.failed && !stands) this.#pendingLeaves.add(node, reason);
-    if (member.status === MemberStatus.alive) this.#doubts.onLeaving();
+    if (member.status === MemberStatus.alive) this.#repairs.onLeaving();
     // A node never erases itself.
     if (prune && node !== localName) {
       eraseMember(this.#engine, member, true);

@@ -1,5 +1,5 @@
 /**
- * Reports doubts about failed and leaving members to the repair scheduler. See protocol.md D.3 and D.11.
+ * Reports requests about failed and leaving members to the repair scheduler. See protocol.md D.3 and D.11.
  *
  * Each timer picks one random member, so the work of a node stays the same however many members fail or leave. No timer
  * runs while there is nobody to pick.
@@ -23,16 +23,16 @@ const PINGED_PER_INTERVAL_MAX = 10;
 const REPLACED_ONE_IN = 10;
 /** A member is normally leaving for a shorter time: until its leave message has reached the transmit limit. */
 const LEAVING_MS = 2_000;
-/** The pause between two doubts about leaving members doubles up to this time, because some cannot refute a leave. */
+/** The pause between two requests about leaving members doubles up to this time, because some cannot refute a leave. */
 const LEAVING_PAUSE_MS_MAX = 60_000;
-/** The doubts of all members about a leaving one are spread out to this rate. */
-const LEAVING_DOUBTS_PER_SECOND = 50;
+/** The requests of all members about a leaving one are spread out to this rate. */
+const LEAVING_REQUESTS_PER_SECOND = 50;
 
-export class MemberDoubts {
+export class MemberRepairs {
   readonly #engine: SerfEngine;
-  readonly #failedTimer = new Timer(() => this.#doubtFailed());
+  readonly #failedTimer = new Timer(() => this.#repairFailed());
   readonly #reconnectTimer = new Timer(() => this.#reconnect());
-  readonly #leavingTimer = new Timer(() => this.#doubtLeaving());
+  readonly #leavingTimer = new Timer(() => this.#repairLeaving());
   /** Failed members. Another agent has answered at the address of each. A member that returns gets a new record. */
   readonly #replaced = new WeakSet<MemberRecord>();
   #leavingPauseMs = LEAVING_MS;
@@ -54,7 +54,7 @@ export class MemberDoubts {
   onLeaving(): void {
     const { clock, random, state, table } = this.#engine;
     if (state !== "alive" || this.#leavingTimer.armed) return;
-    const spreadMs = random.uniform() * table.count(MemberStatus.alive) / LEAVING_DOUBTS_PER_SECOND * 1_000;
+    const spreadMs = random.uniform() * table.count(MemberStatus.alive) / LEAVING_REQUESTS_PER_SECOND * 1_000;
     clock.arm(this.#leavingTimer, this.#leavingPauseMs + spreadMs);
   }
 
@@ -87,7 +87,7 @@ export class MemberDoubts {
     clock.arm(this.#failedTimer, -Math.log(1 - random.uniform()) * meanMs);
   }
 
-  #doubtFailed(): void {
+  #repairFailed(): void {
     const { memberlist, random, table } = this.#engine;
     if (table.failed.length === 0) return;
     this.#armFailed();
@@ -138,7 +138,7 @@ export class MemberDoubts {
    * A running member refutes the leave in the push/pull. Otherwise its next failure would be reported as a leave. A member
    * whose process has ended is suspected, so that its leave ends soon.
    */
-  #doubtLeaving(): void {
+  #repairLeaving(): void {
     const { memberlist, random, table } = this.#engine;
     const leaving = table.all.filter(({ status }) => status === MemberStatus.leaving);
     if (leaving.length === 0) {

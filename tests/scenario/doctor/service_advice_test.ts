@@ -1,4 +1,4 @@
-/** Slips that no check notices. Each test follows the doctor's advice, and then looks whether the service has recovered. */
+/** Mistakes that no check notices. Each test follows the doctor's advice, and then looks whether the service has recovered. */
 import { encodeQuery } from "../../lab/dns_client.ts";
 import { DNS_OPTIONS, keepAsking, reload, rename, rollOut } from "../../lab/doctor/service_faults.ts";
 import { WEB_CHECK, WEB_FILE, WEB_HANDLER } from "../../lab/doctor/world.ts";

@@ -1,4 +1,4 @@
-/** Slips of the keyboard that must not deploy. Those that need the members are in tests/e2e/rollout_commands_test.ts. */
+/** Mistakes of the keyboard that must not deploy. Those that need the members are in tests/e2e/rollout_commands_test.ts. */
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { deepEqual, match, ok } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
@@ -41,7 +41,7 @@ const ACCEPTED: readonly (readonly [args: string[], payload: string])[] = [
   [["event", "deploy", "--dryrun"], "--dryrun"],
 ];
 
-Deno.test("a slip in a deployment is refused in one line, before the agent is asked", async () => {
+Deno.test("a mistake in a deployment is refused in one line, before the agent is asked", async () => {
   for (const [args, reason] of REFUSED) {
     const { fake, requests } = new FakeAgent(() => ({ error: "the agent was asked", close: true }));
     deepEqual([await runCli(args, fake.platform), requests], [1, []], args.join(" "));
@@ -50,7 +50,7 @@ Deno.test("a slip in a deployment is refused in one line, before the agent is as
   }
 });
 
-Deno.test("what only resembles a slip reaches the agent", async () => {
+Deno.test("what only resembles a mistake reaches the agent", async () => {
   for (const [args, payload] of ACCEPTED) {
     const agent = new FakeAgent(({ command }) => command === args[0] ? { close: true } : undefined);
     await runCli(args, agent.fake.platform);

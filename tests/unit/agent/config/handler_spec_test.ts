@@ -1,7 +1,7 @@
 /** For strings, the error texts are the same as in HashiCorp's agent 0.9.4. That agent does not support objects. */
 import { deepEqual, equal, throws } from "../../../support/assert.ts";
 import {
-  findHandlerSlip,
+  findHandlerMistake,
   type HandlerSpec,
   parseEventHandler,
 } from "../../../../lib/agent/config/handler_spec.ts";
@@ -111,15 +111,15 @@ Deno.test("parseEventHandler() says what is wrong in an object, and names the ne
   }
 });
 
-Deno.test("findHandlerSlip() finds a space at the start or end of an event or a tag", () => {
-  const slip = (keys: JsonObject) => findHandlerSlip({ command: "x", ...keys });
+Deno.test("findHandlerMistake() finds a space at the start or end of an event or a tag", () => {
+  const mistake = (keys: JsonObject) => findHandlerMistake({ command: "x", ...keys });
   const text = (word: string) =>
     `the event or tag '${word}' of a handler begins or ends with a space. Remove the space`;
-  equal(slip({ events: ["user: deploy"] }), text(" deploy"));
-  equal(slip({ tags: { "role ": "web" } }), text("role "));
-  equal(slip({ tags: { role: " web" } }), text(" web"));
-  equal(slip({ command: " " }), "an empty event handler has no effect");
-  equal(slip({ events: ["user:my event"], tags: { role: "web" } }), undefined);
+  equal(mistake({ events: ["user: deploy"] }), text(" deploy"));
+  equal(mistake({ tags: { "role ": "web" } }), text("role "));
+  equal(mistake({ tags: { role: " web" } }), text(" web"));
+  equal(mistake({ command: " " }), "an empty event handler has no effect");
+  equal(mistake({ events: ["user:my event"], tags: { role: "web" } }), undefined);
 });
 
 Deno.test("one text in 'events' can have several filters, as a handler that is a string", () => {
@@ -127,22 +127,22 @@ Deno.test("one text in 'events' can have several filters, as a handler that is a
   for (const text of ["user:deploy,user:stop", "member-join,member-leave", "query:load,user"]) {
     deepEqual(filters(text), parseEventHandler(`${text}=x`).filters, text);
     deepEqual(filters(text), filters(...text.split(",")), text);
-    equal(findHandlerSlip({ command: "x", events: [text] }), undefined);
+    equal(findHandlerMistake({ command: "x", events: [text] }), undefined);
   }
   deepEqual(filters("user:a,b"), [{ kind: "user", name: "a,b" }]);
   throws(() => filters("member-join,member-leaf"), /'member-leaf'\. Did you mean 'member-leave'/);
   throws(() => filters(""), /unknown event/);
 });
 
-Deno.test("findHandlerSlip() finds a list of events that counts as one name", () => {
+Deno.test("findHandlerMistake() finds a list of events that counts as one name", () => {
   const text = (name: string) =>
     `'${name}' counts as the name of one event. For several, write user:a,user:b without spaces`;
   for (const name of ["a,b", "a, user:b", "a,user:b,"]) {
-    equal(findHandlerSlip({ command: "x", events: [`user:${name}`] }), text(name));
+    equal(findHandlerMistake({ command: "x", events: [`user:${name}`] }), text(name));
   }
   for (const name of ["a user:b", "a;query:b", "a|b", "a member-join"]) {
-    equal(findHandlerSlip({ command: "x", events: [`user:${name}`] }), text(name));
-    equal(findHandlerSlip(`user:${name}=x`), text(name));
+    equal(findHandlerMistake({ command: "x", events: [`user:${name}`] }), text(name));
+    equal(findHandlerMistake(`user:${name}=x`), text(name));
   }
 });
 

@@ -158,7 +158,7 @@ Deno.test("checkFiles() reports a syntax error with its line, and goes on with t
   ]);
 });
 
-Deno.test("checkFiles() names the cause of ordinary slips, and the cure", async () => {
+Deno.test("checkFiles() names the cause of ordinary mistakes, and the cure", async () => {
   const cases: readonly (readonly [json: string, finding: string])[] = [
     ["", "F undefined undefined: the file is empty"],
     ['{\n"bind": "10.0.0.1",\n}', "F 2 undefined: remove the last comma: nothing follows it"],

@@ -1,4 +1,4 @@
-/** The doubts that messages of other nodes raise. */
+/** The requests that messages of other nodes raise. */
 import { deepEqual, equal } from "../../../support/assert.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { ack, alive, dead, ping, pushPull, suspect, World } from "../../../support/fakes/memberlist.ts";
@@ -73,7 +73,7 @@ Deno.test("stranger: an unknown node that pings gets a push/pull, but only after
   deepEqual(world.transport.exchanges.map(({ to }) => to), ["127.0.0.21:7946"]);
 });
 
-Deno.test("stranger: known nodes raise no doubt, nor does the ping to a stranger, so two strangers cannot ping each other for ever", () => {
+Deno.test("stranger: known nodes raise no request, nor does the ping to a stranger, so two strangers cannot ping each other for ever", () => {
   const world = createMember();
   const [back] = pingedBy(world, "new");
   deepEqual(pingedBy(world, back!.sourceNode), []);

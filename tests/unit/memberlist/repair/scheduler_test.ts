@@ -4,7 +4,7 @@ import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import type { PingEnd } from "../../../../lib/memberlist/ping/pinger.ts";
 import { addressOf } from "../../../../lib/memberlist/push_pull/partner.ts";
 import { ExchangeSlot } from "../../../../lib/memberlist/push_pull/exchange_slot.ts";
-import type { Doubt, Reason } from "../../../../lib/memberlist/repair/repair_request.ts";
+import type { Reason, RepairRequest } from "../../../../lib/memberlist/repair/repair_request.ts";
 import { RepairScheduler } from "../../../../lib/memberlist/repair/scheduler.ts";
 import { NodeState, NodeStatus } from "../../../../lib/memberlist/state/node_state.ts";
 import { NodeTable } from "../../../../lib/memberlist/state/node_table.ts";
@@ -37,7 +37,7 @@ function fixture(isManual = false) {
       },
     },
   );
-  const report = (reason: Reason, port: number, more: Partial<Doubt> = {}) =>
+  const report = (reason: Reason, port: number, more: Partial<RepairRequest> = {}) =>
     scheduler.report({
       reason,
       about: { name: `n${port}`, address: Address.fromHost("127.0.0.2", port) },
@@ -50,7 +50,7 @@ function fixture(isManual = false) {
   return { ...engine, scheduler, slot, running, pings, exchanged, report, useUpBudget };
 }
 
-Deno.test("repair: a push/pull follows a ping only after an ack, and only while the doubt holds", () => {
+Deno.test("repair: a push/pull follows a ping only after an ack, and only while the request holds", () => {
   const f = fixture();
   let persists = true;
   for (const port of [1, 2, 3]) f.report("failed", port, { persists: () => persists });
@@ -61,7 +61,7 @@ Deno.test("repair: a push/pull follows a ping only after an ack, and only while 
   deepEqual(f.exchanged, [2]);
 });
 
-Deno.test("repair: a doubt that is open is not queued again, and a settled one is", () => {
+Deno.test("repair: a request that is open is not queued again, and a settled one is", () => {
   const f = fixture();
   for (let i = 0; i < 3; i++) f.report("missedLeave", 1);
   equal(f.pings.length, 1);
@@ -80,7 +80,7 @@ Deno.test("repair: all reasons together cause 4 push/pulls per second, after a b
   ok(f.exchanged.length > 60 && f.exchanged.length <= 71, `${f.exchanged.length} push/pulls`);
 });
 
-Deno.test("repair: without budget, the most urgent doubt comes first, and a flood of another reason takes no room from it", () => {
+Deno.test("repair: without budget, the most urgent request comes first, and a flood of another reason takes no room from it", () => {
   const f = fixture();
   f.useUpBudget();
   for (let port = 100; port < 200; port++) f.report("stranger", port);
@@ -119,7 +119,7 @@ Deno.test("repair: one push/pull runs at a time, and the next waits for three ti
   }
 });
 
-Deno.test("repair: a join occupies the slot, and a doubt that it settles causes no push/pull", () => {
+Deno.test("repair: a join occupies the slot, and a request that it settles causes no push/pull", () => {
   const f = fixture();
   const join = f.slot.occupy();
   join.onConnected();
@@ -188,7 +188,7 @@ Deno.test("repair: in a large cluster, push/pulls with a suspect are spread over
   equal(f.exchanged.at(-1), 2, "catching up does not wait");
 });
 
-Deno.test("repair: more urgent doubts that keep the slot occupied do not make a suspect miss its deadline", () => {
+Deno.test("repair: more urgent requests that keep the slot occupied do not make a suspect miss its deadline", () => {
   const f = fixture(true);
   for (let port = 10; port < 20; port++) f.report("cutOff", port);
   f.report("unrefuted", 1, { deadlineMs: () => 5_000 });

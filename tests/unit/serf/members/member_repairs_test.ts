@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import type { Doubt, Reason } from "../../../../lib/memberlist/repair/repair_request.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
-import { MemberDoubts } from "../../../../lib/serf/members/member_repairs.ts";
+import { MemberRepairs } from "../../../../lib/serf/members/member_repairs.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { makeNode, RecordingLogger } from "../../../support/fakes/serf.ts";
 import { makeEngine } from "../../../support/fakes/serf_parts.ts";
@@ -25,7 +25,7 @@ function fixture(size: number) {
     },
   });
   const { table } = engine;
-  const doubts = new MemberDoubts(engine);
+  const doubts = new MemberRepairs(engine);
   table.onGone = () => doubts.onFailed();
   let port = 1;
   const add = (name: string, status: MemberStatus, at = port++) =>
