@@ -301,7 +301,7 @@ export class Memberlist implements TransportSink {
   /** Suspects a node for a short time, because its process refuses connections. A running node refutes that. */
   suspect(name: string): void {
     const node = this.liveNode(name);
-    if (node !== undefined && this.#state === "running") this.#parts.membership.suspectLocally(node);
+    if (node !== undefined && this.#state === "running") this.#parts.membership.suspectMissing(node);
   }
 
   /** Reports a request to the repair scheduler. */

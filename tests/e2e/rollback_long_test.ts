@@ -1,4 +1,4 @@
-/** What a rollback takes back on real agents. tests/campaign/rollouts has many more cases on simulated ones. */
+/** What a rollback takes back on real agents. tests/scenario/rollouts has many more cases on simulated ones. */
 import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { testOurs } from "../lab/binaries.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";

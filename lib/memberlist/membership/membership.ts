@@ -200,7 +200,7 @@ export class Membership {
   }
 
   /** Asks all members about a live node, with a suspicion. A running node refutes it, and a member that knows more says so. */
-  suspectLocally(node: NodeState): void {
+  suspectMissing(node: NodeState): void {
     this.#onAccusation("reportedDead", accuse(node, this.#local.name), "doubted");
   }
 

@@ -127,7 +127,7 @@ export class CatchUp implements TableReview {
     const { table, local } = this.#engine;
     const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);
     const live = this.isOutdated ? lacking.filter((node) => !isGone(node) && !this.#isNewcomer(node)) : [];
-    for (const node of live.slice(0, SUSPECTED_MAX)) this.#membership.suspectLocally(node);
+    for (const node of live.slice(0, SUSPECTED_MAX)) this.#membership.suspectMissing(node);
     this.#repliesLeft--;
     const mayHaveLeft = lacking.some(({ status }) => status === NodeStatus.dead);
     this.#isFinished = !this.isOutdated && !mayHaveLeft;

@@ -2,7 +2,7 @@
  * Whole agents on a simulated network. Each host has a service with a check, and a handler that deploys it.
  *
  * This fleet is for tests that call an agent or read its state. A test that only types commands belongs in
- * tests/campaign/rollouts, whose judge checks all rules too. There, the same test takes about 1.6 times as long.
+ * tests/scenario/rollouts, whose judge checks all rules too. There, the same test takes about 1.6 times as long.
  */
 import { Agent } from "../../../lib/agent/agent.ts";
 import type { CommandLine } from "../../../lib/agent/config/agent_config.ts";

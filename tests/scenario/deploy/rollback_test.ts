@@ -1,4 +1,4 @@
-/** Rollbacks that must not take back too much. tests/campaign/rollouts has the usual ones. */
+/** Rollbacks that must not take back too much. tests/scenario/rollouts has the usual ones. */
 import { deepEqual, equal, rejects } from "../../support/assert.ts";
 import { bytesOf, startLed } from "./fleet.ts";
 

@@ -1,4 +1,4 @@
-/** The decisions of a rollback, by table. tests/campaign/rollouts has the same rules with whole agents. */
+/** The decisions of a rollback, by table. tests/scenario/rollouts has the same rules with whole agents. */
 import {
   changesGoodVersion,
   eventRevisionOf,

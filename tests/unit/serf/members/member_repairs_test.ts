@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
-import type { Doubt, Reason } from "../../../../lib/memberlist/repair/repair_request.ts";
+import type { Reason, RepairRequest } from "../../../../lib/memberlist/repair/repair_request.ts";
 import { MemberStatus } from "../../../../lib/serf/members/member.ts";
 import { MemberRepairs } from "../../../../lib/serf/members/member_repairs.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
@@ -14,25 +14,25 @@ const INTERVAL = 30_000;
 function fixture(size: number) {
   const clock = new SimClock();
   const logger = new RecordingLogger();
-  const reported: (Doubt & { atMs: number })[] = [];
+  const reported: (RepairRequest & { atMs: number })[] = [];
   const suspected: string[] = [];
   const engine = makeEngine({
     ports: { clock, logger },
     options: { reconnectIntervalMs: INTERVAL },
     memberlist: {
-      repair: (doubt) => void reported.push({ ...doubt, atMs: clock.nowMs() }),
+      repair: (request) => void reported.push({ ...request, atMs: clock.nowMs() }),
       suspect: (name) => void suspected.push(name),
     },
   });
   const { table } = engine;
-  const doubts = new MemberRepairs(engine);
-  table.onGone = () => doubts.onFailed();
+  const repairs = new MemberRepairs(engine);
+  table.onGone = () => repairs.onFailed();
   let port = 1;
   const add = (name: string, status: MemberStatus, at = port++) =>
     table.setStatus(table.add(makeNode(name, "127.0.0.1", at), alive, 0n), status);
   for (let i = 0; i < size; i++) add(`n${i}`, alive);
-  const about = (reason: Reason) => reported.filter((doubt) => doubt.reason === reason);
-  return { clock, logger, engine, table, doubts, suspected, add, about };
+  const about = (reason: Reason) => reported.filter((request) => request.reason === reason);
+  return { clock, logger, engine, table, repairs, suspected, add, about };
 }
 
 Deno.test("D.11: while there are failed members, the reconnector contacts one per interval", () => {
@@ -81,18 +81,18 @@ Deno.test("no timer runs without failed or leaving members, or after the local n
   f.add("left", left);
   equal(f.clock.armedCount, 0);
   f.add("gone", failed);
-  f.doubts.onLeaving();
+  f.repairs.onLeaving();
   f.engine.state = "leaving";
-  f.doubts.stop();
+  f.repairs.stop();
   f.add("another", failed);
-  f.doubts.onLeaving();
+  f.repairs.onLeaving();
   equal(f.clock.armedCount, 0);
 });
 
-Deno.test("a member that is still leaving after 2 s is doubted, with growing pauses, until it is alive or gone", () => {
+Deno.test("a member that is still leaving after 2 s gets repair requests, with exponential backoff, until it is alive or gone", () => {
   const f = fixture(1);
   const member = f.add("a", leaving);
-  f.doubts.onLeaving();
+  f.repairs.onLeaving();
   f.clock.run(13_000);
   f.table.setStatus(member, alive);
   f.clock.run(100_000);
@@ -103,7 +103,7 @@ Deno.test("a leaving member is suspected if its address refuses connections or h
   for (const kind of ["refused", "closed", "timeout"] as const) {
     const f = fixture(1);
     f.add("a", leaving);
-    f.doubts.onLeaving();
+    f.repairs.onLeaving();
     f.clock.run(3_000);
     f.about("leaving")[0]!.onPinged!(new TransportError(kind, kind));
     deepEqual(f.suspected, kind === "timeout" ? [] : ["a"]);
