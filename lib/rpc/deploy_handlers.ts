@@ -3,9 +3,37 @@ import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
 import { versionOf } from "../deploy/model/payload_version.ts";
 import type { RolloutPlan } from "../deploy/model/progress.ts";
+import { PIECE_BYTES } from "../transfer/file_set.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
-import type { RpcSession } from "./rpc_session.ts";
+import type { RpcSession, SessionAttachment } from "./rpc_session.ts";
 import type { Handlers } from "./served_commands.ts";
+
+/** The rollout and the upload of one client. Both are abandoned when the client disconnects. */
+class DeployAttachment implements SessionAttachment {
+  /** The rollout that the client planned most recently. */
+  rollout: Rollout | undefined = undefined;
+  /** The files for the client's next or most recent rollout. */
+  upload: CommandUpload | undefined = undefined;
+
+  get isBusy(): boolean {
+    return this.rollout !== undefined || this.upload !== undefined;
+  }
+
+  /** An upload in progress buffers one piece. */
+  get bufferedBytes(): number {
+    return this.upload?.isOver === false ? PIECE_BYTES : 0;
+  }
+
+  close(): void {
+    this.rollout?.abandon();
+    this.upload?.close();
+  }
+}
+
+function attachmentOf(session: RpcSession): DeployAttachment {
+  if (session.attachment instanceof DeployAttachment) return session.attachment;
+  return session.attachment = new DeployAttachment();
+}
 
 export const DEPLOY_HANDLERS = {
   async "upload-begin"(session, { files, ...rollout }) {
@@ -13,14 +41,16 @@ export const DEPLOY_HANDLERS = {
     return true;
   },
 
-  async upload({ upload }, { name, content }) {
+  async upload(session, { name, content }) {
+    const { upload } = attachmentOf(session);
     if (upload?.isOver !== false) throw new Error("this connection has begun no upload");
     await upload.append(name, content);
     return true;
   },
 
   async rollout(session, request) {
-    const upload = session.upload?.isOver ? undefined : session.upload;
+    const attachment = attachmentOf(session);
+    const upload = attachment.upload?.isOver ? undefined : attachment.upload;
     if (upload?.isDryRun && !request.dryRun) throw new Error("the files were sent for a dry run");
     const sent = { ...request, namedFiles: upload?.names };
     if (request.keepFiles) {
@@ -35,7 +65,7 @@ export const DEPLOY_HANDLERS = {
     plan(session, request.dryRun, (deployments) => deployments.planRollback(request)),
 
   async "rollout-progress"(session, { known, stop, id }) {
-    const rollout = await session.context.backend.deployments.rollout(id) ?? session.rollout;
+    const rollout = await session.context.backend.deployments.rollout(id) ?? attachmentOf(session).rollout;
     if (rollout === undefined) throw new Error("this connection has planned no roll-out");
     if (stop) rollout.stop();
     rollout.start();
@@ -71,9 +101,10 @@ function beginUpload(
   session: RpcSession,
   { name, dryRun }: { name: string; dryRun: boolean },
 ): CommandUpload {
-  session.upload?.close();
-  session.upload = session.context.backend.deployments.files.upload(name, dryRun);
-  return session.upload;
+  const attachment = attachmentOf(session);
+  attachment.upload?.close();
+  attachment.upload = session.context.backend.deployments.files.upload(name, dryRun);
+  return attachment.upload;
 }
 
 /** Replaces the roll-out of a session. The audit log has called a dry run so, and therefore it cannot be started. */
@@ -82,8 +113,9 @@ async function plan(
   isDryRun: boolean,
   make: (deployments: RpcBackend["deployments"]) => Promise<Rollout>,
 ): Promise<RolloutPlan> {
-  session.rollout?.abandon();
+  const attachment = attachmentOf(session);
+  attachment.rollout?.abandon();
   const rollout = await make(session.context.backend.deployments);
-  session.rollout = isDryRun ? undefined : rollout;
+  attachment.rollout = isDryRun ? undefined : rollout;
   return rollout.plan;
 }

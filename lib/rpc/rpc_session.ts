@@ -23,7 +23,6 @@
 import type { AccessToken } from "../access/access_tokens.ts";
 import { refusalText } from "../access/audit_log.ts";
 import { type Role, roleIncludes } from "../access/roles.ts";
-import { auditText } from "../deploy/model/payload_version.ts";
 import { waitAtMost } from "../support/timing.ts";
 import { WireError } from "../base/errors.ts";
 import { errorText } from "../base/error_text.ts";
@@ -32,9 +31,6 @@ import type { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import type { BudgetedClient, ClientAccount } from "./client_budget.ts";
 import type { EvictableClient } from "./client_eviction.ts";
 import { EventReplies } from "./event_replies.ts";
-import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
-import type { Rollout } from "../deploy/leader/rollout.ts";
-import { PIECE_BYTES } from "../transfer/file_set.ts";
 import type { EventStream } from "./event_stream.ts";
 import { FrameDecoder } from "./frame_decoder.ts";
 import type { LogStream } from "./log_stream.ts";
@@ -59,7 +55,19 @@ type Expected = "header" | "body" | "ignored body";
 
 /** A command with its handler. */
 export interface ServedCommand extends CommandSpec {
+  /** The audit log's text for this request. Undefined if the request is not logged. */
+  auditText(request: unknown): string | undefined;
   handle(session: RpcSession, seq: Seq, request: unknown): void | Promise<void>;
+}
+
+/** State that command handlers keep between the requests of one client. */
+export interface SessionAttachment {
+  /** True if the client must not be evicted as idle. */
+  readonly isBusy: boolean;
+  /** Memory that counts toward the client's budget. While it is above 0, the session expects more large requests. */
+  readonly bufferedBytes: number;
+  /** Called when the session closes. */
+  close(): void;
 }
 
 export class RpcSession implements BudgetedClient, EvictableClient {
@@ -67,10 +75,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
    * The client's event streams. The key is the number of the request. At most STREAMS_MAX entries (rpc_handlers.ts).
    */
   readonly streams = new Map<Seq, EventStream>();
-  /** The last roll-out that this client has planned. It stops when the client is gone. */
-  rollout: Rollout | undefined = undefined;
-  /** The files for its next roll-out, or of its last one. */
-  upload: CommandUpload | undefined = undefined;
+  attachment: SessionAttachment | undefined = undefined;
   monitor: LogStream | undefined;
   /** The client's unfinished queries. At most QUERIES_MAX entries (query_handlers.ts). */
   readonly queries = new Set<QueryStream>();
@@ -122,8 +127,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get bufferedBytes(): number {
-    // An upload has a buffer for one piece.
-    return this.outbox.bufferedBytes + this.#decoder.ownBytes + (this.#isUploading ? PIECE_BYTES : 0);
+    return this.outbox.bufferedBytes + this.#decoder.ownBytes + this.#attachedBytes;
   }
 
   get transferredBytes(): number {
@@ -152,8 +156,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   get isBusy(): boolean {
     // Otherwise, guests with streams would push out each new client before it has sent its token.
     if (this.isGuest) return false;
-    return this.streams.size > 0 || this.rollout !== undefined || this.monitor !== undefined ||
-      this.queries.size > 0 || this.upload !== undefined ||
+    return this.streams.size > 0 || this.monitor !== undefined ||
+      this.queries.size > 0 || this.attachment?.isBusy === true ||
       this.#pending !== undefined || this.eventReplies.idle !== undefined || this.outbox.bufferedBytes > 0;
   }
 
@@ -182,8 +186,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     if (this.#state === "closed") return;
     this.#state = "closed";
     this.stopMonitor();
-    this.rollout?.abandon();
-    this.upload?.close();
+    this.attachment?.close();
     for (const stream of this.streams.values()) this.context.events.remove(stream);
     this.streams.clear();
     for (const query of this.queries) query.stop();
@@ -291,13 +294,13 @@ export class RpcSession implements BudgetedClient, EvictableClient {
         await this.#waitUntilFree();
         this.outbox.compose(this.#handleRequests);
       }
-      this.#decoder.retain(this.#isUploading);
+      this.#decoder.retain(this.#attachedBytes > 0);
       this.#account.update();
     }
   }
 
-  get #isUploading(): boolean {
-    return this.upload?.isOver === false;
+  get #attachedBytes(): number {
+    return this.attachment?.bufferedBytes ?? 0;
   }
 
   /**
@@ -371,12 +374,12 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   #handle(command: ServedCommand): void {
-    const { command: name, seq } = this.#header;
+    const { seq } = this.#header;
     const request = command.request?.read(this.context.reader);
     const needed = command.roleOf?.(request);
     if (needed !== undefined && !this.hasRole(needed)) this.#deny(command, needed);
     else {
-      const audited = command.audit?.(request, auditText) ?? (command.role === "admin" ? name : undefined);
+      const audited = command.auditText(request);
       if (audited !== undefined) this.context.audit.onCommand(audited, this.#token!, this.remote);
       const pending = command.handle(this, seq, request);
       if (pending !== undefined) this.#pending = pending;

@@ -1,6 +1,7 @@
 /** Joins the table of commands with their handlers. */
 import { errorText } from "../base/error_text.ts";
 import { guestView } from "../base/guest_view.ts";
+import { auditText } from "../deploy/model/payload_version.ts";
 import {
   type CommandSpec,
   type JsonCommand,
@@ -33,7 +34,11 @@ export function servedCommands(handlers: Handlers): ReadonlyMap<string, ServedCo
     const handle = spec.result === undefined
       ? handler
       : replyingWithJson(spec, handler as JsonHandler<unknown, unknown>);
-    served.set(name, { ...spec, handle: handle as Handler<unknown> });
+    served.set(name, {
+      ...spec,
+      auditText: (request) => spec.audit?.(request, auditText) ?? (spec.role === "admin" ? name : undefined),
+      handle: handle as Handler<unknown>,
+    });
   }
   return served;
 }
