@@ -13,7 +13,7 @@ import { commandOf, nameScripts } from "./script_names.ts";
 import { isSerial, nextSerialQueue, ScriptQueue, type ScriptRun } from "./script_queue.ts";
 import { type EventHandler, handlersFor, hasTags } from "./event_handler.ts";
 import { type RunContext, runHandler, testCondition } from "./handler_run.ts";
-import { currentSigners, strictestOf, successorOf } from "./handler_successor.ts";
+import { currentSigners, restoredHandler, successorOf } from "./handler_successor.ts";
 import type { ScriptWatcher } from "./script_runner.ts";
 import { ScriptStats } from "./script_stats.ts";
 
@@ -158,8 +158,7 @@ export class EventHandlers {
       const handlers = matching.filter((handler) =>
         !isBuffered && hashes.get(handler.script) === script.hash
       );
-      // The tags have chosen this member before the restart. Now they only choose among handlers with one script.
-      const handler = handlers.find(({ tags }) => hasTags(self, tags)) ?? strictestOf(handlers);
+      const handler = restoredHandler(handlers, matching, self);
       if (handler !== undefined) {
         this.#queueOf(handler.script).isPaused = true;
         this.#enqueue({ ...this.#admitter.admit(event, [handler], true)[0]!, event, saved });
@@ -431,7 +430,7 @@ export class EventHandlers {
       logger: this.#runLines,
       self: () => this.#cluster.localMember(),
       isStopped: () => this.#isStopped,
-      signersOf: ({ handler, event }) => currentSigners(handler, event, this.#handlers),
+      signersOf: ({ handler }) => currentSigners(handler, this.#handlers),
     };
   }
 }

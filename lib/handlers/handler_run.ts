@@ -7,6 +7,7 @@ import { type Logger, LogLevel } from "../base/ports.ts";
 import { printableLine } from "../base/printable.ts";
 import { explainFailure, lastLinesOf } from "../support/last_line.ts";
 import { OutputTail } from "../support/output_tail.ts";
+import { type RequiredSigners, UNKNOWN_SIGNERS } from "./handler_successor.ts";
 import { prepareFailure, UNVERIFIED_TEXT } from "./prepare_failure.ts";
 import { scriptInput, type TaggedNode } from "./script_input.ts";
 import type { RunEnd, ScriptRun } from "./script_queue.ts";
@@ -27,7 +28,7 @@ export interface RunContext {
   self(): TaggedNode;
   isStopped(): boolean;
   /** The signers file that the current configuration requires for this run, if any. */
-  signersOf(run: ScriptRun): string | undefined;
+  signersOf(run: ScriptRun): RequiredSigners;
 }
 
 /** @returns the outcome of the last command that has run, and the same for the watcher of the run. */
@@ -65,11 +66,11 @@ async function prepare(context: RunContext, run: ScriptRun): Promise<HandlerOutc
 async function verify(
   context: RunContext,
   run: ScriptRun,
-  signers: string,
+  signers: NonNullable<RequiredSigners>,
 ): Promise<CommandOutcome | undefined> {
   const { event, watcher } = run;
   const files = watcher?.files?.();
-  if (watcher === undefined || files === undefined || event.type !== "user") {
+  if (signers === UNKNOWN_SIGNERS || watcher === undefined || files === undefined || event.type !== "user") {
     return refuse(context, run, UNVERIFIED_TEXT);
   }
   try {

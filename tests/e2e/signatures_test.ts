@@ -15,7 +15,11 @@ const REFUSED = [
     `sed -i 's/ / namespaces="blog@serf" /' signers; ${ROLL}`,
     /does not allow this key to sign for shop@serf/,
   ],
-  [`sed -i 's/ / valid-before="20200101" /' signers; ${ROLL}`, /does not allow this key/],
+  [
+    `sed -i 's/ / valid-before="20200101" /' signers; ${ROLL}`,
+    /does not allow this key.*line 1: key has expired/,
+  ],
+  [`sed -i 's/ / namespace="shop@serf" /' signers; ${ROLL}`, /line 1: bad options/],
   [`sed -i 's/^/#/' signers; echo "b $(cat other.pub)" >>signers; ${ROLL}`, /a key that is not in/],
   [`list app .env; sign key blog@serf; ${ROLL}`, /signed for another name.* shop@serf/],
   ["roll $all shop v2", /signed for another payload/],

@@ -44,8 +44,8 @@ export class Run {
   readonly #owner: RunOwner;
   readonly #record: RunRecord;
   readonly #tasks: HandlerTask[] = [];
-  /** The copies that were verified or prepared. Each stays here until the handler with that script starts. */
-  readonly #prepared: { readonly script: string; readonly copy: HandlerFiles }[] = [];
+  /** The copies that were verified or prepared. Each stays here until its handler starts. */
+  readonly #prepared: { readonly handler: EventHandler; readonly copy: HandlerFiles }[] = [];
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
   #phase: RunPhase;
@@ -180,10 +180,10 @@ export class Run {
   /** Verifies the signature and runs `prepare`. If the handler takes files, a copy must be ready. */
   async prepare(run: ScriptRun): Promise<Failure | undefined> {
     if (this.#interruption !== undefined) return this.#interruption;
-    const { script, prepare = "", files } = run.handler;
+    const { prepare = "", files } = run.handler;
     const copy = files ? this.files.take() : undefined;
     assert(copy === undefined || copy !== "wait" && "path" in copy, "the files are fetched before prepare");
-    if (copy !== undefined) this.#prepared.push({ script, copy });
+    if (copy !== undefined) this.#prepared.push({ handler: run.handler, copy });
     this.#preparation = new Preparation(this.#host.handlers, run, {
       signal: this.#scripts.signal,
       ...this.#withFiles(() => copy),
@@ -195,9 +195,9 @@ export class Run {
   }
 
   /** True if the handler needs a signature, but no verified copy is waiting for it. */
-  isUnverified({ script, signers }: EventHandler): boolean {
-    return signers !== undefined &&
-      !this.#prepared.some((each) => each.script === script && each.copy.verifiedWith === signers);
+  isUnverified(handler: EventHandler): boolean {
+    const { signers } = handler;
+    return signers !== undefined && this.#prepared[this.#indexOfCopy(handler)]?.copy.verifiedWith !== signers;
   }
 
   /** Adds a handler to the run. @returns what its queue needs. */
@@ -345,9 +345,17 @@ export class Run {
   }
 
   /** The copy of the files that the handler's `prepare` has had, or else a new one. */
-  #takeCopy({ script }: EventHandler): ReturnType<HandlerCopyProvider["take"]> {
-    const index = this.#prepared.findIndex((each) => each.script === script);
+  #takeCopy(handler: EventHandler): ReturnType<HandlerCopyProvider["take"]> {
+    const index = this.#indexOfCopy(handler);
     return index < 0 ? this.files.take() : this.#prepared.splice(index, 1)[0]!.copy;
+  }
+
+  /** Several handlers can share a script, so the script identifies a copy only if a reload has replaced its handler. */
+  #indexOfCopy(handler: EventHandler): number {
+    const { configured } = this.#host.handlers;
+    return this.#prepared.findIndex(({ handler: owner }) =>
+      owner === handler || owner.script === handler.script && !configured.includes(owner)
+    );
   }
 
   /** Tells the queue of a handler, in which this run is now the first, whether to start it, skip it, or wait. */

@@ -15,7 +15,7 @@ const COMMAND_NOT_FOUND = "exit status 127";
 
 // All values are passed as environment variables, so the shell never interprets them.
 const CHECK = 'check-novalidate -s "$SIGNATURE" -n "$NAMESPACE"';
-const FIND = 'find-principals -s "$SIGNATURE" -f "$SIGNERS"';
+const FIND = 'find-principals -s "$SIGNATURE" -f "$SIGNERS" 2>/dev/null';
 const VERIFY = 'verify -s "$SIGNATURE" -n "$NAMESPACE" -f "$SIGNERS" -I "$PRINCIPAL"';
 
 export interface SignatureCheck extends SignatureFile {
@@ -50,11 +50,16 @@ export async function findSigner(check: SignatureCheck): Promise<string> {
   // Only `find-principals` knows the names in a certificate. But it stops at the first line that has the key.
   const found = await sshKeygen(FIND, check);
   const named = found.failure === undefined ? found.output.split("\n").filter((line) => line !== "") : [];
+  let detail = "";
   for (const principal of new Set([...named, ...listed])) {
-    if ((await sshKeygen(VERIFY, check, principal)).failure === undefined) return principal;
+    const { failure, output } = await sshKeygen(VERIFY, check, principal);
+    if (failure === undefined) return principal;
+    // For example: "PATH:3: key has expired".
+    const line = output.split("\n").findLast((each) => each.startsWith(`${signers.path}:`));
+    if (line !== undefined) detail = ` (line ${line.slice(signers.path.length + 1)})`;
   }
   throw new SignatureError(
-    `${signers.path} does not allow this key to sign for ${namespace}. Use another key, or check the key's options and expiry date`,
+    `${signers.path} does not allow this key to sign for ${namespace}${detail}. Use another key, or correct that file`,
   );
 }
 

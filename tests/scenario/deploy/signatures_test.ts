@@ -128,11 +128,6 @@ const TRIGGERS = {
     await queueEvent(fleet, payload);
     h1.reload(SIGNED);
   },
-  async "an event that waits while a reload also changes the events"(fleet, payload, _leader, h1) {
-    h1.reload(OPEN);
-    await queueEvent(fleet, payload);
-    h1.reload({ ...SIGNED, events: ["user:deploy", "user:other"] });
-  },
   async "an event that waits while a reload adds an unsigned twin for other hosts"(
     fleet,
     payload,
@@ -183,14 +178,14 @@ Deno.test("signers: a reload that adds the key stops a rollout that waits in the
 });
 
 Deno.test("signers: a reload during the download applies to prepare, even if it renames the command", async () => {
-  for (const command of ["deploy", "deploy --new"]) {
+  for (const [command, result] of [["deploy", /^h1 failed .*app differs/], ["deploy --new", UNVERIFIED]]) {
     const [fleet, , h1] = await start([OPEN]);
     const { files } = h1.largeFiles.disk;
     files.set = (path, bytes) => {
       if (path.endsWith("/app")) h1.reload({ ...SIGNED, command });
       return Map.prototype.set.call(files, path, bytes);
     };
-    match(await send(fleet, "forged", "h1"), /^h1 failed .*app differs/);
+    match(await send(fleet, "forged", "h1"), result);
     deepEqual(commandsFor(h1, "forged"), []);
   }
 });
@@ -249,4 +244,41 @@ Deno.test("signers: a rollback to a version without files is refused", async () 
   await send(fleet, "v1", "h1");
   match((await fleet.finish(await fleet.planRollback(leader, { filterNodes: ["h1"] })))[0], UNVERIFIED);
   deepEqual(h1.payloads, ["v0", "v1"]);
+});
+
+Deno.test("signers: a waiting event does not run if a reload leaves it unclear whose signature it needs", async () => {
+  const staging = { ...OPEN, tags: { role: "staging" } };
+  const reloads = [
+    [{ ...SIGNED, events: ["user:deploy", "user:other"] }],
+    [{ ...SIGNED, events: ["user:other"] }],
+    [staging, { ...SIGNED, command: "deploy --production" }],
+    [{ ...staging, signers: "/signers" }, { ...SIGNED, signers: "/other", tags: { web: "8080" } }],
+  ];
+  for (const handlers of reloads) {
+    const [fleet, , h1] = await start([OPEN]);
+    await queueEvent(fleet, "v1");
+    h1.reload(...handlers);
+    await fleet.pass(45_000);
+    deepEqual(commandsFor(h1, "v1"), []);
+    ok(h1.log.some((line) => line.includes("not signed")));
+  }
+});
+
+Deno.test("signers: a restored event is not verified with the keys that are meant for other hosts", async () => {
+  const [fleet, leader, h1] = await start();
+  await queueEvent(fleet, "v1");
+  const eventHandlers = [{ ...SIGNED, tags: { role: "a" } }, {
+    ...SIGNED,
+    signers: "/other",
+    tags: { role: "b" },
+  }];
+  await h1.configure({ eventHandlers }).restart("agent", 100, leader);
+  await fleet.pass(45_000);
+  deepEqual(commandsFor(h1, "v1"), []);
+});
+
+Deno.test("signers: each of two handlers with the same script gets its own copy", async () => {
+  const [fleet, , h1] = await start([FILE_HANDLER, SIGNED]);
+  equal(await send(fleet, "v1", "h1"), "h1 ok");
+  equal(h1.runs[1].env.SERF_FILES, h1.builds[0].env.SERF_FILES);
 });
