@@ -2,7 +2,7 @@
 import { createSocket } from "node:dgram";
 import { createServer, type Server } from "node:net";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir, type } from "node:os";
+import { tmpdir } from "node:os";
 import { deepEqual, equal, ok, rejects } from "../support/assert.ts";
 import { Address } from "../../lib/base/address.ts";
 import type { LibraryPlatform } from "../../lib/library/library_platform.ts";
@@ -55,9 +55,16 @@ Deno.test("Node.js: errors have Go's texts", async () => {
   });
 });
 
+function canListen(host: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().on("error", () => resolve(false));
+    server.listen(0, host, () => server.close(() => resolve(true)));
+  });
+}
+
 Deno.test("Node.js: if only the UDP port is in use, no socket stays open", async () => {
   // On 127.0.0.1, a connection of another test can have the same TCP port. macOS has no other loopback address.
-  const host = type() === "Darwin" ? "127.0.0.1" : "127.0.74.1";
+  const host = await canListen("127.0.74.1") ? "127.0.74.1" : "127.0.0.1";
   const taken = createSocket("udp4");
   await new Promise<void>((resolve) => taken.bind(0, host, resolve));
   const { port } = taken.address();

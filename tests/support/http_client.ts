@@ -4,7 +4,7 @@ import { createPlatform } from "../../lib/platform/deno_platform.ts";
 import { HttpServer, type HttpServerOptions } from "../../lib/http/http_server.ts";
 import { FakeSource } from "./fakes/http_source.ts";
 
-export const HOST = "127.0.33.1";
+export const HOST = "127.0.0.1";
 
 export interface Answer {
   readonly status: number;

@@ -17,7 +17,7 @@ import { FakeBackend, fakeMember } from "../../support/fakes/rpc_backend.ts";
 import { fakeReport } from "../../support/fakes/http_source.ts";
 import { eventually, PATIENCE_MS } from "../../lab/waiting.ts";
 
-const HOST = "127.0.33.3";
+const HOST = "127.0.0.1";
 const CLOCK = { nowMs: () => 0, wallMs: () => 1_000, arm: (timer: Timer) => timer.onTimer() };
 const NOT_FOREIGN = { report: fail, diagnose: fail };
 

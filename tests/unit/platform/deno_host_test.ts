@@ -96,7 +96,9 @@ Deno.test("nameServers() reads the first three servers of a resolv.conf", () => 
 Deno.test("interfaceAddresses() lists addresses without zones, with their prefix lengths", () => {
   const all = interfaceAddresses();
   const loopback = all.find(({ host }) => host === "127.0.0.1");
-  deepEqual(loopback, { interfaceName: loopback!.interfaceName, host: "127.0.0.1", prefixLength: 8 });
+  const { name, netmask } = Deno.networkInterfaces().find(({ address }) => address === "127.0.0.1")!;
+  const prefixLength = { "255.0.0.0": 8, "255.255.255.255": 32 }[netmask];
+  deepEqual(loopback, { interfaceName: name, host: "127.0.0.1", prefixLength });
   for (const { host, prefixLength } of all) {
     const ip = parseIp(host);
     ok(ip !== undefined, host);

@@ -24,10 +24,10 @@ async function runScript(
 
 Deno.test("createPlatform() binds gossip and streams, and connects by name", async () => {
   const platform = createPlatform();
-  const gossip = await platform.bindGossip("127.0.10.110", 0, { tcpTimeoutMs: 1000 });
+  const gossip = await platform.bindGossip("127.0.0.1", 0, { tcpTimeoutMs: 1000 });
   ok(gossip.bound.port > 0);
   equal(gossip.counters.packetsReceived, 0);
-  await rejects(platform.bindGossip("127.0.10.110", gossip.bound.port, { tcpTimeoutMs: 1000 }), {
+  await rejects(platform.bindGossip("127.0.0.1", gossip.bound.port, { tcpTimeoutMs: 1000 }), {
     name: "TransportError",
     message: `listen tcp ${gossip.bound}: bind: address already in use`,
   });

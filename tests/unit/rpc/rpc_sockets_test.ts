@@ -8,7 +8,7 @@ import { HANDSHAKE, request, settle } from "../../support/rpc_conversation.ts";
 import { FakeBackend, fakeMember } from "../../support/fakes/rpc_backend.ts";
 import { concat } from "../../support/fakes/rpc_stream.ts";
 
-const HOST = "127.0.20.7";
+const HOST = "127.0.0.1";
 
 function started(members: number) {
   const backend = new FakeBackend();

@@ -1,4 +1,5 @@
 /** The parts of the benchmark that compares this agent with HashiCorp's (scripts/measure/bench), without agents. */
+import { needingAddresses } from "../../support/loopback.ts";
 import { nodesOf } from "../../support/push_pull_nodes.ts";
 import { encodeMembers } from "../../../scripts/measure/bench/inject.ts";
 import { alternate, type Group, measureGroup, type Side } from "../../../scripts/measure/bench/meter.ts";
@@ -150,17 +151,23 @@ Deno.test("answersTo() acknowledges every ping, also in compound, compressed and
   deepEqual(acked(writer.copy()), [7, 8]);
 });
 
-Deno.test("startResponder() answers pings at every loopback address, and counts the traffic", async () => {
-  const responder = await startResponder();
-  const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
-  try {
-    const ping = pingBytes("anybody", 3);
-    await socket.send(ping, { transport: "udp", hostname: "127.9.1.2", port: responder.port });
-    const [answer] = await socket.receive();
-    equal(answer[0], MessageType.ack);
-    deepEqual(await responder.traffic(), { packetsIn: 1, bytesIn: ping.length, bytesOut: answer.length });
-  } finally {
-    socket.close();
-    responder.close();
-  }
-});
+Deno.test(
+  needingAddresses(
+    ["127.9.1.2"],
+    "startResponder() answers pings at every loopback address, and counts the traffic",
+  ),
+  async () => {
+    const responder = await startResponder();
+    const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
+    try {
+      const ping = pingBytes("anybody", 3);
+      await socket.send(ping, { transport: "udp", hostname: "127.9.1.2", port: responder.port });
+      const [answer] = await socket.receive();
+      equal(answer[0], MessageType.ack);
+      deepEqual(await responder.traffic(), { packetsIn: 1, bytesIn: ping.length, bytesOut: answer.length });
+    } finally {
+      socket.close();
+      responder.close();
+    }
+  },
+);

@@ -1,6 +1,5 @@
 /** What git does with the sources: the commit that a build names, and the line ends of a clone. */
 import { pathToFileURL } from "node:url";
-import { commitOf } from "../../../scripts/build/executable/commit.ts";
 import { run } from "../../../scripts/build/executable/run.ts";
 import { ROOT } from "../../../scripts/support/root.ts";
 import { equal, ok } from "../../support/assert.ts";
@@ -13,12 +12,25 @@ async function shell(directory: string, script: string): Promise<string> {
   return text.trim();
 }
 
+/** Calls the copy of `commitOf` that is in `sources`. */
+async function commitOf(sources: string, root = sources): Promise<string> {
+  const module = await import(pathToFileURL(`${sources}/scripts/build/executable/commit.ts`).href);
+  return await module.commitOf(root);
+}
+
 /** Runs a test in a new repository with one commit. */
 async function inRepository(test: (directory: string, commit: string) => Promise<void>): Promise<void> {
   const directory = await Deno.makeTempDir();
   try {
     await Deno.mkdir(`${directory}/scripts/build/executable`, { recursive: true });
-    for (const file of FILES) await Deno.copyFile(`${ROOT}/${file}`, `${directory}/${file}`);
+    for (const file of FILES) {
+      // In a source archive, git has already replaced the placeholder with a commit hash.
+      const text = (await Deno.readTextFile(`${ROOT}/${file}`)).replace(
+        /"[0-9a-f]{40}"/,
+        () => '"$Format:%H$"',
+      );
+      await Deno.writeTextFile(`${directory}/${file}`, text);
+    }
     await shell(directory, "git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm first");
     await test(directory, (await shell(directory, "git rev-parse HEAD")).slice(0, 8));
   } finally {
@@ -34,15 +46,12 @@ Deno.test("commitOf() names the commit of a clone, and uncommitted changes", () 
   }));
 
 Deno.test("commitOf() does not name the commit of a repository that only contains the sources", () =>
-  inRepository(async (directory) => equal(await commitOf(`${directory}/scripts`), "unknown")));
+  inRepository(async (directory) => equal(await commitOf(directory, `${directory}/scripts`), "unknown")));
 
 Deno.test("commitOf() names the commit of an archive", () =>
   inRepository(async (directory, commit) => {
     await shell(directory, "git archive --prefix=unpacked/ HEAD | tar -x; rm -rf .git");
-    const unpacked = await import(
-      pathToFileURL(`${directory}/unpacked/scripts/build/executable/commit.ts`).href
-    );
-    equal(await unpacked.commitOf(`${directory}/unpacked`), commit);
+    equal(await commitOf(`${directory}/unpacked`), commit);
   }));
 
 Deno.test("a clone with the settings of Windows has the line ends of Unix", () =>

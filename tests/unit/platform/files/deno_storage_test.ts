@@ -7,7 +7,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const modeOf = (path: string) => Deno.statSync(path).mode! & 0o777;
 
 async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
-  const directory = Deno.makeTempDirSync({ prefix: "serf-storage-" });
+  const directory = Deno.realPathSync(Deno.makeTempDirSync({ prefix: "serf-storage-" }));
   try {
     await run(directory);
   } finally {

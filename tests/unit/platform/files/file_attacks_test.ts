@@ -25,7 +25,7 @@ function testAttack(name: string, run: (scene: AttackScene) => Promise<void>): v
 }
 
 async function withScene(run: (scene: AttackScene) => Promise<void>): Promise<void> {
-  const root = Deno.makeTempDirSync();
+  const root = Deno.realPathSync(Deno.makeTempDirSync());
   Deno.chmodSync(root, 0o755);
   const directory = `${root}/user`;
   const victim = `${root}/victim`;

@@ -13,7 +13,7 @@ function failsWith(action: () => unknown, message: string): void {
 }
 
 Deno.test("bindSockets() binds TCP and UDP to the same port", () => {
-  const { listener, datagrams, port, reach } = bindSockets("127.0.10.40", 0);
+  const { listener, datagrams, port, reach } = bindSockets("127.0.0.1", 0);
   equal(listener.addr.port, port);
   equal((datagrams.addr as Deno.NetAddr).port, port);
   equal(reach, "v4");
@@ -28,33 +28,33 @@ Deno.test("bindSockets() tries other ports while the same UDP port is in use", (
     return original(options);
   }) as typeof original;
   try {
-    const { listener, datagrams, port } = bindSockets("127.0.10.41", 0);
+    const { listener, datagrams, port } = bindSockets("127.0.0.1", 0);
     equal(refusals, -1);
     equal((datagrams.addr as Deno.NetAddr).port, port);
     closeAll(listener, datagrams);
     refusals = Infinity;
-    const text = /listen udp 127\.0\.10\.41:\d+: bind: address already in use$/;
-    throws(() => bindSockets("127.0.10.41", 0), text);
+    const text = /listen udp 127\.0\.0\.1:\d+: bind: address already in use$/;
+    throws(() => bindSockets("127.0.0.1", 0), text);
   } finally {
     Deno.listenDatagram = original;
   }
 });
 
 Deno.test("bindSockets() names the socket that is in use, and leaves nothing bound", () => {
-  const tcp = Deno.listen({ hostname: "127.0.10.42", port: 0 });
+  const tcp = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = tcp.addr;
   failsWith(
-    () => bindSockets("127.0.10.42", port),
-    `listen tcp 127.0.10.42:${port}: bind: address already in use`,
+    () => bindSockets("127.0.0.1", port),
+    `listen tcp 127.0.0.1:${port}: bind: address already in use`,
   );
   tcp.close();
-  const udp = Deno.listenDatagram({ transport: "udp", hostname: "127.0.10.42", port });
+  const udp = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port });
   failsWith(
-    () => bindSockets("127.0.10.42", port),
-    `listen udp 127.0.10.42:${port}: bind: address already in use`,
+    () => bindSockets("127.0.0.1", port),
+    `listen udp 127.0.0.1:${port}: bind: address already in use`,
   );
   udp.close();
-  const { listener, datagrams } = bindSockets("127.0.10.42", port);
+  const { listener, datagrams } = bindSockets("127.0.0.1", port);
   closeAll(listener, datagrams);
 });
 
@@ -116,6 +116,6 @@ Deno.test("bindSockets() reports that [::] excludes IPv4 where it does, as on Wi
 
 Deno.test("DenoTransport refuses a host that is not an IP address", async () => {
   throws(() => new World("localhost"), OptionError);
-  const world = new World("127.0.10.43");
+  const world = new World("127.0.0.1");
   await world.close();
 });

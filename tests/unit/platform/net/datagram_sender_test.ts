@@ -1,3 +1,4 @@
+import { needingAddresses } from "../../../support/loopback.ts";
 import { equal, rejects } from "../../../support/assert.ts";
 import { eventually, PATIENCE_MS } from "../../../lab/waiting.ts";
 import { openDatagrams, openUnixDatagrams } from "../../../../lib/platform/net/datagram_sender.ts";
@@ -6,8 +7,8 @@ const encode = (text: string) => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
 Deno.test("openDatagrams() sends to a UDP port, and ignores a missing receiver", async () => {
-  const receiver = Deno.listenDatagram({ transport: "udp", hostname: "127.0.105.1", port: 0 });
-  const sender = openDatagrams(["127.0.105.1"], (receiver.addr as Deno.NetAddr).port);
+  const receiver = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
+  const sender = openDatagrams(["127.0.0.1"], (receiver.addr as Deno.NetAddr).port);
   sender.send(encode("a:1.000000|c\n"));
   equal(decode((await receiver.receive())[0]), "a:1.000000|c\n");
   receiver.close();
@@ -18,8 +19,11 @@ Deno.test("openDatagrams() sends to a UDP port, and ignores a missing receiver",
 });
 
 Deno.test({
-  name: "openDatagrams() moves on from an address that refuses datagrams, and repeats none that arrived",
-  ignore: Deno.build.os !== "linux",
+  ...needingAddresses(
+    ["127.0.105.2", "127.0.105.3"],
+    "openDatagrams() moves on from an address that refuses datagrams, and repeats none that arrived",
+  ),
+  ...Deno.build.os !== "linux" && { ignore: true },
   fn: async () => {
     const [first, second] = ["127.0.105.2", "127.0.105.3"];
     const listen = (hostname: string) => Deno.listenDatagram({ transport: "udp", hostname, port: 18125 });

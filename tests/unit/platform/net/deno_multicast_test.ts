@@ -1,9 +1,10 @@
 import { deepEqual, equal, rejects } from "../../../support/assert.ts";
+import { LOOPBACK_INTERFACE } from "../../../support/loopback.ts";
 import { openMulticast } from "../../../../lib/platform/net/deno_multicast.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
 
 /** The loopback interface, so that no packet leaves this machine. */
-const HERE = { interfaceName: "lo", groups: ["224.0.0.251"] };
+const HERE = { interfaceName: LOOPBACK_INTERFACE, groups: ["224.0.0.251"] };
 
 /** A port that is free at the moment. */
 function freePort(): number {
@@ -63,5 +64,5 @@ Deno.test("openMulticast() throws when no group can be joined", async () => {
     openMulticast({ interfaceName, port: freePort(), groups }, () => {}, new FaultHook());
   const message = "No multicast listeners could be started";
   await rejects(open("no-such-interface", ["224.0.0.251", "ff02::fb"]), { message });
-  await rejects(open("lo", []), { message });
+  await rejects(open(LOOPBACK_INTERFACE, []), { message });
 });

@@ -1,3 +1,4 @@
+import { needingAddresses } from "../../../support/loopback.ts";
 import { deepEqual, equal, ok, rejects } from "../../../support/assert.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { listenStream } from "../../../../lib/platform/net/deno_stream.ts";
@@ -9,7 +10,7 @@ import { BlockPool } from "../../../../lib/platform/net/send_queue.ts";
 import { closeAll, fullListener } from "../fakes.ts";
 import { nextTurn, PATIENCE_MS } from "../../../lab/waiting.ts";
 
-const HOST = "127.0.10.90";
+const HOST = "127.0.0.1";
 
 /** Both ends of a connection. */
 async function pair(): Promise<{ near: StreamConnection; far: StreamConnection; close(): Promise<void> }> {
@@ -234,18 +235,24 @@ Deno.test("StreamListener names a port that is in use", () => {
   }
 });
 
-Deno.test("dialFirst() throws Go's texts, or connects to the first address that accepts", async () => {
-  const listener = listenStream(HOST, 0);
-  const { port } = listener;
-  await rejects(dialFirst(connect, ["127.0.10.91", "127.0.10.92"], port, PATIENCE_MS), {
-    name: "TransportError",
-    kind: "refused",
-    message: `dial tcp 127.0.10.91:${port}: connect: connection refused`,
-  });
-  const found = await dialFirst(connect, ["127.0.10.91", HOST], port, PATIENCE_MS);
-  closeAll(found, listener);
-  await nextTurn();
-});
+Deno.test(
+  needingAddresses(
+    ["127.0.10.91", "127.0.10.92"],
+    "dialFirst() throws Go's texts, or connects to the first address that accepts",
+  ),
+  async () => {
+    const listener = listenStream(HOST, 0);
+    const { port } = listener;
+    await rejects(dialFirst(connect, ["127.0.10.91", "127.0.10.92"], port, PATIENCE_MS), {
+      name: "TransportError",
+      kind: "refused",
+      message: `dial tcp 127.0.10.91:${port}: connect: connection refused`,
+    });
+    const found = await dialFirst(connect, ["127.0.10.91", HOST], port, PATIENCE_MS);
+    closeAll(found, listener);
+    await nextTurn();
+  },
+);
 
 Deno.test("dialFirst() throws at its deadline, and when it is canceled", async () => {
   using listener = await fullListener(HOST);

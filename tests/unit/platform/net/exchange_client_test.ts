@@ -8,7 +8,7 @@ import { closeAll, fullListener, message, Outcome, until } from "../fakes.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { nextTurn } from "../../../lab/waiting.ts";
 
-const HOST = "127.0.10.70";
+const HOST = "127.0.0.1";
 
 /** A client, and a peer that reads the beginning of each request, and then calls `behaviour`. */
 class Scene {

@@ -10,10 +10,10 @@ const LIMITS: StreamLimits = { openMax: 4, smallBytes: 16_384, largeBytesMax: 65
 
 /** A server with small limits, which uses the sink of a {@linkcode World}. */
 class LimitedServer {
-  readonly world = new World("127.0.10.50");
+  readonly world = new World("127.0.0.1");
   readonly budget: StreamBudget;
   readonly counters: TransportCounters = { ...this.world.transport.counters };
-  readonly listener = Deno.listen({ hostname: "127.0.10.51", port: 0 });
+  readonly listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly server: ExchangeServer;
 
   constructor(timeoutMs = 2000, limits = LIMITS) {
@@ -30,7 +30,7 @@ class LimitedServer {
   }
 
   dial(): Promise<Deno.TcpConn> {
-    return Deno.connect({ hostname: "127.0.10.51", port: this.listener.addr.port });
+    return Deno.connect({ hostname: "127.0.0.1", port: this.listener.addr.port });
   }
 
   async close(): Promise<void> {
@@ -40,7 +40,7 @@ class LimitedServer {
 }
 
 Deno.test("ExchangeServer: a stream that ends before its request is complete fails with EOF", async () => {
-  const world = new World("127.0.10.52");
+  const world = new World("127.0.0.1");
   try {
     closeAll(await world.dial());
     await until(() => world.sink.failures.length === 1, "the empty stream");
@@ -60,7 +60,7 @@ Deno.test("ExchangeServer: a stream that ends before its request is complete fai
 });
 
 Deno.test("ExchangeServer pauses between long requests, so that timers and packets are handled", async () => {
-  const world = new World("127.0.10.111");
+  const world = new World("127.0.0.1");
   const conns = await Promise.all(Array.from({ length: 8 }, () => world.dial()));
   world.sink.answer = (request) => {
     world.clock.runFor(6); // The request takes so long.
@@ -82,7 +82,7 @@ Deno.test("ExchangeServer pauses between long requests, so that timers and packe
 });
 
 Deno.test("ExchangeServer answers a request that arrives in small parts, if it is complete before the deadline", async () => {
-  const world = new World("127.0.10.53", 250);
+  const world = new World("127.0.0.1", 250);
   const patient = await world.dial();
   const slow = await world.dial();
   try {
@@ -100,7 +100,7 @@ Deno.test("ExchangeServer answers a request that arrives in small parts, if it i
     await until(() => world.sink.failures.length === 1, "the deadline");
     const { received, error } = world.sink.failures[0]!;
     equal(error.kind, "timeout");
-    match(error.message, /^read tcp 127\.0\.10\.53:\d+->127\.0\.0\.1:\d+: i\/o timeout$/);
+    match(error.message, /^read tcp 127\.0\.0\.1:\d+->127\.0\.0\.1:\d+: i\/o timeout$/);
     equal(received, 10);
   } finally {
     closeAll(patient, slow);
@@ -109,7 +109,7 @@ Deno.test("ExchangeServer answers a request that arrives in small parts, if it i
 });
 
 Deno.test("ExchangeServer: a reply reaches a peer that sent more than its request", async () => {
-  const world = new World("127.0.10.54");
+  const world = new World("127.0.0.1");
   const conn = await world.dial();
   try {
     const bytes = new Uint8Array(150_000);
@@ -125,7 +125,7 @@ Deno.test("ExchangeServer: a reply reaches a peer that sent more than its reques
 });
 
 Deno.test("ExchangeServer writes a reply of many megabytes completely to a slow reader", async () => {
-  const world = new World("127.0.10.55", 5000);
+  const world = new World("127.0.0.1", 5000);
   const conn = await world.dial();
   try {
     world.sink.answer = () => new Uint8Array(12_000_000).fill(1);
@@ -262,7 +262,7 @@ Deno.test("ExchangeServer refuses to send a reply that exceeds the limits", asyn
 });
 
 Deno.test("ExchangeServer reports an error of the sink, closes that stream and serves the next", async () => {
-  const world = new World("127.0.10.56");
+  const world = new World("127.0.0.1");
   const conn = await world.dial();
   const next = await world.dial();
   try {
@@ -283,7 +283,7 @@ Deno.test("ExchangeServer reports an error of the sink, closes that stream and s
 });
 
 Deno.test("ExchangeServer.close() ends all streams without calling the sink", async () => {
-  const world = new World("127.0.10.57");
+  const world = new World("127.0.0.1");
   const idle = await world.dial();
   const reading = await world.dial();
   try {
@@ -301,7 +301,7 @@ Deno.test("ExchangeServer.close() ends all streams without calling the sink", as
 });
 
 Deno.test("ExchangeServer repeats a failed accept after a pause", async () => {
-  const world = new World("127.0.10.58");
+  const world = new World("127.0.0.1");
   let calls = 0;
   const listener = {
     accept: () => ++calls <= 2 ? Promise.reject(new Error("Too many open files")) : new Promise(() => {}),

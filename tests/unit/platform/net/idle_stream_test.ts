@@ -37,12 +37,11 @@ class HoldingOutcome extends Outcome implements IdleStreamSink {
 
 /** Runs `body` with a transport that holds every stream it accepts. */
 async function withHolder(
-  host: string,
   body: (holder: { world: World; sink: HoldingSink }) => Promise<void>,
   streamsMax = Infinity,
 ): Promise<void> {
   const sink = new HoldingSink();
-  const world = new World(host, 300, sink, streamsMax);
+  const world = new World("127.0.0.1", 300, sink, streamsMax);
   try {
     await body({ world, sink });
     deepEqual(world.reported, []);
@@ -57,7 +56,7 @@ async function readReply(conn: Deno.Conn, length: number): Promise<void> {
 }
 
 Deno.test("IdleStream: bytes of any number and value from the peer are one goodbye, and end the stream", async () => {
-  await withHolder("127.0.101.20", async ({ world, sink }) => {
+  await withHolder(async ({ world, sink }) => {
     const conn = await world.dial();
     await conn.write(message(1));
     await readReply(conn, 1000);
@@ -74,7 +73,7 @@ Deno.test("IdleStream: bytes of any number and value from the peer are one goodb
 });
 
 Deno.test("IdleStream: a goodbye together with the request is recognized", async () => {
-  await withHolder("127.0.101.21", async ({ world, sink }) => {
+  await withHolder(async ({ world, sink }) => {
     const conn = await world.dial();
     await conn.write(Uint8Array.of(...message(1), 0));
     await until(() => sink.ends.length > 0, "the end");
@@ -84,9 +83,9 @@ Deno.test("IdleStream: a goodbye together with the request is recognized", async
 });
 
 Deno.test("IdleStream: a goodbye together with the reply is recognized; a reset is not a goodbye", async () => {
-  const world = new World("127.0.101.22");
-  const listener = Deno.listen({ hostname: "127.0.101.23", port: 0 });
-  const address = Address.fromHost("127.0.101.23", listener.addr.port);
+  const world = new World("127.0.0.1");
+  const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const address = Address.fromHost("127.0.0.1", listener.addr.port);
   try {
     for (const isGoodbye of [true, false]) {
       const outcome = new HoldingOutcome();
@@ -108,7 +107,7 @@ Deno.test("IdleStream: a goodbye together with the reply is recognized; a reset 
 
 Deno.test("IdleStream: idle streams do not count towards the limit of open streams, and are never evicted", async () => {
   // With this limit, at most two streams can be open that are not idle.
-  await withHolder("127.0.101.24", async ({ world, sink }) => {
+  await withHolder(async ({ world, sink }) => {
     const conns: Deno.Conn[] = [];
     for (let i = 0; i < 6; i++) {
       const conn = await world.dial();
@@ -127,7 +126,7 @@ Deno.test("IdleStream: idle streams do not count towards the limit of open strea
 
 Deno.test("IdleStream: an error of a sink is reported, and ends its stream", async () => {
   const sink = new HoldingSink();
-  const world = new World("127.0.101.25", 300, sink);
+  const world = new World("127.0.0.1", 300, sink);
   sink.answer = () => {
     throw new Error("no answer");
   };
@@ -155,18 +154,18 @@ import { DenoTransport } from "ROOT/lib/platform/net/deno_transport.ts";
 import { FaultHook } from "ROOT/lib/platform/faults.ts";
 import { message, Outcome } from "ROOT/tests/unit/platform/fakes.ts";
 const faults = new FaultHook();
-const transport = new DenoTransport("127.0.101.27", 0, { tcpTimeoutMs: 1000 }, new SystemClock(faults), faults);
+const transport = new DenoTransport("127.0.0.1", 0, { tcpTimeoutMs: 1000 }, new SystemClock(faults), faults);
 class Holder extends Outcome {
   onReply(reply, stream) {
     const idle = stream.keepOpen({ onEnd() {} });
     setTimeout(() => { ENDING }, 20);
   }
 }
-transport.openExchange(Address.fromHost("127.0.101.26", PORT), message(1), ${PATIENCE_MS}, new Holder());
+transport.openExchange(Address.fromHost("127.0.0.1", PORT), message(1), ${PATIENCE_MS}, new Holder());
 `;
 
 Deno.test("IdleStream: the end of the peer's process is reported at once, and whether it sent a goodbye", async () => {
-  await withHolder("127.0.101.26", async ({ world, sink }) => {
+  await withHolder(async ({ world, sink }) => {
     const cases: [string, boolean][] = [
       ["idle.close(); Deno.exit(0);", true],
       ["idle.close(); transport.close(); Deno.exit(0);", true],

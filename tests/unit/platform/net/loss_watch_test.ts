@@ -18,7 +18,7 @@ async function burst(to: Deno.NetAddr, count: number, bytes: number): Promise<vo
   sender.close();
 }
 
-for (const host of ["127.0.101.40", "::1", "0.0.0.0"]) {
+for (const host of ["127.0.0.1", "::1", "0.0.0.0"]) {
   Deno.test({
     name: `DenoTransport: a thousand packets at once to ${host} all arrive, if net.core.rmem_max allows it`,
     ignore: !isLinux,
@@ -43,7 +43,7 @@ Deno.test({
   name: "LossWatch reports once how many packets were lost, if the system keeps the buffer small",
   ignore: !isLinux,
   fn: async () => {
-    const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.101.41", port: 0 });
+    const socket = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port: 0 });
     const losses: PacketLoss[] = [];
     // No system allows a buffer of a gigabyte.
     const watch = new LossWatch(socket, (loss) => losses.push(loss), 1 << 30);

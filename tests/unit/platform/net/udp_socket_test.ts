@@ -1,4 +1,5 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
+import { hasAddress } from "../../../support/loopback.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { TransportCounters } from "../../../../lib/base/transport_counters.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
@@ -106,8 +107,8 @@ Deno.test("UdpSocket continues after failed receives, without a busy loop", asyn
 });
 
 Deno.test("UdpSocket transfers datagrams of 0 and 65507 bytes in both directions", async () => {
-  const a = new World("127.0.10.30");
-  const b = new World("127.0.10.31");
+  const a = new World("127.0.0.1");
+  const b = new World("127.0.0.1");
   try {
     for (const length of [0, 65_507]) {
       const bytes = new Uint8Array(length).map((_, i) => i % 251);
@@ -124,8 +125,8 @@ Deno.test("UdpSocket transfers datagrams of 0 and 65507 bytes in both directions
 });
 
 Deno.test("UdpSocket returns the same Address object for all packets of a sender", async () => {
-  const a = new World("127.0.10.32");
-  const b = new World("127.0.10.33");
+  const a = new World("127.0.0.1");
+  const b = new World("127.0.0.1");
   try {
     for (let i = 0; i < 3; i++) a.transport.sendPacket(b.transport.bound, Uint8Array.of(i));
     await until(() => b.sink.packets.length === 3, "three packets");
@@ -173,12 +174,15 @@ Deno.test("UdpSocket reports the right sender for each packet of a flood with fo
 
 Deno.test("DenoTransport: a wildcard address serves IPv4 and IPv6 peers, with plain addresses", async () => {
   const wild = new World("0.0.0.0");
-  const v4 = new World("127.0.10.34");
+  const v4 = new World("127.0.0.1");
   const v6 = new World("::1");
   try {
     const { port } = wild.transport.bound;
     equal(wild.transport.bound.toString(), `0.0.0.0:${port}`);
-    v4.transport.sendPacket(Address.fromHost("127.0.10.35", port), Uint8Array.of(4));
+    v4.transport.sendPacket(
+      Address.fromHost(hasAddress("127.0.0.2") ? "127.0.0.2" : "127.0.0.1", port),
+      Uint8Array.of(4),
+    );
     v6.transport.sendPacket(Address.fromHost("::1", port), Uint8Array.of(6));
     await until(() => wild.sink.packets.length === 2, "both packets");
     const senders = wild.sink.packets.map(({ from }) => from.toString()).sort();
@@ -191,8 +195,8 @@ Deno.test("DenoTransport: a wildcard address serves IPv4 and IPv6 peers, with pl
 });
 
 Deno.test("UdpSocket reports an error of a packet's handler, and delivers the next packet", async () => {
-  const a = new World("127.0.10.36");
-  const b = new World("127.0.10.37");
+  const a = new World("127.0.0.1");
+  const b = new World("127.0.0.1");
   try {
     b.sink.onPacketHook = () => {
       throw new Error("bug");
