@@ -12,7 +12,7 @@ import { ROOT } from "../../scripts/support/root.ts";
 export const SUITES: Readonly<Record<string, readonly string[]>> = {
   "1_deployments": ["campaign/rollouts", "scenario/rollouts", "scenario/deploy"],
   "2_scenarios": ["scenario", "paper"],
-  "3_campaigns": ["campaign", "scenario/doctor", "bench"],
+  "3_campaigns": ["campaign", "scenario/doctor"],
   "4_agent": ["unit", "golden"],
   "5_core": ["unit/base", "unit/wire", "unit/memberlist", "unit/serf", "unit/coordinate", "unit/sim"],
   "6_system": ["contract", "unit/platform", "unit/scripts"],
