@@ -31,7 +31,7 @@ async function connected(authKey = "", token = authKey) {
   };
   const client = await RpcClient.connect(platform, "[::1]:7373", token);
   await client.accepted;
-  return { backend, client, session, ended, dialled, clock: platform.clock };
+  return { backend, client, session, ended, far, dialled, clock: platform.clock };
 }
 
 function platformOf(connection: FakeConnection) {
@@ -257,11 +257,13 @@ Deno.test("RpcClient closes the connection after invalid data", async () => {
 });
 
 Deno.test("RpcClient.close() is idempotent, and ends the server's session", async () => {
-  const { client, ended } = await connected();
+  const { client, ended, far } = await connected();
+  equal(far.isClosed, false);
   client.close();
   client.close();
   await client.closed;
   await ended;
+  equal(far.isClosed, true);
 });
 
 Deno.test("RpcClient: events, queries and keys reach the agent, and results are returned", async () => {

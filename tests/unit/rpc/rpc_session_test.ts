@@ -407,6 +407,8 @@ Deno.test("RpcSession: a malformed request is harmless if the session closes at 
     for (let i = 0; i < microtasks; i++) await undefined;
     talk.session.close();
     await talk.ended;
+    equal(talk.connection.isClosed, true);
+    deepEqual(talk.backend.calls.filter(([name]) => name === "join"), []);
   }
 });
 

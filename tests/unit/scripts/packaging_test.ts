@@ -59,7 +59,9 @@ Deno.test("serf.json.example is a valid configuration without secrets, so every 
 
 Deno.test("serf.json.example: an agent starts with it as it is", async () => {
   const { config, platform } = exampleAgent(EXAMPLE);
-  (await Agent.create(await config, platform)).shutdown();
+  const agent = await Agent.create(await config, platform);
+  equal(agent.serf.state, "alive");
+  agent.shutdown();
 });
 
 Deno.test("serf.service starts, reloads and stops the agent with the right signals", async () => {
