@@ -3,17 +3,19 @@
  * if there is one.
  *
  * - A layer imports only the layers below it, and no imports are circular.
- * - The folders import each other in one direction: `tests`, `scripts`, `tests/lab`, `lib`.
+ * - The folders import each other in one direction: see {@linkcode FOLDERS}.
  * - So do the folders of `lib/memberlist` and of `lib/deploy`.
+ * - The Serf core and the RPC session know nothing about the features that are built on top of them.
  * - The core is synchronous. It gets the time and random numbers only from `Clock` and `Random`. It calls no functions
  *   of Deno.
  * - Files are short.
  */
 import { ROOT } from "../support/root.ts";
 
-/** The layers of the core, from the lowest to the highest. All code in them must be synchronous. */
+/** The layers of the gossip engine, from the lowest to the highest. */
 const ENGINE = ["base", "wire", "report", "coordinate", "memberlist", "serf"];
-const CORE = [...ENGINE, "sim", "doctor", "history"];
+/** These layers use no promises, and reach the operating system only through ports. */
+const SYNCHRONOUS = [...ENGINE, "sim", "doctor", "history"];
 /** The agent, and the layers of its parts. */
 const AGENT = ["support", "checks", "handlers", "transfer", "deploy", "doctor", "history", "agent"];
 
@@ -40,14 +42,20 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rpc: [...ENGINE, "access", ...AGENT],
   http: ["base", "wire", "report", "coordinate", "serf", "dns", "access", ...AGENT, "rpc"],
   library: [...ENGINE, ...AGENT, "rpc"],
-  testing: [...CORE, ...AGENT, "library"],
+  testing: [...SYNCHRONOUS, ...AGENT, "library"],
   daemon: ["base", "wire", "serf", "dns", "access", ...AGENT, "rpc", "http"],
   app: ["base", "access", "support"],
   cli: [...ENGINE, "access", ...AGENT, "rpc", "http", "daemon", "app"],
   ui: ["base", "report", "doctor", "history", "transfer", "deploy", "http"],
 };
 
-/** The folders of the project. Each may import those before it, but none after it. */
+/** These files must not reach any of the {@linkcode FEATURES}, even through other files. */
+const FEATURE_FREE = /^lib\/(?:wire|memberlist|serf|handlers)\//;
+const FEATURES = /^lib\/(?:doctor|history|deploy|transfer|app)\//;
+/** The session must not import a feature itself. Handlers keep their state in its attachment. */
+const RPC_SESSION = "lib/rpc/rpc_session.ts";
+
+/** The folders of the project. Each may import only earlier ones, so the build needs nothing from `tests`. */
 const FOLDERS = ["lib", "scripts/support", "scripts/build", "tests/lab", "scripts", "tests"];
 
 /**
@@ -115,7 +123,7 @@ const FILE_LINES_MAX = 450;
 const IMPORT = /(?:from|import)\s*\(?\s*"([^"]+)"/;
 
 function layerOf(path: string): string | undefined {
-  return path.match(/^lib\/([a-z]+)\//)?.[1];
+  return path.match(/^lib\/([^/]+)\//)?.[1];
 }
 
 /** Converts `specifier`, a path relative to `file`, to a path relative to the project's directory. */
@@ -127,7 +135,7 @@ function checkImport(file: string, specifier: string): string | undefined {
   const layer = layerOf(file);
   if (layer === undefined) return undefined;
   if (specifier.startsWith("node:")) {
-    if (!CORE.includes(layer)) return undefined;
+    if (!SYNCHRONOUS.includes(layer)) return undefined;
     return layer === "wire" && NODE_IN_CORE.test(specifier)
       ? undefined
       : `lib/${layer} must not import ${specifier}`;
@@ -141,8 +149,9 @@ function checkImport(file: string, specifier: string): string | undefined {
   }
   const target = resolveImport(file, specifier);
   if (!target.startsWith("lib/")) return `${target} is outside lib: the program cannot use it`;
+  if (file === RPC_SESSION && FEATURES.test(target)) return `the RPC session must not import ${target}`;
   const below = layerOf(target);
-  if (below === undefined || below === layer || target === PLATFORM_TYPES && !CORE.includes(layer)) {
+  if (below === undefined || below === layer || target === PLATFORM_TYPES && !SYNCHRONOUS.includes(layer)) {
     return undefined;
   }
   if (below === "sim" && file === SIMULATOR_COMMAND) return undefined;
@@ -168,6 +177,19 @@ function findCircularImports(imports: ReadonlyMap<string, readonly string[]>): s
     }
   };
   for (const file of imports.keys()) visit(file, []);
+  return violations;
+}
+
+/** Finds the imports through which a {@linkcode FEATURE_FREE} file depends on a feature. */
+function findFeatureImports(imports: ReadonlyMap<string, readonly string[]>): string[] {
+  const violations: string[] = [];
+  const reached = new Set(imports.keys().filter((file) => FEATURE_FREE.test(file)));
+  for (const file of reached) {
+    for (const target of imports.get(file) ?? []) {
+      if (FEATURES.test(target)) violations.push(`${file}:1: the Serf core must not depend on ${target}`);
+      else reached.add(target);
+    }
+  }
   return violations;
 }
 
@@ -203,9 +225,14 @@ function checkFile(file: string, source: string): string[] {
   // The dashboard runs in a browser, so it costs the program's start nothing.
   const banned = layer === undefined || layer === "ui"
     ? []
-    : CORE.includes(layer)
+    : SYNCHRONOUS.includes(layer)
     ? [...BANNED_IN_CORE, ...BANNED_EVERYWHERE]
     : BANNED_EVERYWHERE;
+  if (layer !== undefined && !Object.hasOwn(MAY_IMPORT, layer)) {
+    violations.push(
+      `${file}:1: add lib/${layer} to MAY_IMPORT in scripts/check/layers.ts, and to lib/README.md`,
+    );
+  }
   if (lines.length > FILE_LINES_MAX) {
     violations.push(`${file}:${lines.length}: longer than ${FILE_LINES_MAX} lines: one idea per file`);
   }
@@ -238,18 +265,24 @@ async function* sources(path: string): AsyncGenerator<string> {
   }
 }
 
-const violations: string[] = [];
-const imports = new Map<string, string[]>();
-for (const folder of ["lib", "tests/lab", "scripts"]) {
-  for await (const file of sources(folder)) {
-    const source = await Deno.readTextFile(`${ROOT}/${file}`);
-    const targets = importsOf(file, source);
-    imports.set(file, targets);
-    violations.push(...checkFile(file, source), ...checkDirection(file, targets));
-    violations.push(...checkOrderInLayer(file, targets));
-  }
+/** @param files the source text of each file, by its path in the project. */
+export function findViolations(files: ReadonlyMap<string, string>): string[] {
+  const imports = new Map(Array.from(files, ([file, source]) => [file, importsOf(file, source)]));
+  const inFiles = [...imports].flatMap(([file, targets]) => [
+    ...checkFile(file, files.get(file)!),
+    ...checkDirection(file, targets),
+    ...checkOrderInLayer(file, targets),
+  ]);
+  return [...inFiles, ...findFeatureImports(imports), ...findCircularImports(imports)];
 }
-violations.push(...findCircularImports(imports));
-for (const violation of violations) console.log(violation);
-console.log(`layers: ${imports.size} files, ${violations.length} violations`);
-if (violations.length > 0) Deno.exit(1);
+
+if (import.meta.main) {
+  const files = new Map<string, string>();
+  for (const folder of ["lib", "tests/lab", "scripts"]) {
+    for await (const file of sources(folder)) files.set(file, await Deno.readTextFile(`${ROOT}/${file}`));
+  }
+  const violations = findViolations(files);
+  for (const violation of violations) console.log(violation);
+  console.log(`layers: ${files.size} files, ${violations.length} violations`);
+  if (violations.length > 0) Deno.exit(1);
+}
