@@ -1,24 +1,24 @@
 /**
- * Detects within three seconds that the process of a member has ended. See protocol.md C.17.
+ * Detects within three seconds that a member's process has exited. See protocol.md C.17.
  *
- * When an idle stream (idle_streams.ts) ends, and the other member has not closed it on purpose, this member connects
- * to the other member. If there is no answer, a probe follows 1.5 s after the end of the stream:
+ * When an idle stream (idle_streams.ts) closes unexpectedly, this member reconnects to the peer. If the peer does not
+ * answer, it is probed 1.5 s after the stream closed:
  *
  * ```
  * connection               probe          result
  * answered                 not needed     alive
- * refused                  failed         dead, with the field `Refused`, if one more connection fails
+ * refused                  failed         dead, with `Refused` set, if one more connection fails
  * failed in another way    failed         suspect
  * refused or failed        acknowledged   alive
  * ```
- * In three cases, the result is suspect and not dead:
- * - This member has received no packets since the end of the stream. Then its own network can be the cause.
- * - The other member has announced a higher incarnation since the end of the stream. Then it has started again.
- * - The other member has sent a ping since the end of the stream. Then it runs, and a forwarder in front of it, such as
- *   docker-proxy, is away. Its end of the stream is lost too. So a member that has lost a stream pings the other one.
+ * The peer is only suspected, rather than declared dead, if any of the following happened after the stream closed:
+ * - This member received no packets at all, so its own network may be the problem.
+ * - The peer announced a higher incarnation, which means that it restarted.
+ * - The peer sent a ping, so it is still running and only a proxy in front of it (such as docker-proxy) is down. Both
+ *   sides lose the stream in that case, which is why a member always pings the peer after losing a stream.
  *
- * It is not enough to end a normal probe at a refused connection, and to probe the suspects of others at once: this
- * saves a second among ten members, but nothing among a thousand.
+ * A simpler design would fail a regular probe as soon as the connection is refused, and immediately probe any node that
+ * another member suspects. That saves one second with ten members, but nothing with a thousand.
  */
 import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -35,48 +35,44 @@ import { sendPing } from "../ping/send_ping.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /**
- * The maximum number of checks at the same time. It equals the maximum number of streams, because a firewall can end
- * all streams at the same time.
+ * The maximum number of concurrent checks. It matches the stream limit, because a firewall can drop every stream
+ * simultaneously.
  */
 const CHECKS_MAX = 32;
-/** The time from the end of a stream to the probe of the member. */
+/** How long to wait after losing a stream before probing the peer. */
 const PROBE_DELAY_MS = 1_500;
-/** A ping that arrives this long after the end of a stream was not on its way when a process ended. */
+/** A ping that arrives within this time of losing a stream may have been sent before the peer exited. */
 const IN_FLIGHT_MS = 500;
-/** The pause between the pings which show that this member runs. They end when the probe would begin. */
+/** How often to ping the peer to show that this member is still running. The pings stop after PROBE_DELAY_MS. */
 const SIGN_OF_LIFE_MS = 400;
-/**
- * The timeouts of the probe that follows the end of a stream. They do not depend on the profile or the health score.
- */
+/** Timeouts for probing a peer after losing its stream. They do not depend on the profile or the health score. */
 const PROBE_TIMES: ProbeTimes = {
   timeoutMs: PROFILES.lan.probeTimeoutMs,
   deadlineMs: PROFILES.lan.probeIntervalMs,
 };
 /**
- * The pause between two connections of one check, and the maximum number of these connections. A process that is ending
- * can accept a connection and close it without an answer. After such a connection, the check opens another one.
+ * The delay between connection attempts, and the maximum number of attempts per check. Retries are needed because an
+ * exiting process can accept a connection and then close it without answering.
  */
 const RECONNECT_MS = 5;
 const CONNECTIONS_MAX = 10;
-/** The timeout of the connection to a node that another member has reported as dead. */
+/** The timeout for connecting to a node that another member reported dead. */
 const REPORT_TIMEOUT_MS = 500;
-/** The timeout of the last connection before this member itself reports a node as dead. The report waits for it. */
+/** The timeout for the final connection attempt, which must finish before this member reports a node dead. */
 const LAST_TIMEOUT_MS = 100;
-/**
- * The maximum burst and rate of reports of dead nodes that this member checks. Above it, a report begins a suspicion.
- */
+/** Rate limit for verifying death reports. A report that exceeds the limit starts a suspicion instead. */
 const DEATH_REPORTS_BURST = 32;
 const DEATH_REPORTS_PER_SECOND = 8;
 
-/** Detects that the process of another member has ended. */
+/** Detects when another member's process exits. */
 export class DeathWatch {
   readonly streams: IdleStreams;
   readonly #parts: Parts;
   /** The running checks, by member name. At most CHECKS_MAX entries. */
   readonly #checks = new Map<string, DeathCheck>();
   /**
-   * The names of nodes that another member has reported as dead, and to which this member is connecting.
-   * DEATH_REPORTS_BURST, DEATH_REPORTS_PER_SECOND and REPORT_TIMEOUT_MS limit their number.
+   * The names of nodes whose reported death is being verified. The size of the set is bounded by DEATH_REPORTS_BURST,
+   * DEATH_REPORTS_PER_SECOND and REPORT_TIMEOUT_MS.
    */
   readonly #reported = new Set<string>();
   readonly #deathReports: TokenBucket;
@@ -89,7 +85,7 @@ export class DeathWatch {
     if (engine.options.deathWatch) membership.onProcessEndReported = (report) => this.#onDeathReport(report);
   }
 
-  /** Closes all idle streams, and ends all checks. */
+  /** Closes all idle streams and cancels all checks. */
   stop(): void {
     this.streams.stop();
     for (const check of this.#checks.values()) check.stop();
@@ -97,7 +93,7 @@ export class DeathWatch {
     this.#reported.clear();
   }
 
-  /** A UDP ping has arrived from the member `name`. */
+  /** Called when a UDP ping arrives from member `name`. */
   onPingFrom(name: string): void {
     this.#checks.get(name)?.onPing();
   }
@@ -113,7 +109,7 @@ export class DeathWatch {
     const check = new DeathCheck(this.#parts, node, (death) => {
       this.#checks.delete(name);
       if (death === undefined) return;
-      // The process can have started again since the refused connection. So connect once more.
+      // The process may have restarted since the connection was refused, so try one more time.
       if (!this.#onDeathReport(death, LAST_TIMEOUT_MS)) this.#parts.membership.onProcessEnded(death);
     });
     this.#checks.set(name, check);
@@ -121,8 +117,8 @@ export class DeathWatch {
   }
 
   /**
-   * A member has reported that a node is dead. Checks the report with one attempt to connect to the node.
-   * @returns false if there are too many reports. Then this report is not checked.
+   * Verifies a report that a node is dead by trying to connect to the node once.
+   * @returns false if verification was skipped because of the rate limit.
    */
   #onDeathReport(report: Readonly<Accusation>, timeoutMs = REPORT_TIMEOUT_MS): boolean {
     const { incarnation, node, from } = report;
@@ -133,7 +129,7 @@ export class DeathWatch {
     this.#deathReports.take(1);
     this.#reported.add(node);
     const ping = pingOverTcp(this.#parts, target, { timeoutMs }, (error) => {
-      // Ignore the result after stop(), which has cleared the set.
+      // Ignore results that arrive after stop() has cleared the set.
       if (!this.#reported.delete(node)) return;
       const isAccepted = ping.isAccepted || !(error instanceof TransportError && error.remote);
       if (isAccepted) membership.onDead({ incarnation, node, from, refused: false });
@@ -143,9 +139,9 @@ export class DeathWatch {
   }
 }
 
-/** Checks whether another member is dead, after the idle stream to the other member has ended. */
+/** Checks whether a peer is dead after its idle stream was lost. */
 class DeathCheck {
-  /** True if the node has answered. The check then only shows that this member runs. */
+  /** True once the peer has answered. From then on, the check only sends pings to show that this member is alive. */
   isAnswered = false;
   readonly #parts: Parts;
   readonly #node: NodeState;
@@ -159,7 +155,7 @@ class DeathCheck {
   #isRefused = false;
   #hasPinged = false;
 
-  /** @param onEnd called at the end of the check. If the node seems to be dead, `death` is the dead message. */
+  /** @param onEnd called when the check finishes. If the node appears to be dead, it receives the dead message. */
   constructor(parts: Parts, node: NodeState, onEnd: (death?: Accusation) => void) {
     const { clock, counters } = parts.engine;
     this.#parts = parts;
@@ -223,7 +219,7 @@ class DeathCheck {
   #onOutcome(outcome: ProbeOutcome): void {
     const { accusation } = this.#probe;
     if (outcome !== ProbeOutcome.failed || accusation === undefined) return this.#end();
-    // A ping or a higher incarnation shows that a process runs. Then the refused connection proves nothing.
+    // A ping or a higher incarnation shows that the peer is running, despite the refused connection.
     const isRunning = this.#hasPinged || accusation.incarnation > this.#incarnationBefore;
     if (this.#isRefused && !isRunning && this.#isConnected()) this.#end({ ...accusation, refused: true });
     else {
@@ -233,8 +229,8 @@ class DeathCheck {
   }
 
   /**
-   * True if the network of this member seems to work: packets have arrived since the start of the check. In a cluster
-   * of two, no third member could send packets, so this test is not possible. Then the result is always true.
+   * True if this member's network appears to work, meaning that packets have arrived since the check started. Always
+   * true in a two-node cluster, where there is no third member to send packets.
    */
   #isConnected(): boolean {
     const { table, counters } = this.#parts.engine;

@@ -1,10 +1,10 @@
 /**
- * Idle TCP connections between members. They show within milliseconds that the process of a member has ended, because
- * the operating system closes the connections of a process that ends. A member that closes a stream on purpose first
- * sends one byte, the goodbye. A stream that ends without a goodbye is lost: the other process has perhaps ended. See
- * protocol.md C.17, and C.15 for the fields of the messages.
+ * Maintains idle TCP connections between members. The operating system closes a process's connections when it exits, so
+ * peers notice within milliseconds. Before closing a stream deliberately, a member sends a one-byte goodbye. A stream
+ * that closes without a goodbye is considered lost, and the peer may have exited. See protocol.md C.17, and C.15 for
+ * the message fields.
  *
- * Inputs: ticks, requests of other members, ended streams. Output: members that lost their stream without a goodbye.
+ * Inputs: ticks, requests from other members, closed streams. Output: the members whose stream was lost.
  */
 import type { ExchangeStream, IdleStream } from "../../base/ports.ts";
 import type { Parts } from "../membership/parts.ts";
@@ -12,24 +12,22 @@ import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
-/**
- * The maximum numbers of streams that a member opens and accepts. On average, a member accepts three.
- */
+/** Limits on each member's outbound and inbound streams. On average, a member has three inbound streams. */
 const OPENED_MAX = 3;
 const ACCEPTED_MAX = 29;
 /**
- * The maximum ages of a stream. The member that opened a stream replaces it after RENEWAL_MIN_MS and a random part of
- * RENEWAL_SPREAD_MS, because firewalls drop idle connections silently. The other member closes the stream if it is
- * still open after ACCEPTED_MS.
+ * Stream lifetimes. Firewalls silently drop idle connections, so the member that opened a stream replaces it after
+ * RENEWAL_MIN_MS plus up to RENEWAL_SPREAD_MS of jitter. The accepting member closes any stream that is still open
+ * after ACCEPTED_MS.
  */
 const RENEWAL_MIN_MS = 120_000;
 const RENEWAL_SPREAD_MS = 60_000;
 const ACCEPTED_MS = 300_000;
-/** The timeout of the ping that opens a stream. */
+/** The timeout for the ping that opens a stream. */
 const OPEN_TIMEOUT_MS = 5_000;
 /**
- * After FAILURES_MAX failed attempts to open a stream, the next attempt follows RETRY_MS later. This happens if all
- * other agents are HashiCorp's, because they close every stream.
+ * After FAILURES_MAX failed attempts to open a stream, wait RETRY_MS before trying again. This happens when all peers
+ * run HashiCorp's agent, which never keeps a stream open.
  */
 const FAILURES_MAX = 10;
 const RETRY_MS = 600_000;
@@ -40,30 +38,26 @@ interface Entry {
   readonly untilMs: number;
 }
 
-/** Opens and accepts idle streams, and reports streams that the other member did not close on purpose. */
+/** Opens and accepts idle streams, and reports any that close unexpectedly. */
 export class IdleStreams {
   readonly #parts: Parts;
   readonly #engine: MemberlistEngine;
   readonly #onLost: (name: string) => void;
-  /**
-   * The streams that this member has opened (at most OPENED_MAX) and accepted (at most ACCEPTED_MAX), by member name.
-   */
+  /** Outbound streams (at most OPENED_MAX) and inbound streams (at most ACCEPTED_MAX), keyed by member name. */
   readonly #opened = new Map<string, Entry>();
   readonly #accepted = new Map<string, Entry>();
   readonly #isCandidate = (node: NodeState) =>
     node.status === NodeStatus.alive && node !== this.#engine.local && !this.#opened.has(node.name);
   #isRunning: boolean;
   #isOpening = false;
-  /** The number of failed attempts to open a stream. It returns to 0 when any stream begins or ends. */
+  /** The number of failed attempts to open a stream. Reset whenever any stream opens or closes. */
   #failures = 0;
   /** The time of the latest attempt, in monotonic milliseconds. */
   #triedMs = 0;
   /** The number of nodes at the previous tick. */
   #nodeCount = 0;
 
-  /**
-   * @param onLost called with the name of the other member, when a stream ends without a goodbye.
-   */
+  /** @param onLost called with the peer's name when a stream closes without a goodbye. */
   constructor(parts: Parts, onLost: (name: string) => void) {
     this.#parts = parts;
     this.#engine = parts.engine;
@@ -71,19 +65,17 @@ export class IdleStreams {
     this.#isRunning = parts.engine.options.deathWatch;
   }
 
-  /**
-   * Closes all streams, and tells the other members that this is on purpose. No further stream is opened or accepted.
-   */
+  /** Closes all streams gracefully, and stops opening or accepting new ones. */
   stop(): void {
     this.#isRunning = false;
     this.#closeExpired(Infinity);
   }
 
   /**
-   * Closes streams that have expired, and opens one stream if there are too few. Called once per probe interval.
+   * Closes expired streams, and opens a new one if there are too few. Called once per probe interval.
    *
-   * One stream is enough to notice a crash. So the others wait while this process lags, and while the cluster grows,
-   * which also spreads them over all members instead of the first few.
+   * One stream is enough to detect a crash, so additional streams are deferred while this process is lagging or the
+   * cluster is growing. Deferring them also spreads the streams across all members instead of the first few to join.
    */
   onTick(): void {
     const nowMs = this.#engine.clock.nowMs();
@@ -98,8 +90,8 @@ export class IdleStreams {
   }
 
   /**
-   * Keeps the stream of a received ping open, if there are not too many streams. If there is already a stream from the
-   * same member, the new stream replaces it.
+   * Keeps an incoming ping's stream open, unless the stream limit has been reached. The stream replaces any earlier one
+   * from the same member.
    * @param name the name of the member that sent the ping.
    * @returns true if the stream stays open.
    */
@@ -116,7 +108,7 @@ export class IdleStreams {
     this.#isOpening = true;
     this.#triedMs = nowMs;
     this.#failures++;
-    // Giving up too early costs two more connections: the next attempt, and the other member's check for a crash.
+    // Timing out too early costs two extra connections: this member retries, and the peer checks for a crash.
     const timeoutMs = OPEN_TIMEOUT_MS + this.#engine.lag.replySlackMs;
     pingOverTcp(this.#parts, node, { timeoutMs, hold: true }, (_, stream) => {
       this.#isOpening = false;

@@ -16,15 +16,15 @@ import {
 import type { PacketSender } from "../network/packet_sender.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
-/** The fields of a ping that contain the address for the ack. */
+/** The ping fields that say where to send the ack. */
 type Source = Pick<Ping, "sourceAddr" | "sourcePort">;
 
 // Only one message is encoded at a time, so all responders can share the writer.
 const writer = new MsgpackWriter();
 
 /**
- * True if the sender looks for the local node at an address that the node does not advertise, although its process
- * listens there. So the previous process had this address, and no other node has the local name.
+ * True if the ping targets an address that the local node listens on but does not advertise. The node used that address
+ * before it restarted, and answering would make it look as if two nodes shared the name.
  */
 export function isForOldAddress({ at }: Readonly<Ping>, { address }: Readonly<NodeState>): boolean {
   return at !== "" && at !== String(address);
@@ -34,19 +34,17 @@ export class PingResponder {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
   readonly #onCaller: (caller: PingTarget) => void;
-  /**
-   * The timeouts of the pings that were sent for other members, by sequence number. At most PENDING_MAX entries.
-   */
+  /** Timeouts for pings sent on behalf of other members, keyed by sequence number. At most PENDING_MAX entries. */
   readonly #timeouts = new Map<number, Timer>();
 
-  /** @param onCaller called with the sender of each answered ping that names both nodes. */
+  /** @param onCaller called with the sender after answering a ping that names both its sender and its target. */
   constructor(engine: MemberlistEngine, sender: PacketSender, onCaller: (caller: PingTarget) => void) {
     this.#engine = engine;
     this.#sender = sender;
     this.#onCaller = onCaller;
   }
 
-  /** Ends all pings that this member has sent for other members. The other members get no answer. */
+  /** Cancels all pings sent on behalf of other members, without replying to the requesters. */
   stop(): void {
     for (const seqNo of this.#timeouts.keys()) this.#drop(seqNo);
   }
@@ -67,7 +65,7 @@ export class PingResponder {
     if (ping.node !== "" && ping.sourceNode !== "") this.#onCaller({ name: ping.sourceNode, address: to });
   }
 
-  /** Pings a third node, because another member has requested this. @param request valid only during the call. */
+  /** Pings a node on behalf of another member. @param request valid only during the call. */
   onIndirectPing(request: Readonly<IndirectPing>, from: Address): void {
     const { acks, counters, bindPort, local, table } = this.#engine;
     const to = this.#replyAddress(request, from);
@@ -82,14 +80,15 @@ export class PingResponder {
     const node = table.get(request.node);
     const isLive = node !== undefined && !isGone(node) && node.address.equals(target);
     encodePing(writer.reset(), { ...pingFrom(local, ownSeqNo, request.node), at: String(target) });
-    // Another cluster may have the address, and its agent would handle the broadcasts although it ignores the ping.
+    // Piggyback broadcasts only if the target is a live member. Otherwise the address may belong to an agent in another
+    // cluster, which would ignore the ping but still process the broadcasts.
     if (isLive) this.#sender.sendDirect(target, writer.view());
     else this.#sender.sendAlone(target, writer.view());
   }
 
   /**
-   * Registers a ping that is sent for `requester`. After an ack, `requester` gets an ack too. After the timeout, it
-   * gets a nack if it wants one.
+   * Registers a ping sent on behalf of `requester`. If the target answers, the ack is forwarded. On timeout, the
+   * requester gets a nack if it asked for one.
    * @returns the sequence number for the ping.
    */
   #register(requester: Address, { seqNo, nack, sourceNode }: Readonly<IndirectPing>): number {
@@ -98,7 +97,7 @@ export class PingResponder {
       this.#drop(ownSeqNo);
       if (!isAcked && !nack) return;
       writer.reset();
-      // Send no coordinate. The requester does not know the direct round-trip time, so it cannot use a coordinate.
+      // Omit the coordinate: the requester cannot use it without knowing the direct round-trip time.
       if (isAcked) encodeAck(writer, seqNo, null);
       else encodeNack(writer, seqNo);
       this.#send(sourceNode, requester);
@@ -110,7 +109,7 @@ export class PingResponder {
     return ownSeqNo;
   }
 
-  /** Sends the encoded message to `to`. This is an unknown host if the member `name` has another address. */
+  /** Sends the encoded message. The recipient counts as a member only if `to` is the known address of `name`. */
   #send(name: string, to: Address): void {
     const isMember = this.#engine.table.get(name)?.address.equals(to) === true;
     this.#sender.sendDirect(to, writer.view(), isMember);
@@ -124,8 +123,8 @@ export class PingResponder {
   }
 
   /**
-   * @returns the address for the ack. If the message has no address or no port, the ack goes to the sender of the
-   *   packet. Undefined if the address is malformed.
+   * @returns where to send the ack, or undefined if the source address is malformed. Falls back to the packet's sender
+   *   if the message omits the address or port.
    */
   #replyAddress(source: Readonly<Source>, from: Address): Address | undefined {
     const { sourceAddr, sourcePort } = source;

@@ -1,5 +1,5 @@
 /**
- * One probe of one member. See SWIM sections 3.1 and 4, Lifeguard IV-A and protocol.md C.10.
+ * The state machine for probing a single member. See SWIM sections 3.1 and 4, Lifeguard IV-A and protocol.md C.10.
  *
  * ```
  *           begin            timeout, or the ping could not be sent            deadline
@@ -9,11 +9,12 @@
  *
  *   resting    no probe is running
  *   direct     the member was pinged
- *   indirect   helpers ping the member, and it is pinged over TCP. An ack to the direct ping still counts
+ *   indirect   indirect pings and a TCP ping were sent. A late ack to the direct ping still counts
  * ```
- * If the timer fires late, the probe ends with the outcome `late`, because the ack can be unread in the socket.
+ * Indirect pings go through randomly chosen members, which the code calls helpers. If the timer fires late, the
+ * outcome is `late`, because an ack may still be waiting in the socket buffer.
  *
- * Inputs: acks, nacks, the answer over TCP, time. Output: a {@linkcode ProbeOutcome}.
+ * Inputs: acks, nacks, the TCP reply, time. Output: a {@linkcode ProbeOutcome}.
  */
 import type { Address } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
@@ -28,25 +29,25 @@ import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import { sendPing } from "../ping/send_ping.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
-/** The first memberlist protocol version with nacks. */
+/** The first memberlist protocol version that supports nacks. */
 const NACK_VERSION = 4;
-/** The first memberlist protocol version with pings over TCP. */
+/** The first memberlist protocol version that supports TCP pings. */
 const TCP_PING_VERSION = 3;
 
 /** How a probe ended. */
 export const ProbeOutcome = {
-  /** An ack came from the target or a helper. */
+  /** The target's ack arrived, either directly or through another member. */
   acked: 0,
-  /** Only the ping over TCP was answered. */
+  /** Only the TCP ping was answered. */
   ackedOverTcp: 1,
-  /** This process was paused. The probe says nothing about the target. */
+  /** This process was paused, so the probe is inconclusive. */
   late: 2,
   /** No answer came before the deadline. */
   failed: 3,
 } as const;
 export type ProbeOutcome = typeof ProbeOutcome[keyof typeof ProbeOutcome];
 
-/** The times of a probe in milliseconds, from its start. */
+/** Probe timeouts in milliseconds, measured from the start of the probe. */
 export interface ProbeTimes {
   /** The time until other members are asked to ping the target. */
   readonly timeoutMs: number;
@@ -57,7 +58,7 @@ export interface ProbeTimes {
 // Only one message is encoded at a time, so all probes can share the writer.
 const writer = new MsgpackWriter();
 
-/** Probes a member. The same object can run many probes, one after the other. */
+/** Probes a member. An instance can be reused, but runs only one probe at a time. */
 export class Probe implements AckSink {
   readonly #parts: Parts;
   readonly #onEnd: (outcome: ProbeOutcome) => void;
@@ -72,22 +73,22 @@ export class Probe implements AckSink {
   #incarnation = 0;
   #times: ProbeTimes | undefined;
   #startMs = 0;
-  /** All pings of one probe have the same sequence number. */
+  /** The sequence number shared by all pings in this probe. */
   #seqNo = 0;
   #isAnsweredOverTcp = false;
-  /** True if the target's host has refused the ping over TCP. No agent was running, so the network lost nothing. */
+  /** True if the TCP connection was refused. This means that no agent is running, not that packets were lost. */
   #isRefused = false;
   #nacksExpected = 0;
   #nacksReceived = 0;
   /**
-   * The round-trip time of the probe, in milliseconds. Undefined if the target itself has not answered over UDP, or if
-   * this process was paused.
+   * The probe's round-trip time in milliseconds. Undefined if the target did not answer directly over UDP, or if this
+   * process was paused.
    */
   roundTripMs: number | undefined = undefined;
   /** The sequence number of the last probe that was acknowledged over UDP. */
   #ackedSeqNo = -1;
 
-  /** @param onEnd called at the end of each probe. {@linkcode stop} does not call it. */
+  /** @param onEnd called when each probe finishes, unless {@linkcode stop} cancels it. */
   constructor(parts: Parts, onEnd: (outcome: ProbeOutcome) => void) {
     this.#parts = parts;
     this.#onEnd = onEnd;
@@ -105,16 +106,14 @@ export class Probe implements AckSink {
   }
 
   /**
-   * The number that a failed probe adds to the health score (0 is healthy): 1 for each missing nack, or 1 if no nack
-   * was expected (Lifeguard IV-A).
+   * How much a failed probe adds to the health score (where 0 is healthy): 1 for each missing nack, or 1 if no nacks
+   * were expected (Lifeguard IV-A).
    */
   get missingNacks(): number {
     return this.#nacksExpected === 0 ? 1 : Math.max(0, this.#nacksExpected - this.#nacksReceived);
   }
 
-  /**
-   * The content of a suspect message after a failed probe. Undefined if the target's address has changed.
-   */
+  /** The suspect message to send if the probe fails. Undefined if the target's address has changed. */
   get accusation(): Accusation | undefined {
     const { table, local } = this.#parts.engine;
     const node = this.#target!.name;
@@ -122,7 +121,7 @@ export class Probe implements AckSink {
     return { incarnation: this.#incarnation, node, from: local.name, refused: false };
   }
 
-  /** Ends the current probe. The callback `onEnd` is not called. */
+  /** Cancels the current probe without calling `onEnd`. */
   stop(): void {
     const { clock, acks } = this.#parts.engine;
     clock.disarm(this.#timer);
@@ -130,7 +129,7 @@ export class Probe implements AckSink {
     this.#stage = "resting";
   }
 
-  /** Begins a probe. Call this method only while no probe is running. */
+  /** Starts a probe. Must not be called while another probe is running. */
   begin(target: NodeState, times: ProbeTimes): void {
     const { engine, sender } = this.#parts;
     const { clock, acks, counters } = engine;
@@ -158,8 +157,8 @@ export class Probe implements AckSink {
     if (!target.hasAnswered && target.address === this.#address) table.change(target, { hasAnswered: true });
     this.#ackedSeqNo = this.#seqNo;
     const isPause = tookMs > this.#times!.deadlineMs;
-    // In the indirect stage, the ack can come from another member. Then it has no payload, and `tookMs` is not the
-    // round-trip time of the target.
+    // In the indirect stage, another member may have relayed the ack. A relayed ack has no payload, and its `tookMs` is
+    // not the direct round-trip time.
     const isFromTarget = this.#stage === "direct" || payload.length > 0;
     if (isFromTarget && !isPause) {
       this.roundTripMs = tookMs;
@@ -186,7 +185,7 @@ export class Probe implements AckSink {
     }
   }
 
-  /** Asks helpers to ping the target, and pings the target over TCP. */
+  /** Asks other members to ping the target, and also pings it over TCP. */
   #askHelpers(target: NodeState): void {
     const { clock, table, options } = this.#parts.engine;
     const leftMs = Math.max(0, this.#startMs + this.#times!.deadlineMs - clock.nowMs());
@@ -211,7 +210,7 @@ export class Probe implements AckSink {
   #pingOverTcp(target: NodeState, timeoutMs: number): void {
     const seqNo = this.#seqNo;
     pingOverTcp(this.#parts, target, { timeoutMs, seqNo }, (error) => {
-      // On a slow link, the ack over UDP arrives first, and the ping over TCP has too little time.
+      // Ignore the result if a UDP ack already arrived. On a slow link, the TCP ping may simply run out of time.
       if (seqNo === this.#ackedSeqNo) return;
       if (error !== undefined) {
         const { logger, observer } = this.#parts.engine;

@@ -1,20 +1,20 @@
 /**
- * Probes one member per probe interval. Failed probes begin suspicions, and all outcomes can change the health score.
+ * Probes one member per probe interval. A failed probe starts a suspicion, and any outcome can change the health score.
  * See SWIM section 4.3, Lifeguard IV-A and protocol.md C.10.
  *
  * ```
  *              timer                     the probe ends
  *   waiting ----------> probing -----------------------------> waiting
  *                        |   ^   timer
- *                        +---+   one more probe begins as soon as this one ends
+ *                        +---+   the next probe starts as soon as this one ends
  *
  *   outcome    health score
- *   acked      - 1, also if only the ping over TCP was answered
+ *   acked      - 1, even if only the TCP ping was answered
  *   late       + 1
  *   failed     + the number of missing nacks (probe.ts); the target is suspected
  * ```
- * At most one probe runs at a time. Every node is probed once in each round, in random order. If a node is added during
- * a round, this round can leave out the new node, and can probe another node twice.
+ * Only one probe runs at a time. Each round probes every node once, in random order. If a node is added mid-round, that
+ * round may skip the new node and probe another node twice.
  */
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -24,23 +24,23 @@ import type { MemberlistEngine } from "../engine.ts";
 import { INCARNATION_FORGED, isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { Probe, ProbeOutcome } from "./probe.ts";
 
-/** The maximum burst and rate of log lines about members that answer only over TCP. */
+/** Rate limit for log lines about members that answer only over TCP. */
 const TCP_ONLY_LINES_BURST = 3;
 const TCP_ONLY_LINES_PER_SECOND = 0.1;
 
-/** A part that follows the probes. */
+/** Receives probe ticks and results. */
 interface ProbeListener {
-  /** Called once per probe interval, so that the part needs no timer. */
+  /** Called once per probe interval, so that listeners do not need their own timers. */
   onTick?(): void;
-  /** Called after each probe that the member `name` has answered itself. */
+  /** Called after each probe that member `name` answered directly. */
   onRoundTrip?(name: string, tookMs: number): void;
-  /** Called after each probe whose direct ping got no answer. @param isAlive true if it was answered in another way. */
+  /** Called when a probe's direct ping went unanswered. @param isAlive true if an indirect or TCP ping succeeded. */
   onPingLost?(node: NodeState, isAlive: boolean): void;
   /** Called after each probe that was answered only over TCP. */
   onAckedOverTcp?(node: NodeState): void;
 }
 
-/** Probes the other members, one after the other. */
+/** Probes the other members one at a time. */
 export class Prober {
   readonly #engine: MemberlistEngine;
   readonly #parts: Parts;
@@ -49,11 +49,9 @@ export class Prober {
   readonly #tickTimer = new Timer(() => this.onTimer());
   readonly #listeners: readonly ProbeListener[];
   #nextTickMs = 0;
-  /**
-   * True if the timer has fired during the current probe. Then the next probe begins as soon as the current one ends.
-   */
+  /** True if the timer fired during the current probe, in which case the next probe starts as soon as it finishes. */
   #isTickPending = false;
-  /** The place of the next node in the probe order. */
+  /** The index of the next node in the probe order. */
   #index = 0;
 
   constructor(parts: Parts, listeners: readonly ProbeListener[]) {
@@ -79,7 +77,7 @@ export class Prober {
     this.#probe.stop();
   }
 
-  /** Called once per probe interval. Begins the next probe, or waits for the end of the current probe first. */
+  /** Called once per probe interval. Starts the next probe, or defers it until the current probe finishes. */
   onTimer(): void {
     this.#engine.lag.onTimer(this.#tickTimer);
     this.#nextTickMs += this.#engine.options.probeIntervalMs;
@@ -89,7 +87,7 @@ export class Prober {
     for (const listener of this.#listeners) listener.onTick?.();
   }
 
-  /** Arms the timer for the next probe interval. After a pause of this process, missed intervals are skipped. */
+  /** Arms the timer for the next probe interval, skipping any intervals missed while the process was paused. */
   #armTick(): void {
     const { clock, options } = this.#engine;
     const nowMs = clock.nowMs();
@@ -123,8 +121,7 @@ export class Prober {
     awareness.apply(outcome === ProbeOutcome.late ? 1 : -1);
     if (outcome !== ProbeOutcome.ackedOverTcp) return;
     for (const listener of this.#listeners) listener.onAckedOverTcp?.(target);
-    // Members send their acks to the address that this node advertises. If this address is wrong, no ack arrives over
-    // UDP, as if UDP were blocked.
+    // Members send acks to this node's advertised address, so a wrong address looks exactly like blocked UDP.
     this.#tcpOnlyLines.log(
       LogLevel.warn,
       `memberlist: Was able to connect to ${target.name} over TCP but UDP probes failed: UDP is blocked, or this ` +
@@ -132,7 +129,7 @@ export class Prober {
     );
   }
 
-  /** @returns the next alive or suspect node. Undefined if there is no such node. */
+  /** @returns the next alive or suspect node, or undefined if there is none. */
   #nextTarget(): NodeState | undefined {
     const { table, local } = this.#engine;
     let isNewRound = false;
@@ -164,8 +161,8 @@ export class Prober {
 }
 
 /**
- * Suspects the target of a failed probe. If another live member advertises the same address, the log line names this
- * member too, because one of the two usually has a wrong `-advertise`.
+ * Marks the target of a failed probe as suspect. If another live member advertises the same address, the log line names
+ * both members, because one of them usually has the wrong `-advertise` setting.
  */
 export function suspectTarget({ engine, membership }: Parts, { target, accusation }: Probe): void {
   const { name, address } = target;

@@ -1,10 +1,12 @@
-/** Records which live nodes do not answer direct pings. Other members may still reach them, as across a hub. */
+/**
+ * Tracks live nodes that do not answer direct pings. Other members may still reach them, as in a hub-and-spoke network.
+ */
 import type { Parts } from "../membership/parts.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 
 export class UnreachedNodes {
   readonly #parts: Parts;
-  /** The node table bounds them, because each tick removes those that are gone. */
+  /** Bounded by the size of the node table, because each tick removes nodes that died or left. */
   readonly #names = new Set<string>();
 
   constructor(parts: Parts) {
@@ -26,7 +28,7 @@ export class UnreachedNodes {
     this.#names.delete(name);
   }
 
-  /** The next probe of this node can be minutes away. So one more ping tells a lost packet from a broken path. */
+  /** Pings once more to distinguish a lost packet from a broken link, since the next probe may be minutes away. */
   onPingLost(node: NodeState, isAlive: boolean): void {
     const isNew = !this.#names.has(node.name);
     this.#names.add(node.name);

@@ -1,19 +1,18 @@
 /**
- * Measures the links to members on demand, with pings of several sizes over UDP, and over TCP. See protocol.md C.15.
+ * Tests the network link to a member on demand, using TCP pings and UDP pings of several sizes. See protocol.md C.15.
  *
  * ```
- * 0 ms           sends a small UDP ping, and a ping over TCP
+ * 0 ms           sends a small UDP ping and a TCP ping
  * first answer   sends the largest UDP ping
- * 500 ms         repeats the pings that got no ack. After the first answer, also sends UDP pings of medium sizes
- * 1000 ms        the same again
- * 1500 ms        the result, after additional time for TCP on a slow network. It comes earlier if the largest UDP ping
- *                and a ping over TCP were acknowledged
+ * 500 ms         repeats the pings that got no ack. After the first answer, also sends medium-sized UDP pings
+ * 1000 ms        repeats the previous step
+ * 1500 ms        reports the result, allowing extra time for TCP on a slow network. Finishes early once the largest
+ *                UDP ping and a TCP ping are both acknowledged
  * ```
- * If the member has answered this agent before the test, UDP pings of all sizes are sent at 0 ms. A member that never
- * answers gets only small pings. So a forged member with the address of another host causes little traffic to this
- * host.
+ * If the member has answered this agent before, UDP pings of all sizes are sent at 0 ms. A member that never answers
+ * only gets small pings, so a forged member entry cannot direct much traffic at an unrelated host.
  *
- * The acks change neither the health score nor the network coordinates.
+ * The acks do not affect the health score or the network coordinates.
  */
 import { Timer } from "../../base/timer_heap.ts";
 import type { LinkTest } from "../../report/report.ts";
@@ -24,21 +23,18 @@ import type { Network } from "../network/network.ts";
 import { isLate } from "../ping/lateness.ts";
 import { pingOverTcp, type PingTarget } from "../ping/stream_ping.ts";
 
-/**
- * The maximum number of members that are tested at the same time: 32 for a diagnosis that this agent runs, and 32 that
- * other agents request.
- */
+/** The maximum number of concurrent tests: 32 for this agent's own diagnosis, plus 32 requested by other agents. */
 const TESTS_MAX = 64;
 const ROUNDS = 3;
 const ROUND_MS = 500;
 /**
- * The sizes of the padded pings in bytes. A ping without padding and a ping of `packetBytesMax` bytes are sent too. The
- * size limits of tunnels and provider networks are between these sizes.
+ * Padded ping sizes in bytes, chosen to bracket the packet size limits of tunnels and provider networks. The test also
+ * sends an unpadded ping and a ping of `packetBytesMax` bytes.
  */
 const PADDED_BYTES = [576, 1000, 1200, 1300];
-/** The number of bytes before the padding: 4 for the key `Pad`, and 3 for the type and the length of the padding. */
+/** The size of the padding field's header: 4 bytes for the `Pad` key, and 3 for the value's type and length. */
 const PAD_HEADER_BYTES = 7;
-/** The minimum size of the padding in bytes. Shorter padding can have a header of fewer than PAD_HEADER_BYTES bytes. */
+/** The minimum padding in bytes. With less padding, the header could be shorter than PAD_HEADER_BYTES. */
 const PAD_BYTES_MIN = 256;
 
 // Only one ping is encoded at a time, so all tests can share the writer.
@@ -56,7 +52,10 @@ export class LinkTests {
     this.#parts = parts;
   }
 
-  /** If a test of `node` is already running, `done` gets its result. @param slackMs more time for each ping over TCP. */
+  /**
+   * Tests the link to `node`. If a test is already running, `done` receives the result of that test.
+   * @param slackMs extra time allowed for each TCP ping.
+   */
   begin(node: PingTarget, done: LinkTestEnd, slackMs: number): void {
     const shared = this.#running.get(node.name);
     if (shared !== undefined) shared.listeners.push(done);
@@ -69,7 +68,7 @@ export class LinkTests {
     }
   }
 
-  /** Ends all tests. Their callbacks are not called. */
+  /** Cancels all tests without calling their callbacks. */
   stop(): void {
     for (const test of this.#running.values()) test.stop();
     this.#running.clear();
@@ -77,21 +76,20 @@ export class LinkTests {
 }
 
 class RunningTest {
-  /** Called with the result of the test. */
   readonly listeners: LinkTestEnd[] = [];
   readonly #parts: Network;
   readonly #node: PingTarget;
   readonly #slackMs: number;
   readonly #onEnd: () => void;
   readonly #timer = new Timer(() => this.#onTimer());
-  /** The bytes that make a ping longer. They are random, so that compression cannot make the ping shorter. */
+  /** The padding is random so that compression cannot shrink the ping. */
   readonly #padding: Uint8Array;
   /** The sequence numbers of all UDP pings that were sent. */
   readonly #seqNos: number[] = [];
   #rounds = 0;
   #hasTimedOut = false;
   #hasEnded = false;
-  /** True if the node has answered this agent before, or has answered this test over UDP or TCP. */
+  /** True if the node has ever answered this agent, including during this test (over UDP or TCP). */
   #hasAnswered: boolean;
   #udpMs = Infinity;
   #udpBytes = 0;
@@ -132,8 +130,8 @@ class RunningTest {
   }
 
   /**
-   * Pings over a new connection in each round. The previous connection can be slow: if a handshake packet is lost, the
-   * operating system repeats it only after a second.
+   * Sends a TCP ping. Each round uses a new connection because the previous one may be stalled: the operating system
+   * waits a second before retransmitting a lost handshake packet.
    */
   #pingOverTcp(timeoutMs: number): void {
     const { clock } = this.#parts.engine;
@@ -150,14 +148,17 @@ class RunningTest {
     });
   }
 
-  /** Later pings have less time. If one has not even connected, an earlier one knows more, such as a refusal. */
+  /**
+   * Records a TCP error. Later pings have shorter timeouts, so a dial timeout must not overwrite an earlier, more
+   * informative error such as "connection refused".
+   */
   #onTcpError(message: string): void {
     if (this.#tcpError === "" || !/^dial .*timeout$/.test(message)) this.#tcpError = message;
   }
 
   /**
-   * Sends a ping with padding, so that the datagram has `bytes` bytes. A ping that needs less than PAD_BYTES_MIN bytes
-   * of padding is sent without padding.
+   * Sends a ping padded to a datagram size of `bytes`. The padding is omitted if it would be shorter than
+   * PAD_BYTES_MIN.
    */
   #ping(bytes: number): void {
     const { engine: { acks, clock, local }, sender } = this.#parts;
@@ -183,7 +184,7 @@ class RunningTest {
     this.#endIfComplete();
   }
 
-  /** Sends the largest UDP ping after the first answer of the node. */
+  /** Sends the largest UDP ping the first time the node answers. */
   #onAnswer(): void {
     if (this.#hasAnswered || this.#hasEnded) return;
     this.#hasAnswered = true;
@@ -193,7 +194,7 @@ class RunningTest {
   #onTimer(): void {
     const { clock } = this.#parts.engine;
     if (this.#rounds < ROUNDS) this.sendRound();
-    // After a pause of this process, acks can still be unread in the socket. So wait longer.
+    // If this process was paused, acks may still be in the socket buffer, so wait longer.
     else if (isLate(clock, this.#timer, ROUND_MS)) clock.arm(this.#timer, ROUND_MS);
     else {
       this.#hasTimedOut = true;
@@ -206,8 +207,8 @@ class RunningTest {
   }
 
   /**
-   * Ends the test if the largest UDP ping and a ping over TCP were acknowledged. After the last round, ends the test
-   * as soon as all pings over TCP have ended.
+   * Finishes the test once both the largest UDP ping and a TCP ping have been acknowledged. After the last round, it
+   * finishes as soon as no TCP pings are pending.
    */
   #endIfComplete(): void {
     const isAnswered = this.#isUdpDone && this.#tcpMs !== undefined;

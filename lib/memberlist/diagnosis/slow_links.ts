@@ -1,10 +1,10 @@
 /**
- * Notices that acks regularly take longer than the probe timeout, and logs what to change. Such acks still end the
- * probe, but each probe then also costs indirect pings.
+ * Detects when acks regularly take longer than the probe timeout, and logs advice. The probes still succeed, but each
+ * one triggers unnecessary indirect pings.
  *
  * ```
- * most of the last ACKS acks are late           most links are slow: the log names the profile that fits
- * one member's last LATE_IN_A_ROW acks are late   only this member is slow: the log names it
+ * most of the last ACKS acks are late             most links are slow: suggest a suitable profile
+ * one member's last LATE_IN_A_ROW acks are late   only that member is slow: log its name
  * ```
  */
 import { LogLevel } from "../../base/ports.ts";
@@ -15,14 +15,14 @@ const ACKS = 8;
 const LATE_IN_A_ROW = 3;
 /** The minimum time between two log lines. */
 const LINE_INTERVAL_MS = 3_600_000;
-/** The profiles, the one with the shortest probe timeout first. */
+/** The profiles in ascending order of probe timeout. */
 const BY_TIMEOUT: readonly ProfileName[] = ["local", "lan", "wan"];
 
 export class SlowLinks {
   readonly #engine: MemberlistEngine;
   /** The latest round trips, at most ACKS entries. */
   readonly #latest: { readonly name: string; readonly tookMs: number }[] = [];
-  /** The number of late acks in a row, for members whose last ack was late. At most one entry for each member. */
+  /** The number of consecutive late acks from each member whose last ack was late. */
   readonly #late = new Map<string, number>();
   #nextLineMs = -Infinity;
 
@@ -30,10 +30,10 @@ export class SlowLinks {
     this.#engine = engine;
   }
 
-  /** Call this method after each probe that the member `name` has answered itself. */
+  /** Call this after each probe that member `name` answered directly. */
   onRoundTrip(name: string, tookMs: number): void {
     const { lag, options: { probeTimeoutMs }, table } = this.#engine;
-    // A process that is short of CPU time reads its acks late, which says nothing about the network.
+    // A CPU-starved process reads its acks late even if the network is fast.
     if (lag.slackMs > 0) return;
     const latest = this.#latest;
     if (latest.push({ name, tookMs }) > ACKS) latest.shift();
@@ -41,13 +41,13 @@ export class SlowLinks {
       this.#late.delete(name);
       return;
     }
-    // Members that are gone can still have an entry.
+    // Keep the map bounded: it may still contain members that died or left.
     if (this.#late.size >= table.size) this.#late.clear();
     const inARow = 1 + (this.#late.get(name) ?? 0);
     this.#late.set(name, inARow);
     if (latest.length < ACKS) return;
     const late = latest.filter((ack) => ack.tookMs > probeTimeoutMs);
-    // In a cluster of three, most of the latest acks can come from the one slow member.
+    // In a three-node cluster, a single slow member can account for most of the recent acks.
     const isOnlyThisMember = table.size > 2 && late.every((ack) => ack.name === name);
     if (late.length > ACKS / 2 && !isOnlyThisMember) {
       const longestMs = Math.max(...late.map((ack) => ack.tookMs));

@@ -1,20 +1,20 @@
 /**
- * Decides what it means when a message gives a node another address than the known one. Either the node has started
- * again at a new address, like a container or a host in a cloud, or two nodes have the same name:
+ * Resolves address claims: alive messages that list a known node at a different address. Either the node restarted with
+ * a new address, as containers and cloud hosts do, or two nodes share a name. Pinging the old address shows which:
  *
  * ```
  * unknown --claim--> asking --no answer from the old address--> the node has moved --> unknown
  *                      +------answer------> name conflict, for CONFLICT_MS ----------> unknown
  * ```
- * Each member asks for itself, because one member alone can have a bad connection to the old address. A claim is
- * gossiped at once, so that all members ask at the same time.
+ * Every member runs its own check, because any single member might have a bad link to the old address. Claims are
+ * gossiped immediately so that all members check at the same time.
  *
- * If the claim is about the local node, the other address is asked instead. If nobody answers there, the local node
- * announces itself with a higher incarnation than the claim has. HashiCorp's agents ignore that while they list the node
- * at the old address. So it repeats its alive message until they have forgotten the dead node.
+ * If the claim is about the local node, it pings the claimed address instead. If there is no answer, it announces
+ * itself with a higher incarnation than the claim's. HashiCorp's agents ignore this announcement while they still list
+ * the node at its old address, so it is repeated until they have dropped the old entry.
  *
- * A claim counts only if it has a higher incarnation than the known address. A node that has started again begins with
- * incarnation 1, so it first learns the known incarnation from this member.
+ * A claim is considered only if its incarnation is higher than the known one. A restarted node begins at incarnation 1,
+ * so this member first tells the node which incarnation it has to exceed.
  */
 import { Address, sameIp } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -24,43 +24,43 @@ import { type Alive, encodeAlive } from "../messages/messages.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 
 /**
- * The maximum number of nodes whose addresses are checked at the same time. Further claims are ignored. They arrive
- * again, because members gossip the new address after their own check.
+ * The maximum number of concurrent address checks. Excess claims are ignored, but they will arrive again, because other
+ * members gossip the new address after finishing their own checks.
  */
 const CLAIMS_MAX = 128;
 /**
- * After an answer from the old address, further claims are conflicts without another check. So forged claims cause at
- * most one check per member in this time.
+ * For this long after the old address answers, new claims are treated as conflicts without being checked. This limits
+ * forged claims to one check per member in each such period.
  */
 const CONFLICT_MS = 3_000;
-/** The time between two alive messages of the local node after its move. */
+/** How often the local node repeats its alive message after changing address. */
 const REPEAT_MS = 5_000;
 
 const writer = new MsgpackWriter();
 
-/** An alive message with an address that is not the known one. */
+/** An alive message whose address differs from the node's known address. */
 interface Claim extends Alive {
   readonly address: Address;
 }
 
-/** The claims about one node. */
+/** The state of one node's address check. */
 interface Pending {
   /** The claim with the highest incarnation. */
   newest: Claim;
-  /** Runs while the name is in conflict. */
+  /** Armed while the name is in conflict. */
   readonly expiry: Timer;
 }
 
 export class AddressClaims {
   readonly #parts: Parts;
-  /** By the name of the node. At most CLAIMS_MAX entries. */
+  /** Keyed by node name. At most CLAIMS_MAX entries. */
   readonly #pending = new Map<string, Pending>();
   readonly #onLocalMove: () => void;
   readonly #repeatTimer = new Timer(() => this.#repeat());
-  /** The latest move of the local node: its new address, and until when it repeats its alive message. */
+  /** The local node's latest address change: the new address, and when to stop repeating the alive message. */
   #move: { readonly to: Address; readonly endMs: number; isReported: boolean } | undefined = undefined;
 
-  /** @param onLocalMove called once for each move of the local node, when the others have checked the new address. */
+  /** @param onLocalMove called once per local address change, after peers have had time to check the new address. */
   constructor(parts: Parts, onLocalMove: () => void) {
     this.#parts = parts;
     this.#onLocalMove = onLocalMove;
@@ -79,12 +79,12 @@ export class AddressClaims {
     const { engine: { clock, local }, pinger } = this.#parts;
     pinger.ping({ name: local.name, address }, { effort: "full", isAtAddress: true }, (error) => {
       if (error !== undefined) this.#overrule(local.incarnation);
-      // Later, because the caller may stop the memberlist, which still handles the packet with the ack.
+      // Defer the callback: it may stop the memberlist, which is still processing the packet that carried the ack.
       clock.arm(new Timer(() => done(error === undefined)), 0);
     });
   }
 
-  /** @param alive gives `node` another address than the known one. Valid only during the call. */
+  /** @param alive a message that lists `node` at a different address. Valid only during the call. */
   #onClaim(node: NodeState, alive: Readonly<Alive>, port: number): void {
     const { engine: { counters, local }, membership } = this.#parts;
     const pending = this.#pending.get(node.name);
@@ -99,7 +99,7 @@ export class AddressClaims {
         return;
       }
     }
-    // The check asks the address in the first claim about the local node.
+    // For the local node, only the first claimed address is checked.
     if (node === local && pending !== undefined) return;
     const claim = copyOf(alive, port);
     if (pending !== undefined) pending.newest = claim;
@@ -124,7 +124,8 @@ export class AddressClaims {
         return;
       }
       if (node === local || isFresh && awareness.score === 0) return onSilence();
-      // The claim can be old, or the silence this member's own fault (Lifeguard IV-A). So the new address must answer.
+      // The claim may be stale, or this member may be too unhealthy to receive acks (Lifeguard IV-A). Accept the move
+      // only if the new address answers.
       pinger.ping({ name, address: newest.address }, { effort: "brief" }, (error) => {
         if (error === undefined) onSilence();
         else this.#pending.delete(name);
@@ -139,7 +140,7 @@ export class AddressClaims {
     this.#pending.set(name, pending);
   }
 
-  /** The local node is at the address that it advertises, and at no other. */
+  /** Overrides a stale address for the local node by announcing its current address to the cluster. */
   #overrule(incarnation: number): void {
     const { engine: { clock, local, options, table }, membership } = this.#parts;
     membership.self.overrule(incarnation);
@@ -162,10 +163,11 @@ export class AddressClaims {
   }
 
   /**
-   * Does not replace a queued message about the known address: HashiCorp's agents need that message.
+   * Gossips a claim under a separate queue key, so that it does not replace a queued message about the known address.
+   * HashiCorp's agents still need that message.
    *
-   * The node at the known address does not get the claim. If it is HashiCorp's agent, each copy starts a vote, and two
-   * simultaneous votes can end it (protocol.md D.10).
+   * The claim is withheld from the node at the known address. A HashiCorp agent starts a name conflict vote for every
+   * copy it receives, and two concurrent votes can make it exit (protocol.md D.10).
    */
   #gossip(claim: Claim, knownAddress: Address): void {
     const { queue } = this.#parts.engine;

@@ -8,32 +8,33 @@ import { type Accusation, accuse, type Alive, sharedVersions, versionBytes } fro
 import type { MemberlistOptions } from "../options.ts";
 import { isGone, type LocalNode, META_BYTES_MAX, NodeState, NodeStatus } from "../state/node_state.ts";
 
-/** The maximum incarnation, because messages store it in 32 bits. A node with this incarnation can no longer refute. */
+/** Incarnations are 32 bits on the wire. A node that reaches this value can no longer refute messages. */
 const INCARNATION_MAX = 0xffffffff;
 
 /**
- * The protocol versions that the local node announces: minimum, maximum and current version of memberlist's protocol,
- * then minimum and maximum version of Serf's protocol. HashiCorp's Serf announces the same versions.
+ * The protocol versions that the local node announces: memberlist's minimum, maximum and current version, followed by
+ * Serf's minimum and maximum. These match HashiCorp's Serf.
  */
 const VERSIONS = [1, 5, 2, 2, 5] as const;
 
 /**
- * The minimum version of memberlist's protocol that a node announces while its metadata has the maximum size. This takes
- * the place of Serf's extension level after the tags (protocol.md D.9). It excludes nobody, because every Serf speaks version 2.
+ * The minimum memberlist protocol version that a node announces when its metadata is full. Full metadata leaves no room
+ * for Serf's extension level byte after the tags, so this value signals extension support instead (protocol.md D.9). No
+ * peer is excluded, because every Serf release supports version 2.
  */
 export const FULL_META_PROTOCOL_MIN = 2;
 
-/** Creates the record of the local node. It is dead until the node announces itself. */
+/** Creates the local node's record. Its status is `dead` until the node announces itself. */
 export function createLocalNode(options: MemberlistOptions, address: Address, nowMs: number): LocalNode {
   const versions = sharedVersions(Uint8Array.of(...VERSIONS, options.delegateProtocol));
   return new NodeState(options.name, address, NodeStatus.dead, nowMs, { versions });
 }
 
-/** Sends the local node's messages about itself. Only this class raises the incarnation of the local node. */
+/** Broadcasts the local node's state. Only this class increases the local incarnation. */
 export class LocalMember {
   /**
-   * False while the host lacks the advertised address. A refutation would then bring the member back where nobody reaches
-   * it, and the others would report a second failure.
+   * Returns false while the advertised address is not assigned to this host. Refuting a failure in that state would
+   * revive the member at an unreachable address, and its peers would report it as failed again.
    */
   hasAddress: () => boolean = () => true;
   readonly #engine: MemberlistEngine;
@@ -58,8 +59,8 @@ export class LocalMember {
 
   /**
    * Broadcasts new metadata with the next incarnation.
-   * @param meta at most 512 bytes; copied.
-   * @param onSent called once, when the transmit limit is reached or a newer broadcast has replaced this one.
+   * @param meta at most 512 bytes. The bytes are copied.
+   * @param onSent called once, when the broadcast reaches its transmit limit or is replaced by a newer one.
    */
   announceMeta(meta: Uint8Array, onSent: () => void): void {
     const { local, metrics, delegate } = this.#engine;
@@ -79,7 +80,7 @@ export class LocalMember {
   }
 
   /**
-   * Marks the local node as left, and broadcasts a dead message about it. Then the local node refutes no messages.
+   * Marks the local node as left and broadcasts its dead message. From then on, the node stops refuting messages.
    * @param onSent called once, when the transmit limit is reached.
    */
   announceLeave(onSent: () => void): void {
@@ -92,8 +93,8 @@ export class LocalMember {
   }
 
   /**
-   * Refutes an alive message if it contains wrong data about the local node. Ignores messages with an old incarnation,
-   * and copies of the latest message that the local node sent about itself.
+   * Refutes an alive message that describes the local node incorrectly. Ignores older incarnations and echoes of the
+   * node's own latest announcement.
    */
   onAlive({ incarnation, addr, meta, vsn }: Readonly<Alive>, port: number): void {
     const { local, peerLog } = this.#engine;
@@ -101,7 +102,7 @@ export class LocalMember {
     const isEcho = incarnation === local.incarnation && bytesEqual(meta, local.meta) &&
       bytesEqual(vsn.subarray(0, 6), ownVsn);
     if (incarnation < local.incarnation || isEcho) return;
-    // Every restart leads to this message: the others still know the state from before it.
+    // This is normal after a restart, because peers still have the node's previous state.
     if (peerLog.admits(LogLevel.info)) {
       const address = `${ipText(addr)}:${port}`;
       peerLog.log(
@@ -115,13 +116,13 @@ export class LocalMember {
   /** Refutes a suspect or a dead message about the local node. */
   onAccusation(type: "suspect" | "dead", { incarnation, from }: Readonly<Accusation>): void {
     if (!this.hasAddress()) return;
-    // After a leave and a return, the others still know the leave, which this node itself has announced.
+    // Don't warn about this node's own leave message, which peers still remember when it rejoins.
     const level = from === this.#engine.local.name ? LogLevel.info : LogLevel.warn;
     this.#engine.peerLog.log(level, `memberlist: Refuting a ${type} message (from: ${from})`);
     this.#refute(incarnation);
   }
 
-  /** @returns the latest alive message, valid until the next message about a node. */
+  /** @returns the local node's alive message, valid until the next membership message is encoded. */
   encodeAlive(): Uint8Array {
     return this.#broadcasts.encodeKnown(this.#engine.local);
   }
@@ -132,8 +133,8 @@ export class LocalMember {
   }
 
   /**
-   * Other members may know the local node at an old address, where nobody answers. They take over the new address only
-   * with a higher incarnation than they know.
+   * Announces an incarnation above `incarnation`. Peers that still list the local node at an old, unresponsive address
+   * accept the new address only if it comes with a higher incarnation.
    */
   overrule(incarnation: number): void {
     const { local } = this.#engine;
@@ -141,7 +142,8 @@ export class LocalMember {
   }
 
   /**
-   * Announces a higher incarnation. Also raises the health score (Lifeguard IV-A): this node may have been too slow.
+   * Announces a higher incarnation. Also worsens the health score, since this node may have been too slow to respond
+   * (Lifeguard IV-A).
    */
   #refute(incarnation: number): void {
     this.#engine.counters.refutes++;

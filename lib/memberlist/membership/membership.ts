@@ -1,10 +1,10 @@
 /**
- * Applies messages about nodes to the node table. The rules are in precedence.ts. For the local node, see
- * local_member.ts.
+ * Applies membership messages to the node table, following the rules in precedence.ts. Messages about the local node
+ * are handled in local_member.ts.
  *
- * Inputs: alive, suspect and dead messages, the nodes in push/pulls, and the senders of pings. Outputs: broadcasts,
- * calls of the delegate, and packets to nodes that must refute what this member knows. At most one broadcast per node
- * is queued: a newer broadcast replaces the older one. A node has a suspicion as long as its status is suspect.
+ * Inputs: alive, suspect and dead messages, push/pull entries, and ping senders. Outputs: broadcasts, delegate calls,
+ * and packets that prompt a node to refute stale state. A new broadcast about a node replaces any that is still queued.
+ * A node has a Suspicion object for as long as its status is `suspect`.
  */
 import { Address, ipText, sameIp } from "../../base/address.ts";
 import { bytesEqual } from "../../base/bytes.ts";
@@ -28,17 +28,17 @@ import { TableRoom } from "./table_room.ts";
 import { Tombstones } from "./tombstones.ts";
 import { isCompatible } from "./version_check.ts";
 
-/** Nodes with equal metadata usually share one copy of it. At most 256 copies are kept for reuse. */
+/** Lets nodes with identical metadata share one array. Caches up to 256 distinct values. */
 const metas = new SharedCopies(256);
 
-/** The maximum burst and rate of the packets of `#sendKnownState`, because any host can cause them. */
+/** Rate limit for `#sendKnownState` packets, which any host can trigger. */
 const KNOWN_STATES_BURST = 32;
 const KNOWN_STATES_PER_SECOND = 8;
 
-/** What an entry of a push/pull says against a node, by its status. */
+/** Maps the status of a push/pull entry to the accusation that it implies, if any. */
 const LISTED_CLAIMS: readonly (Claim | undefined)[] = [undefined, "suspect", "reportedDead", "reportedDead"];
 
-/** Applies messages about nodes to the node table. */
+/** Applies membership messages to the node table. */
 export class Membership {
   readonly self: LocalMember;
   readonly #engine: MemberlistEngine;
@@ -50,18 +50,18 @@ export class Membership {
   readonly #sender: PacketSender;
   readonly #knownStates: TokenBucket;
   /**
-   * Called when another member reports that the process of a node has ended. The listener returns true if it checks the
-   * report. After the check, it calls {@linkcode onProcessEnded} if the process has ended. Otherwise it calls
-   * {@linkcode onDead}, which begins a short suspicion. If the listener returns false, this suspicion begins at once.
+   * Called when another member reports that a node's process exited. A listener that returns true must verify the
+   * report, then call {@linkcode onProcessEnded} if it is correct, or {@linkcode onDead} to start a short suspicion if
+   * not. If the listener returns false, the short suspicion starts immediately.
    */
   onProcessEndReported: ((accusation: Readonly<Accusation>) => boolean) | undefined = undefined;
   /**
-   * Called when an alive message gives a node, or the local node, another address than the known one. The listener finds
-   * out whether the node has moved, and calls {@linkcode onMoved} or {@linkcode onConflict}.
+   * Called when an alive message lists a known node (possibly the local node) at a different address. The listener
+   * checks whether the node moved, then calls {@linkcode onMoved} or {@linkcode onConflict}.
    */
   onAddressClaimed: ((node: NodeState, alive: Readonly<Alive>, port: number) => void) | undefined = undefined;
 
-  /** Called when another member suspects a node, or lists it as dead, although the node has left. */
+  /** Called when another member reports a node as suspect or dead even though the node left gracefully. */
   onLeaveMissed: ((node: NodeState) => void) | undefined = undefined;
 
   constructor(engine: MemberlistEngine, sender: PacketSender) {
@@ -78,7 +78,7 @@ export class Membership {
     this.#knownStates = new TokenBucket(KNOWN_STATES_BURST, KNOWN_STATES_PER_SECOND, engine.clock.nowMs());
   }
 
-  /** @param listener called with a suspect that acknowledges pings, but does not refute the suspicion. */
+  /** @param listener called when a suspect answers pings but has not refuted the suspicion. */
   set onRefutationMissing(listener: (node: NodeState) => void) {
     this.#suspicions.onRefutationMissing = listener;
   }
@@ -88,12 +88,12 @@ export class Membership {
     this.#suspicions.onPinged = listener;
   }
 
-  /** Ends every suspicion. */
+  /** Cancels all suspicions. */
   stop(): void {
     for (const node of this.#engine.table.nodes) this.#suspicions.end(node);
   }
 
-  /** Applies an alive message (protocol.md C.3). @param from its sender, if it has just arrived. */
+  /** Applies an alive message (protocol.md C.3). @param from the sender, if the message was just received. */
   onAlive(alive: Readonly<Alive>, from?: Address): void {
     const { counters, table, bindPort } = this.#engine;
     const isAboutLocal = alive.node === this.#local.name;
@@ -105,8 +105,8 @@ export class Membership {
     }
     if (!isAboutLocal && refuseAddress(this.#engine, alive.addr, "Member", alive.node)) return;
     if (from !== undefined && refuseLoopback(this.#engine, alive.node, alive.addr, from)) return;
-    // Do not add or gossip nodes with incompatible protocol versions. In HashiCorp's agents, one blocks every
-    // push/pull.
+    // Do not add or gossip nodes with incompatible protocol versions. A single incompatible node makes HashiCorp's
+    // agents reject every push/pull.
     if (!isAboutLocal && !isCompatible(alive.vsn, this.#local.versions)) {
       counters.nodesRefused++;
       this.#engine.observer?.onRefusal("version", alive.addr, alive.node);
@@ -124,10 +124,7 @@ export class Membership {
     }
   }
 
-  /**
-   * Handles a ping from the node `name`. If this member lists the node as dead or left, it tells the node, so that the
-   * node can refute this.
-   */
+  /** Handles a ping from node `name`. If the node is listed as dead or left, prompts it to refute that status. */
   onPingFrom(name: string): void {
     const node = this.#engine.table.get(name);
     if (node !== undefined && isGone(node)) this.#sendKnownState(node);
@@ -147,12 +144,12 @@ export class Membership {
     this.#onAccusation(isRefutable ? "reportedDead" : "dead", accusation, "reported");
   }
 
-  /** Declares a node dead, because its process has ended. The local node has checked this itself. */
+  /** Declares a node dead after the local node has verified that its process exited. */
   onProcessEnded(accusation: Readonly<Accusation>): void {
     this.#onAccusation("dead", accusation, "refused");
   }
 
-  /** @param kind how this member has learned of the claim. */
+  /** @param kind how this member learned of the claim. */
   #onAccusation(claim: Claim, accusation: Readonly<Accusation>, kind: ReasonKind): void {
     const { table, counters } = this.#engine;
     const node = table.get(accusation.node);
@@ -190,8 +187,8 @@ export class Membership {
   }
 
   /**
-   * The accuser still suspects an earlier incarnation of the local node, so it has missed the refutation. One datagram
-   * saves it a push/pull with a node that is probably overloaded already.
+   * Resends the local node's refutation to an accuser that missed it and still suspects an older incarnation. One
+   * datagram avoids a push/pull with this node, which is probably already overloaded.
    */
   #repeatRefutation(accuser: string): void {
     const node = this.#engine.table.get(accuser);
@@ -199,12 +196,15 @@ export class Membership {
     this.#sendKnown(node.address, () => this.self.encodeAlive());
   }
 
-  /** Asks all members about a live node, with a suspicion. A running node refutes it, and a member that knows more says so. */
+  /**
+   * Starts a short suspicion to find out whether a node is still alive. Either the node refutes it, or a member with
+   * newer information responds.
+   */
   suspectMissing(node: NodeState): void {
     this.#onAccusation("reportedDead", accuse(node, this.#local.name), "doubted");
   }
 
-  /** Tells all members again that a node has left. Serf's leave message comes first, as in the node's own leave. */
+  /** Rebroadcasts a node's departure. As in the original announcement, Serf's leave message goes first. */
   repeatLeave(node: NodeState): void {
     this.#engine.delegate.intents?.repeatLeave(node.name);
     this.#broadcasts.dead(accuse(node, node.name));
@@ -228,7 +228,7 @@ export class Membership {
   #suspectBriefly(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
     if (accusation.refused && this.onProcessEndReported?.(accusation) === true) return;
     if (node.suspicion === undefined) this.#suspect(node, accusation, reason);
-    // The node must learn the higher incarnation, because it can refute only with an even higher incarnation.
+    // Broadcast the higher incarnation, because the node's refutation has to exceed it.
     else if (accusation.incarnation > node.incarnation) this.#broadcastSuspect(node, accusation);
     this.#suspicions.onDeclaredDead(node);
   }
@@ -263,13 +263,13 @@ export class Membership {
   }
 
   /**
-   * Applies the entry of one node in a push/pull (protocol.md C.8). A node with the status dead or left is only
-   * suspected, because it may have returned since then. It can refute the suspicion.
+   * Applies one node's entry from a push/pull (protocol.md C.8). A node listed as dead or left is only marked as
+   * suspect. It may have come back in the meantime, so it gets a chance to refute the entry.
    */
   mergeNode(entry: Readonly<PushPullNode>, from?: Address): void {
     const { name: node, state, incarnation, addr, port, meta, vsn } = entry;
     const { delegate, table } = this.#engine;
-    // Even an entry that is not alive can show that the sender knows the local node at an old address.
+    // Whatever its status, an entry can reveal that the sender has an outdated address for the local node.
     if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
       this.onAlive({ incarnation, node, addr, port, meta, vsn }, from);
     }
@@ -289,7 +289,7 @@ export class Membership {
     if (node === undefined) return;
     const incarnation = this.#tombstones.of(node.name);
     if (alive.incarnation > incarnation) return this.#makeAlive(node, alive, port);
-    // The message is old, or the node has started again. It stays dead, like a node that has just ended.
+    // Either the message is stale or the node restarted. Treat it as recently dead until it refutes that status.
     this.#sendKnownState(
       this.#engine.table.change(node, { incarnation, versions: sharedVersions(alive.vsn) }),
     );
@@ -306,8 +306,8 @@ export class Membership {
       this.onAddressClaimed?.(node, alive, port);
       return;
     } else if (changeBy("alive", alive.incarnation, node) === "none") {
-      // Either a new node uses the name of a node that left, and begins with incarnation 1. Or the message is older than
-      // the leave. A new node answers with a higher incarnation. All others know the leave already.
+      // Either the message predates the leave, or a new node is reusing the name and started at incarnation 1. Send the
+      // leave to that address only, since everyone else has it. A new node will reply with a higher incarnation.
       const { name, incarnation } = node;
       this.#sendKnown(
         Address.fromBytes(alive.addr, port)!,
@@ -322,7 +322,7 @@ export class Membership {
   }
 
   /**
-   * A node runs at a new address, and no longer at `oldAddress`. So its previous process has ended.
+   * Records that a node moved away from `oldAddress`, which implies that its previous process exited.
    * @param alive the message with the new address.
    */
   onMoved(alive: Readonly<Alive>, oldAddress: Address): void {
@@ -350,8 +350,8 @@ export class Membership {
   }
 
   /**
-   * Tells the process at `to` the known incarnation of the node `name`. If the process is this node, it announces a
-   * higher incarnation. Sends nothing if another node has taken the address, because that node would suspect `name`.
+   * Sends the known incarnation of node `name` to the address `to`, prompting that node to announce a higher one. Sends
+   * nothing if a different node now uses the address, because the message would make it suspect `name`.
    */
   sendIncarnation(name: string, incarnation: number, to: Address): void {
     const isTaken = this.#engine.table.nodes.some((node) =>
@@ -361,10 +361,10 @@ export class Membership {
   }
 
   /**
-   * Sends a node the data that this member has about it, so that the node can refute wrong data.
+   * Sends a node this member's record of it, so that the node can refute anything that is out of date.
    *
-   * This helps a node that has restarted. Its incarnation begins at 1 again, so this member ignores its alive messages.
-   * Without a refutation, this member would still list the node as dead or left, or keep its old metadata.
+   * A restarted node begins at incarnation 1 again, so this member ignores its alive messages. Without a refutation,
+   * this member would continue to list the node as dead or left, or keep its old metadata.
    */
   #sendKnownState(node: NodeState): void {
     this.#sendKnown(node.address, () => this.#broadcasts.encodeKnown(node));
@@ -376,12 +376,12 @@ export class Membership {
     this.#sender.sendAlone(to, encode());
   }
 
-  /** Changes the record of the node as the alive message says, broadcasts the message, and calls the delegate. */
+  /** Updates the node's record from an alive message, rebroadcasts the message, and notifies the delegate. */
   #makeAlive(node: NodeState, alive: Readonly<Alive>, port: number): void {
     const { clock, counters, delegate, metrics, observer, table } = this.#engine;
     const isNewMeta = !bytesEqual(node.meta, alive.meta);
-    // An IPv4 address can have 4 or 16 bytes. Keep the bytes of the newest message, because HashiCorp's agents compare
-    // addresses byte by byte.
+    // An IPv4 address can be encoded in 4 or 16 bytes. Keep the encoding from the newest message, because HashiCorp's
+    // agents compare addresses byte by byte.
     const isSameAddress = node.port === port && bytesEqual(node.ip, alive.addr);
     if (node.status === NodeStatus.suspect) observer?.onRefutation(node.name);
     if (node.status === NodeStatus.dead && node.incarnation > 0) counters.returns++;
@@ -402,7 +402,7 @@ export class Membership {
     else if (isNewMeta || changed.versions.pMin !== node.versions.pMin) delegate.nodeEvents.onUpdate(changed);
   }
 
-  /** Two nodes have the same name: `node`, and another one at `ip` and `port`. */
+  /** Reports a name conflict between `node` and another node at `ip` and `port`. */
   onConflict(node: NodeState, ip: Uint8Array, port: number): void {
     const { counters, peerLog, delegate, observer } = this.#engine;
     counters.conflicts++;
@@ -428,10 +428,10 @@ function sameEndpoint(node: Readonly<NodeState>, ip: Uint8Array, port: number): 
 }
 
 /**
- * Checks the name, the address and the metadata of an alive message. A message with a long name or long metadata would
- * not fit into a gossip packet. It would stay in the broadcast queue, and hostile peers could fill the memory.
+ * Validates an alive message's name, address and metadata. An oversized message would never fit in a gossip packet and
+ * would stay in the broadcast queue, allowing hostile peers to exhaust memory.
  *
- * In messages about the local node, metadata of any length is valid, because the local node must refute these messages.
+ * The metadata limit does not apply to messages about the local node, because it must be able to refute them.
  * @returns the reason why the message is malformed, or undefined if it is valid.
  */
 function findFault({ node, addr, meta }: Readonly<Alive>, isAboutLocal: boolean): string | undefined {

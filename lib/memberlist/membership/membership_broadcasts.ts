@@ -1,4 +1,4 @@
-/** Queues broadcasts about nodes. See protocol.md C.12. */
+/** Encodes alive, suspect and dead messages and queues them for gossip. See protocol.md C.12. */
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { BroadcastQueue, Urgency } from "../state/broadcast_queue.ts";
 import {
@@ -34,15 +34,15 @@ export class MembershipBroadcasts {
     this.#send(node.name, this.#urgencyOf(node.name), onSent);
   }
 
-  /** Queues the alive message of a node that this member has not known before. */
+  /** Queues the alive message for a newly discovered node. */
   joined(node: NodeState): void {
     this.#encodeAlive(node);
     this.#send(node.name, "routine");
   }
 
   /**
-   * Returns an alive message with the known data of a node. If the node is dead or has left, returns a suspect message
-   * instead, which the node can refute. The next call of any method overwrites the returned message.
+   * Encodes a node's known state as an alive message. If the node is dead or has left, encodes a suspect message for
+   * the node to refute instead. The result is valid until the next call on this object.
    */
   encodeKnown(node: NodeState): Uint8Array {
     if (isGone(node)) return this.encodeSuspicion(node.name, node.incarnation);
@@ -50,12 +50,12 @@ export class MembershipBroadcasts {
     return this.#writer.view();
   }
 
-  /** Returns a suspect message, which the node can refute. The next call of any method overwrites it. */
+  /** Encodes a suspect message for the node to refute. The result is valid until the next call on this object. */
   encodeSuspicion(node: string, incarnation: number): Uint8Array {
     return this.#encode(MessageType.suspect, { incarnation, node, from: this.#localName, refused: false });
   }
 
-  /** Returns the message with which the node has left. The next call of any method overwrites it. */
+  /** Encodes the node's leave announcement. The result is valid until the next call on this object. */
   encodeLeave(node: string, incarnation: number): Uint8Array {
     return this.#encode(MessageType.dead, { incarnation, node, from: node, refused: false });
   }

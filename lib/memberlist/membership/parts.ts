@@ -1,4 +1,4 @@
-/** What a part of the memberlist needs to talk to other members, and to change the node table. */
+/** The dependencies that memberlist components use to contact other members and update the node table. */
 import type { Network } from "../network/network.ts";
 import type { Pinger } from "../ping/pinger.ts";
 import type { Membership } from "./membership.ts";

@@ -1,5 +1,5 @@
 /**
- * Decides what a message about a node changes in the node table. See SWIM section 4.2 and protocol.md C.3 to C.5.
+ * Decides how a membership message affects the node table. See SWIM section 4.2 and protocol.md C.3 to C.5.
  *
  * SWIM's rules, for incarnation `i` in the message and `j` in the node table:
  *
@@ -9,34 +9,36 @@
  * suspect                  alive if i >= j     suspect if i > j
  * confirm (here: dead)     alive               suspect
  * ```
- * Four rules are different here. The first three are the same in HashiCorp's agents:
- * - An alive message with a higher incarnation makes a dead node alive again.
+ * This implementation differs from SWIM in four ways. HashiCorp's agents share the first three:
+ * - An alive message with a higher incarnation revives a dead node.
  * - A dead message with i < j is ignored.
  * - A suspect message about a suspect node confirms the suspicion and shortens its timeout (Lifeguard IV-B).
- * - A dead message from the node itself means that the node has left. Any other dead message only begins a short
- *   suspicion, so that the node can refute it, unless death_watch.ts finds that the process of the node has ended.
- *   HashiCorp's agents do not have this suspicion: they declare the node dead at once. There, one host with a bad
- *   connection can make all members change between dead and alive.
+ * - A dead message from the node itself means that the node left. Any other dead message only starts a short suspicion
+ *   that the node can refute, unless death_watch.ts confirms that its process exited. HashiCorp's agents declare the
+ *   node dead immediately, so one host with a bad connection can make every member flap between dead and alive.
  */
 import type { NodeState } from "../state/node_state.ts";
 
 /**
  * What a message says about a node.
- * - `reportedDead`: a member has declared the node dead, and the node can still refute this.
- * - `dead`: the process of the node has ended, or a member has declared the node dead and refuting is disabled.
- * - `left`: the node itself has announced that it leaves.
+ * - `reportedDead`: a member declared the node dead, but the node can still refute this.
+ * - `dead`: the node's process exited, or a member declared the node dead and refutation is disabled.
+ * - `left`: the node announced that it is leaving.
  */
 export type Claim = "alive" | "suspect" | "reportedDead" | "dead" | "left";
 /**
- * The effect of a message on a node. `confirm` adds a confirmation to the suspicion. `suspectBriefly` begins a short
- * suspicion, or shortens the existing one. `raise` only takes over the incarnation: the node has returned and left again,
- * and its alive message must not count if it arrives later. `none` means no effect. The other values are the new status.
+ * The effect of a message on a node.
+ * - `confirm`: add a confirmation to the current suspicion.
+ * - `suspectBriefly`: start a short suspicion, or shorten the current one.
+ * - `raise`: update only the incarnation. The node rejoined and left again, so a delayed alive message from that rejoin
+ *   must be ignored.
+ * - `none`: do nothing.
+ *
+ * Any other value is the node's new status.
  */
 export type Change = "alive" | "suspect" | "confirm" | "suspectBriefly" | "dead" | "left" | "raise" | "none";
 
-/**
- * The effect of each claim, by the current status of the node. With a lower incarnation, the message has no effect.
- */
+/** The effect of each claim, indexed by the node's current status. Claims with an older incarnation have no effect. */
 // deno-fmt-ignore
 const CHANGES: Readonly<Record<Claim, readonly [Change, Change, Change, Change]>> = {
   // known status: alive             suspect           dead     left

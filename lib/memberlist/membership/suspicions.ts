@@ -1,9 +1,8 @@
 /**
- * Runs the timers of all suspicions, and pings suspects before they are declared dead. The rules are in precedence.ts,
- * the deadlines in suspicion.ts. See Lifeguard IV-B.
+ * Runs the suspicion timers, and pings suspects before declaring them dead. See precedence.ts for the rules,
+ * suspicion.ts for the deadlines, and Lifeguard IV-B.
  *
- * A refutation is gossiped a limited number of times, so some members can miss it. Therefore a member pings a suspect
- * before it declares the suspect dead:
+ * The pings are needed because a refutation is gossiped a limited number of times, so some members may miss it:
  *
  * ```
  * running --ping due---------------------> ping and suspect message, so that the suspect can refute --> running
@@ -14,13 +13,13 @@
  *         --deadline---------------------> ended: the node is dead
  *         --refutation-------------------> ended
  * ```
- * Each ping also goes over TCP (node_repairs.ts), in case UDP is blocked. The suspect then learns of the suspicion in one
- * push/pull, and its refutation arrives with the next.
+ * Each ping is also sent over TCP (node_repairs.ts) in case UDP is blocked. If it is, one push/pull tells the suspect
+ * about the suspicion, and the next one brings back its refutation.
  *
- * A dead node acknowledges no ping, so its deadline moves only if the timer fires late. A node that acknowledges pings
- * but never refutes is declared dead one minimum timeout after its first deadline.
+ * A dead node never answers, so its deadline is postponed only for a late timer or a final ping. A node that answers
+ * pings but never refutes the suspicion is declared dead one minimum timeout after its original deadline.
  *
- * Inputs: suspect messages, refutations, acks, time. Output: the nodes that have not refuted in time.
+ * Inputs: suspect messages, refutations, acks, time. Output: the nodes whose suspicion timed out.
  */
 import { LogLevel } from "../../base/ports.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -31,24 +30,24 @@ import type { PacketSender } from "../network/packet_sender.ts";
 import { sendPing } from "../ping/send_ping.ts";
 import { Suspicion } from "../state/suspicion.ts";
 
-/** Begins and ends suspicions. Each suspicion is in the {@linkcode NodeState} of the suspect. */
+/** Starts and ends suspicions. Each suspicion is stored in the suspect's {@linkcode NodeState}. */
 export class Suspicions {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
   readonly #onTimedOut: (node: NodeState) => void;
-  /** Called with a suspect that acknowledges pings, but does not refute the suspicion. */
+  /** Called when a suspect answers pings but has not refuted the suspicion. */
   onRefutationMissing: ((node: NodeState) => void) | undefined = undefined;
   /** Called after each UDP ping to a suspect that has not answered yet. */
   onPinged: ((node: NodeState) => void) | undefined = undefined;
 
-  /** @param onTimedOut called with a node that has not refuted in time. The callback must call {@linkcode end}. */
+  /** @param onTimedOut called when a node fails to refute a suspicion in time. It must call {@linkcode end}. */
   constructor(engine: MemberlistEngine, sender: PacketSender, onTimedOut: (node: NodeState) => void) {
     this.#engine = engine;
     this.#sender = sender;
     this.#onTimedOut = onTimedOut;
   }
 
-  /** Begins a suspicion. Call this method only for a node that has no suspicion. */
+  /** Starts a suspicion. The node must not already be under suspicion. */
   begin(node: NodeState, accuser: string): void {
     const { options, table, clock } = this.#engine;
     const n = table.clusterSize;
@@ -61,9 +60,9 @@ export class Suspicions {
   }
 
   /**
-   * Shortens the suspicion, because another member has declared the node dead. The new timeout is the minimum timeout
-   * minus one probe timeout, because the other member can have begun its suspicion that much earlier. So both members
-   * report the failure at nearly the same time.
+   * Shortens the suspicion after another member declares the node dead. That member's suspicion may have started up to
+   * one probe timeout earlier, so the new timeout is the minimum timeout minus one probe timeout. As a result, both
+   * members report the failure at about the same time.
    */
   onDeclaredDead({ name }: NodeState): void {
     const suspect = this.#engine.table.get(name)!;
@@ -86,7 +85,7 @@ export class Suspicions {
     return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs);
   }
 
-  /** Adjusts the suspicion to the current lag. @returns the time of its next ping, or else of its deadline. */
+  /** Adjusts the suspicion for the current lag. @returns the time of its next ping or deadline, whichever is first. */
   #dueMs(suspicion: Suspicion): number {
     const { lag, options, table } = this.#engine;
     suspicion.extraMs = suspicionMinMs(options.suspicionMult, table.clusterSize, lag.replySlackMs);
@@ -94,14 +93,12 @@ export class Suspicions {
     return Math.min(pingMs, suspicion.deadlineMs);
   }
 
-  /**
-   * Arms the node's timer for the next ping to the node, or for the deadline. Call this method after a confirmation.
-   */
+  /** Arms the suspicion timer for the next ping or the deadline. Call this after each confirmation. */
   arm(node: NodeState): void {
     const { clock, options } = this.#engine;
     const suspicion = node.suspicion!;
     const waitMs = Math.max(0, this.#dueMs(suspicion) - clock.nowMs());
-    // The extra time shrinks when the lag ends.
+    // While lag is extending the timeout, recheck every probe interval in case the lag has subsided.
     clock.arm(suspicion.timer, suspicion.extraMs > 0 ? Math.min(waitMs, options.probeIntervalMs) : waitMs);
   }
 
@@ -123,7 +120,7 @@ export class Suspicions {
     if (suspicion.isAnswered && suspicion.postpone("answered", nowMs + this.#minTimeoutMs())) return true;
     const isUnasked = finalPings && suspicionMult > 0 && suspicion.isUnasked(nowMs, probeTimeoutMs);
     if (isUnasked && suspicion.postpone("unasked", nowMs + probeTimeoutMs)) return true;
-    // After a pause of this process, a refutation may still be unread in the socket. So postpone the deadline.
+    // If this process was paused, a refutation may still be in the socket buffer, so postpone the deadline.
     return isLate(clock, suspicion.timer, probeTimeoutMs) &&
       suspicion.postpone("late", nowMs + probeTimeoutMs);
   }
@@ -138,9 +135,9 @@ export class Suspicions {
 
   #onDeadline(node: NodeState, { confirmations, isConfirmed }: Suspicion): void {
     const { metrics, peerLog } = this.#engine;
-    // The metric counts suspicions with few confirmations. Their cause can be the network of this member.
+    // Count suspicions that expire with too few confirmations, which may indicate a local network problem.
     if (!isConfirmed) metrics.counter("memberlist.degraded.timeout", 1);
-    // `peerLog` may drop this line. That does no harm: Serf also logs each failure.
+    // It is fine if the rate limiter drops this line, because Serf also logs every failure.
     peerLog.log(
       LogLevel.info,
       `memberlist: Marking ${node.name} as failed, suspect timeout reached (${confirmations} peer confirmations)`,

@@ -1,4 +1,4 @@
-/** Removes nodes from a full node table when new nodes arrive. */
+/** Evicts nodes from a full node table to make room for new ones. */
 import type { Address } from "../../base/address.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -6,17 +6,15 @@ import type { MemberlistEngine } from "../engine.ts";
 import { NodeState, NodeStatus } from "../state/node_state.ts";
 import type { Suspicions } from "./suspicions.ts";
 
-/**
- * The fraction of the nodes that one removal deletes. Each removal must read the whole table, so it deletes many nodes.
- */
+/** The fraction of nodes to evict at a time. Eviction scans the whole table, so it is done in batches. */
 const EVICTED_PART = 1 / 100;
-/** The pause after a search that has found no node to remove. */
+/** How long to wait before scanning again if no node could be evicted. */
 const RETRY_MS = 1_000;
 const LINES_PER_SECOND = 0.1;
 
 /**
- * Makes room in a full table: removes random nodes that have never answered a ping. Most of them were forged by a
- * hostile peer, because real clusters fill less than a tenth of the table.
+ * Makes room in a full table by evicting random nodes that have never answered a ping. Real clusters fill less than a
+ * tenth of the table, so most of these nodes must have been forged by a hostile peer.
  */
 export class TableRoom {
   readonly #engine: MemberlistEngine;

@@ -1,15 +1,19 @@
 /**
- * Remembers incarnations that are over, for nodes that the node table does not have: it drops dead nodes after 30 s, and
- * does not add nodes that a push/pull lists as gone. Otherwise a member that was cut off would bring such a node back.
+ * Remembers the obsolete incarnations of nodes that are not in the node table. The table drops dead nodes after 30 s,
+ * and never adds nodes that a push/pull lists as dead or left. Without these tombstones, a member returning from a
+ * network partition would resurrect those nodes.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { INCARNATION_FORGED } from "../state/node_state.ts";
 
-/** The oldest ones are dropped first. None expires: a node that returns only has to refute it. */
+/**
+ * The oldest tombstones are dropped beyond this limit. No expiry is needed, because a node that rejoins simply
+ * announces a higher incarnation.
+ */
 const TOMBSTONES_MAX = 4_096;
 /**
- * The number of deaths that a member takes from push/pulls. It needs them for the crashes just before its start. More
- * deaths are probably the other side of a partition.
+ * The maximum number of dead nodes to record from push/pulls. These tombstones cover crashes that happened just before
+ * this member started. Any more are probably live nodes on the other side of a partition.
  */
 const LISTED_DEATHS_MAX = 32;
 
@@ -18,20 +22,20 @@ export class Tombstones {
   #listedDeaths = 0;
 
   /**
-   * This member has declared a node dead. If the node was only silent, it can still run with its incarnation. If that
-   * counted as over, each node would have to refute its death after a long partition.
+   * Records that this member declared a node dead. A node that merely stopped answering may still be running, so its
+   * current incarnation stays valid. Otherwise, every node would have to refute its death after a long partition.
    */
   onDead(name: string, incarnation: number, hasEnded: boolean): void {
     this.#add(name, hasEnded ? incarnation : incarnation - 1);
   }
 
-  /** A push/pull lists a node as dead or left. A death counts only if this member has not seen one itself. */
+  /** Records a node that a push/pull lists as dead or left. A `dead` entry never overrides an existing tombstone. */
   onListed(name: string, incarnation: number, hasLeft: boolean): void {
     if (!hasLeft && (this.#byName.has(name) || this.#listedDeaths++ >= LISTED_DEATHS_MAX)) return;
     this.#add(name, incarnation);
   }
 
-  /** @returns the highest incarnation of the node that is over; 0 for none. */
+  /** @returns the node's highest obsolete incarnation, or 0 if it has no tombstone. */
   of(name: string): number {
     return this.#byName.get(name) ?? 0;
   }

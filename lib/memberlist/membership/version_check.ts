@@ -4,29 +4,30 @@ import { type NodeState, NodeStatus, type NodeVersions } from "../state/node_sta
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
 
 /**
- * True if a node with the version bytes `vsn` and the local node can work together: each supports the current versions
- * of the other. The callers ignore incompatible nodes. In HashiCorp's agents, one incompatible alive node blocks every
- * push/pull, and so every join.
+ * True if the local node and a node with version bytes `vsn` support each other's current protocol versions. Callers
+ * simply ignore incompatible nodes. In HashiCorp's agents, a single incompatible live node blocks every push/pull, and
+ * therefore every join.
  */
 export function isCompatible(vsn: Uint8Array, local: Readonly<NodeVersions>): boolean {
   const node = sharedVersions(vsn);
   return node.pMin > 0 && supports(node, node) && supports(node, local) && supports(local, node);
 }
 
-/** True if a node with the versions `a` supports the current versions of `b`. */
+/** True if the current versions in `b` fall within the ranges that `a` supports. */
 function supports(a: Readonly<NodeVersions>, b: Readonly<NodeVersions>): boolean {
   return a.pMin <= b.pCur && b.pCur <= a.pMax && a.dMin <= b.dCur && b.dCur <= a.dMax;
 }
 
 /**
- * The maximum number of nodes that are read for the check of a push/pull. Members do not store incompatible nodes, so a
- * valid push/pull does not begin with many of them.
+ * The maximum number of push/pull entries to scan for a compatible node. Members do not store incompatible nodes, so a
+ * valid push/pull never starts with a long run of them.
  */
 const CHECKED_MAX = 1_000;
 
 /**
- * Checks the protocol versions in a received push/pull. One compatible alive node is enough: the merge ignores others.
- * @returns an error text if alive nodes were found besides the local node, but none is compatible; else undefined.
+ * Checks the protocol versions in an incoming push/pull. One compatible live node is enough, because the merge skips
+ * incompatible nodes.
+ * @returns an error message if the push/pull lists other live nodes but none is compatible, otherwise undefined.
  */
 export function findIncompatibility(
   remote: PushPullMessage,

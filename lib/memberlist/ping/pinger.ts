@@ -1,17 +1,19 @@
 /**
- * Asks whether a node runs at an address, with pings to its name. No other node answers them, so another cluster at
- * the address learns nothing (protocol.md C.16). Unlike a probe, the result changes no status and no health score.
+ * Checks whether a given node is running at an address by pinging it by name. Other nodes ignore these pings, so
+ * nothing leaks if the address now belongs to another cluster (protocol.md C.16). Unlike a probe, the check does not
+ * affect the node's status or the health score.
  *
- * Where one lost packet must not decide, the ping takes all ways:
+ * To tolerate packet loss, `brief` and `full` checks combine UDP, TCP and indirect pings:
  *
  * ```
- * 0       UDP ping, and a ping over TCP          T: the probe timeout
- * T / 2   UDP ping. Other members ping the address too, unless another agent has closed the connection
- * T       UDP ping. A brief ping ends here, and so does a full one if another process or none is at the address
+ * 0       UDP ping and TCP ping                  T: the probe timeout
+ * T / 2   UDP ping. Also indirect pings, unless a different agent closed the TCP connection
+ * T       UDP ping. A brief check ends here, as does a full one if the TCP connection was closed or refused
  * 3 T / 2 UDP ping
- * 2 T     the end: nobody has answered
+ * 2 T     the check times out
  * ```
- * The first ack ends the ping. If this process was paused, the ack can be unread, and the datagrams begin again.
+ * The first ack completes the check. If this process was paused, an ack may still be waiting in the socket buffer, so
+ * the UDP sequence starts over.
  */
 import { TransportError } from "../../base/errors.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -24,23 +26,26 @@ import { isLate } from "./lateness.ts";
 import { pingOverTcp, type PingTarget } from "./stream_ping.ts";
 
 /**
- * The number of UDP pings of each effort. `datagram` waits one probe interval for its ack. `stream` is one ping over
- * TCP, which arrives wherever a push/pull would. `brief` and `full` take all ways.
+ * The number of UDP pings at each effort level. `datagram` waits one probe interval for its ack. `stream` sends a
+ * single TCP ping, which tests the same path that a push/pull uses. `brief` and `full` combine UDP, TCP and indirect
+ * pings.
  */
 const DATAGRAMS = { datagram: 1, stream: 0, brief: 2, full: 4 } as const;
 
 export interface PingOptions {
   readonly effort: keyof typeof DATAGRAMS;
-  /** If true, a node that listens at the address but advertises another one does not answer. */
+  /** If true, the node answers only if it advertises the target address. Listening on it is not enough. */
   readonly isAtAddress?: boolean;
-  /** If true, UDP pings lack the name of this node. The receiver then answers, and does nothing else. */
+  /** If true, UDP pings omit the sender's name, so the receiver answers without taking any other action. */
   readonly isAnonymous?: boolean;
 }
 
-/** @param error undefined after an ack. Otherwise the failure of the ping over TCP, or else a timeout. */
+/** @param error undefined on success. On failure, the TCP ping's error if there was one, otherwise a timeout. */
 export type PingEnd = (error?: Error) => void;
 
-/** True if the error of a ping shows that the address has another agent (`closed`), or no process at all (`refused`). */
+/**
+ * True if a ping error shows that a different agent is at the address (`closed`) or nothing is listening (`refused`).
+ */
 export function isAbsent(error: Error | undefined): error is TransportError {
   return error instanceof TransportError && (error.kind === "closed" || error.kind === "refused");
 }
@@ -52,14 +57,14 @@ const writer = new MsgpackWriter();
 
 export class Pinger {
   readonly #network: Network;
-  /** The callers bound their number. */
+  /** The pings in progress. Callers are responsible for limiting how many they start. */
   readonly #running = new Set<RunningPing>();
 
   constructor(network: Network) {
     this.#network = network;
   }
 
-  /** @param done called once, after this method has returned. Not called after {@linkcode stop}. */
+  /** @param done called once, asynchronously, unless {@linkcode stop} cancels the ping. */
   ping(target: PingTarget, options: PingOptions, done: PingEnd): void {
     const ping: RunningPing = new RunningPing(this.#network, target, options, (error) => {
       if (!this.#running.delete(ping)) return;

@@ -10,9 +10,8 @@ const pingWriter = new MsgpackWriter();
 const suspectWriter = new MsgpackWriter();
 
 /**
- * Sends a UDP ping to `target`. If the target is suspect, the packet also contains a suspect message, so that the
- * target can refute it (Lifeguard IV-C). The suspect message comes first. So the target can send its refutation and the
- * ack in one packet.
+ * Sends a UDP ping to `target`. If the target is under suspicion, the packet also includes a suspect message for it to
+ * refute (Lifeguard IV-C). That message goes first, so the target can return its refutation and ack in one packet.
  * @returns false when the operating system refused the packet.
  */
 export function sendPing(

@@ -1,6 +1,6 @@
 /**
- * Sends a ping over TCP, and waits for the ack. A probe uses such a ping in case UDP is blocked. Each idle stream
- * (idle_streams.ts) begins with such a ping. See protocol.md B, C.10.
+ * Sends a ping over TCP and waits for the ack. TCP pings serve as a fallback for probes when UDP is blocked, and are
+ * also used to open idle streams (idle_streams.ts). See protocol.md B, C.10.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { TransportError, WireError } from "../../base/errors.ts";
@@ -11,34 +11,32 @@ import { type Ack, createAck, decodeAck, encodePing, MessageType, pingFrom } fro
 import type { NodeState } from "../state/node_state.ts";
 import { decodeErr } from "../messages/envelope_messages.ts";
 
-/** The error of a ping is kept for each member, and goes into reports. */
+/** Remote error messages are truncated to this length, because they are stored per member and included in reports. */
 const ERROR_CHARS_MAX = 100;
 
 // Only one ping is encoded at a time, so all pings can share the writer.
 const writer = new MsgpackWriter(128);
 
-/** Options of a ping over TCP. */
 export interface StreamPingOptions {
-  /** The maximum time for the connection and the ack together. */
+  /** The total time allowed for connecting and receiving the ack. */
   readonly timeoutMs: number;
   /** The sequence number of the ping and its ack. @default {0} */
   readonly seqNo?: number;
   /** If true, the other end is asked to keep the connection open. @default {false} */
   readonly hold?: boolean;
-  /** A request for an agent report, see {@linkcode Ping.ask}. @default {none} */
+  /** A request for an agent report. See {@linkcode Ping.ask}. @default {none} */
   readonly ask?: Uint8Array;
-  /** If true, only a node that advertises the address answers, see {@linkcode Ping.at}. @default {false} */
+  /** If true, the node answers only if it advertises the target address. See {@linkcode Ping.at}. @default {false} */
   readonly isAtAddress?: boolean;
 }
 
-/** The node to ping. With the name "", any agent at the address answers. */
+/** The node to ping. If the name is empty, any agent at the address will answer. */
 export type PingTarget = Readonly<Pick<NodeState, "name" | "address">>;
 
 /**
- * Called once, at the end of a ping over TCP. Not called if the transport is closed first. `error` is undefined after
- * an ack.
- * @param stream defined if the other end keeps the connection open. To keep it open at this end too, call `stream.keepOpen`
- *   before this callback returns.
+ * Called once when a TCP ping finishes, unless the transport closes first. `error` is undefined on success.
+ * @param stream set if the peer is keeping the connection open. To keep this side open too, call `stream.keepOpen`
+ *   before returning.
  * @param answer the requested agent report, valid only during the call. Undefined if the other end sent no report.
  */
 export type StreamPingEnd = (
@@ -47,7 +45,7 @@ export type StreamPingEnd = (
   answer?: Uint8Array,
 ) => void;
 
-/** A pending ping over TCP. */
+/** A TCP ping in progress. */
 export interface StreamPing extends ExchangeSink {
   /** Whether the other end has accepted the connection. */
   isAccepted: boolean;
@@ -87,7 +85,7 @@ export function pingOverTcp(
   return streamPing;
 }
 
-/** Decodes an ack. @throws {WireError} when the message is not an ack, or does not have the sequence number `seqNo`. */
+/** Decodes an ack. @throws {WireError} when the message is not an ack or its sequence number is not `seqNo`. */
 function readAck(message: Uint8Array, seqNo: number): Ack {
   if (message[0] === MessageType.err) {
     throw new WireError(`remote error: ${decodeErr(message, 1, message.length).slice(0, ERROR_CHARS_MAX)}`);

@@ -1,29 +1,29 @@
-/** The pings that wait for an answer. */
+/** Tracks pings that are waiting for an ack. */
 
 /** Receives the answer to a ping. */
 export interface AckSink {
   /** Called once, for the first ack. @param payload valid only during the call; empty if the ack has no payload. */
   onAck(payload: Uint8Array): void;
-  /** Called for each nack: the message that another member has pinged the target, and has received no ack. */
+  /** Called for each nack, which means that another member pinged the target and got no answer. */
   onNack?(): void;
 }
 
-/** The number of pending pings at which this node refuses requests for indirect pings. */
+/** Indirect ping requests are refused once this many pings are pending. */
 const PENDING_MAX = 1024;
 
 /**
- * Passes each ack and nack to the object that has sent the ping. Only the first ack of a ping counts. A ping without an
- * ack stays pending until {@linkcode release}. See protocol.md C.10.
+ * Routes acks and nacks to the sink registered for each ping. Only the first ack counts. An unanswered ping stays
+ * pending until {@linkcode release} is called. See protocol.md C.10.
  */
 export class AckRegistry {
-  /** For each pending ping, the object that receives the answer. The key is the sequence number. */
+  /** The sink for each pending ping, keyed by sequence number. */
   readonly #pending = new Map<number, AckSink>();
   #lastSeqNo: number;
 
   /**
-   * @param lastSeqNo a random number from 0 to 2^32 - 1. The first ping has the next number. If another agent
-   *   advertises this address by mistake, the acks for its pings arrive here. Because of the random number, they
-   *   probably do not match a ping of this agent.
+   * @param lastSeqNo a random number from 0 to 2^32 - 1. Sequence numbers start just after it. If another agent
+   *   advertises this agent's address by mistake, acks meant for it arrive here, and the random start makes them
+   *   unlikely to match a local ping.
    */
   constructor(lastSeqNo: number) {
     this.#lastSeqNo = lastSeqNo;
@@ -34,7 +34,7 @@ export class AckRegistry {
     return this.#pending.size;
   }
 
-  /** True if too many pings are pending, so that requests for indirect pings must be refused. */
+  /** True if too many pings are pending to accept more indirect ping requests. */
   get isFull(): boolean {
     return this.size >= PENDING_MAX;
   }
@@ -55,7 +55,7 @@ export class AckRegistry {
   }
 
   /**
-   * Passes an ack to the object that has sent the ping, and removes the ping.
+   * Delivers an ack to the ping's sink and unregisters the ping.
    * @returns false if no ping with this number is pending.
    */
   onAck(seqNo: number, payload: Uint8Array): boolean {
@@ -65,7 +65,7 @@ export class AckRegistry {
     return sink !== undefined;
   }
 
-  /** Passes a nack to the object that has sent the ping. @returns false if no ping with this number is pending. */
+  /** Delivers a nack to the ping's sink. @returns false if no ping with this number is pending. */
   onNack(seqNo: number): boolean {
     const sink = this.#pending.get(seqNo);
     sink?.onNack?.();

@@ -1,10 +1,10 @@
-/** The health score of the local node. */
+/** Tracks the local node's health score, which lengthens probe deadlines when the node itself may be unhealthy. */
 import { assert } from "../../base/assert.ts";
 
 /**
- * The health score: a number from 0 (healthy) to `maxMultiplier - 1`. Late probes, failed probes and refutations raise
- * the score. Exception: a failed probe does not raise it if all expected nacks have arrived. Successful probes lower
- * it. A higher score gives probed members more time to answer. See Lifeguard IV-A and protocol.md C.10.
+ * The health score ranges from 0 (healthy) to `maxMultiplier - 1`. Successful probes lower it. Late probes and
+ * refutations raise it, as do failed probes unless all expected nacks arrived. A higher score gives probed members more
+ * time to answer. See Lifeguard IV-A and protocol.md C.10.
  */
 export class Awareness {
   readonly #scoreMax: number;
@@ -25,7 +25,7 @@ export class Awareness {
     return this.#score;
   }
 
-  /** Adds `delta` to the score. The result is limited to the range of the score. */
+  /** Adds `delta` to the score, clamping the result to the valid range. */
   apply(delta: number): void {
     const before = this.#score;
     this.#score = Math.min(this.#scoreMax, Math.max(0, before + delta));

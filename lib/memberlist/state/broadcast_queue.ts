@@ -6,7 +6,7 @@ import type { Address } from "../../base/address.ts";
 import { Slab } from "../../base/slab.ts";
 import { transmitLimit } from "../formulas.ts";
 
-/** A packet to which messages can still be added. */
+/** A packet that is being filled with messages. */
 export interface BroadcastSink {
   /** Reserves space for one message. @returns false when the message does not fit. */
   reserve(messageBytes: number): boolean;
@@ -15,54 +15,53 @@ export interface BroadcastSink {
 }
 
 /**
- * How soon a message is first gossiped (see gossiper.ts). `own`: this member created it. `relayed`: it came from another
- * member. `routine`: it came from another member, and only announces a join.
+ * Determines how soon a message is first gossiped (see gossiper.ts).
+ * - `own`: created by this member.
+ * - `relayed`: received from another member.
+ * - `routine`: a join announcement received from another member.
  */
 export type Urgency = "own" | "relayed" | "routine";
 
 export interface BroadcastQueueOptions {
-  /** The factor of the transmit limit, see {@linkcode transmitLimit}. A message is sent at least once. */
+  /** The multiplier for {@linkcode transmitLimit}. Every message is sent at least once. */
   readonly retransmitMult: number;
   /** @returns the current number of nodes, for {@linkcode transmitLimit}. */
   readonly nodeCount: () => number;
-  /** Called after a message was queued. */
+  /** Called whenever a message is queued. */
   readonly onQueued: (urgency: Urgency) => void;
   /**
-   * The order of broadcasts that were sent equally often. With "oldest", the broadcast that was queued or sent longest
-   * ago goes first. With "newest", the order is reversed, so that a refutation need not wait for thousands of messages.
+   * Breaks ties between broadcasts with the same transmit count. "oldest" favors the least recently queued or sent.
+   * "newest" does the opposite, so that a refutation does not get stuck behind thousands of messages.
    */
   readonly first: "oldest" | "newest";
 }
 
 /**
- * Memory for queued messages. All queues of the process share it, because most queues are empty most of the time. Each
- * buffer has 4096 bytes, which is enough for about 50 messages.
+ * The allocator for queued messages. It is shared across the process, because most queues are usually empty. Each
+ * 4096-byte buffer holds about 50 messages.
  */
 const slab = new Slab(4096);
 
-/** After this number of messages that do not fit, a packet counts as full. This limits the search in a long queue. */
+/** A packet is considered full once this many messages have failed to fit. This avoids scanning all of a long queue. */
 const MISSES_MAX = 32;
 
 class Entry {
   transmits = 0;
   /** See {@linkcode BroadcastQueue.withhold}. */
   withheldFrom: Address | undefined = undefined;
-  /** The previous and the next entry in the same {@linkcode Tier}. */
+  /** The previous and next entries in the same {@linkcode Tier}. */
   before: Entry | undefined = undefined;
   after: Entry | undefined = undefined;
   constructor(
     readonly message: Uint8Array,
     readonly key: string | undefined,
     readonly onFinished: (() => void) | undefined,
-    /** Messages that were queued later have a higher number. */
+    /** Increases with each queued message. */
     readonly id: number,
   ) {}
 }
 
-/**
- * A doubly linked list of the entries with the same number of transmissions. The entry that was queued or sent longest
- * ago comes first.
- */
+/** A doubly linked list of entries with the same transmit count, starting with the least recently queued or sent. */
 class Tier {
   first: Entry | undefined = undefined;
   last: Entry | undefined = undefined;
@@ -86,18 +85,17 @@ class Tier {
 }
 
 /**
- * The queue has one {@linkcode Tier} for each number of transmissions. Within a tier,
- * {@linkcode BroadcastQueueOptions.first} sets the order. HashiCorp's agents send the longest message of a tier first,
- * and the newest of equally long messages.
+ * The queue keeps one {@linkcode Tier} per transmit count. {@linkcode BroadcastQueueOptions.first} sets the order
+ * within a tier. (HashiCorp's agents instead send the longest message first, and break ties by picking the newest.)
  *
- * The queue has at most one entry for each key, such as the name of a node. The number of entries without a key is not
- * limited, so their owner must call {@linkcode prune}.
+ * There is at most one entry per key, such as a node name. Entries without a key can accumulate indefinitely, so the
+ * queue's owner must call {@linkcode prune}.
  */
 export class BroadcastQueue {
-  /** While this returns false, messages of other members are not queued, because they may be old. */
+  /** While this returns false, messages from other members are not queued, because they may be stale. */
   isRelaying = (): boolean => true;
   readonly #options: BroadcastQueueOptions;
-  /** Element n has the messages that were sent n times. At most one element for each n below the transmit limit. */
+  /** Tier n holds the messages that have been sent n times. The transmit limit bounds the number of tiers. */
   readonly #tiers: Tier[] = [];
   readonly #byKey = new Map<string, Entry>();
   #size = 0;
@@ -113,13 +111,13 @@ export class BroadcastQueue {
   }
 
   /**
-   * Queues a message. If a message with the same key is queued, the new message replaces it.
+   * Queues a copy of a message, replacing any queued message with the same key.
    *
-   * @param message copied. Must fit into an empty packet. Messages that never fit would stay in the queue, and
-   *   {@linkcode MISSES_MAX} of them would block all others.
+   * @param message must fit in an empty packet. Oversized messages would never leave the queue, and
+   *   {@linkcode MISSES_MAX} of them would block it entirely.
    * @param key the subject of the message, for example the name of a node.
-   * @param onFinished called once: when the transmit limit is reached, or the message was replaced or pruned.
-   * @param head a byte that is put before the message.
+   * @param onFinished called once, when the message reaches the transmit limit or is replaced or pruned.
+   * @param head a byte to prepend to the message.
    */
   queue(
     message: Uint8Array,
@@ -138,8 +136,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Leaves the queued message with this key out of packets to `address`. These packets count as transmissions, so the
-   * message leaves the queue even if no other member is known.
+   * Excludes the message with this key from packets sent to `address`. Those packets still count as transmissions, so
+   * the message eventually leaves the queue even if there is no other recipient.
    */
   withhold(key: string, address: Address): void {
     const entry = this.#byKey.get(key);
@@ -147,9 +145,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Fills a packet with messages. Messages that were sent least often are chosen first. In the packet, the newest
-   * message comes first. HashiCorp's agents handle the messages of a packet in reverse order, so they handle the newest
-   * message last.
+   * Fills a packet, preferring the messages with the fewest transmissions. They are written newest first, so that
+   * HashiCorp's agents, which process a packet in reverse order, apply the newest message last.
    * @param isCounted true if the packet counts towards the transmit limit.
    * @param to the receiver of the packet, for {@linkcode withhold}.
    */
@@ -164,8 +161,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Removes entries until at most `entriesMax` are left. The entries with the most transmissions are removed first, and
-   * among these the ones that were queued or sent longest ago.
+   * Shrinks the queue to at most `entriesMax` entries. Entries with the most transmissions are removed first, starting
+   * with the least recently queued or sent.
    */
   prune(entriesMax: number): void {
     const dropped: Entry[] = [];

@@ -1,31 +1,31 @@
 /**
- * Slows the protocol down while this process is short of CPU time. Otherwise, overload feeds itself: late acks cause
- * indirect probes and suspicions, those cause gossip and refutations, and all of that needs more CPU time. The health
- * score (awareness.ts) rises only after this has begun, so the lag measures the cause: how late timers fire.
+ * Slows the protocol down while this process is short of CPU time. Overload would otherwise snowball: late acks trigger
+ * indirect probes and suspicions, which trigger gossip and refutations, all of which use more CPU. The health score
+ * (awareness.ts) reacts only once that has started, so this module measures the cause directly: how late timers fire.
  *
- * The lag is the second longest recent delay. The longest would let a single pause slow everything down. An average
- * would be too low, because even on an overloaded host, most timers fire on time.
+ * The lag is the second-longest recent timer delay. Using the longest would let a single pause slow everything down. An
+ * average would be too low, because most timers fire on time even on an overloaded host.
  */
 import type { Clock } from "../../base/ports.ts";
 import type { Timer } from "../../base/timer_heap.ts";
 
-/** Up to this lag, the protocol runs at full speed. Windows alone fires timers up to 16 ms late. */
+/** Lag up to this value is ignored. Even without load, Windows fires timers up to 16 ms late. */
 const TOLERATED_MS = 25;
 const LAG_MS_MAX = 1_000;
-/** An indirect probe needs four wake-ups of processes, which can all be as late as this one. */
+/** An indirect probe involves four process wake-ups, and each may be delayed by as much as the local lag. */
 const SLACK_PER_LAG = 4;
 /**
- * A timer waits for one time slice of the scheduler, but a peer with a backlog needs several before it answers. Among 100
- * agents on two cores, acks were often a second late while the prober's own lag was below 75 ms.
+ * A timer is delayed by one scheduler time slice, but a backlogged peer needs several slices to reply. With 100 agents
+ * on two cores, acks were often a second late even though the prober's own lag was below 75 ms.
  */
 const SLICES_PER_REPLY = 6;
-/** A delay counts half as much after this time. So full speed returns at most 16 s after an overload. */
+/** Recorded delays decay with this half-life, so the protocol is back to full speed within 16 s after an overload. */
 const HALF_LIFE_MS = 3_000;
 
 export class Lag {
   readonly #clock: Clock;
   readonly #isEnabled: boolean;
-  /** The two longest delays, as they counted at the time of the latest sample. */
+  /** The two longest delays, with decay applied up to the latest sample. */
   #longestMs = 0;
   #secondMs = 0;
   #sampledMs = -Infinity;

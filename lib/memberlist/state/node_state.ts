@@ -1,28 +1,27 @@
-/** The record of one node. */
+/** Defines the record that the node table keeps for each node, along with its statuses and size limits. */
 import type { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { ANNOUNCED, type StatusReason } from "../../base/status_reason.ts";
 import type { Suspicion } from "./suspicion.ts";
 
-/** The status of a node. Push/pull messages contain these numbers. */
+/** A node's status. The numeric values are sent on the wire in push/pull messages. */
 export const NodeStatus = { alive: 0, suspect: 1, dead: 2, left: 3 } as const;
 export type NodeStatus = typeof NodeStatus[keyof typeof NodeStatus];
 
-/** The maximum size of a node's metadata in bytes. HashiCorp's agents do not start with longer metadata. */
+/** The maximum size of a node's metadata in bytes. HashiCorp's agents refuse to start if it is exceeded. */
 export const META_BYTES_MAX = 512;
 /**
- * Only a forged message takes an incarnation this high, and at 2^32 - 1 a node can no longer refute or change its tags.
- * So members soon forget such an incarnation after the node's end, and a restart frees the node.
+ * Only a forged message can push an incarnation this high. At 2^32 - 1, a node can no longer refute messages or change
+ * its tags. Members therefore forget these incarnations soon after the node dies or leaves, so that restarting the node
+ * fixes the problem.
  */
 export const INCARNATION_FORGED = 2 ** 31;
-/**
- * The maximum size of a node's name in bytes of UTF-8. With this limit, every message about a node fits into a packet.
- */
+/** The maximum length of a node name in UTF-8 bytes. This ensures that every membership message fits in a packet. */
 export const NAME_BYTES_MAX = 512;
 
 /**
- * The six version bytes of an alive message: minimum, maximum and current version of memberlist's protocol (p) and of
- * Serf's protocol (d). Nodes with equal versions usually share one read-only record; see {@linkcode sharedVersions}.
+ * The six version bytes in an alive message: the minimum, maximum and current protocol versions of memberlist (`p`) and
+ * Serf (`d`). Nodes with identical versions usually share one read-only record; see {@linkcode sharedVersions}.
  */
 export interface NodeVersions {
   pMin: number;
@@ -34,18 +33,18 @@ export interface NodeVersions {
 }
 
 /**
- * What the node table knows about one node. A record never changes: `NodeTable.change` replaces it by a changed copy.
- * So after a change, read the record again. Exception: the record of the local node is a {@linkcode LocalNode}.
+ * A node's record in the node table. Records are immutable: `NodeTable.change` replaces a record with an updated copy,
+ * so look it up again after a change. The only mutable record is the {@linkcode LocalNode}.
  */
 export class NodeState {
   readonly status: NodeStatus;
   readonly incarnation: number = 0;
   /** The time of the last status change in monotonic milliseconds. */
   readonly statusChangeMs: number;
-  /** Why the node has its status. */
+  /** The reason for the current status. */
   readonly reason: StatusReason = ANNOUNCED;
   readonly address: Address;
-  /** At most {@linkcode META_BYTES_MAX} bytes. Read-only, because nodes with equal metadata can share one array. */
+  /** At most {@linkcode META_BYTES_MAX} bytes. Do not modify: nodes with identical metadata may share the array. */
   readonly meta: Uint8Array = NO_BYTES;
   readonly versions: Readonly<NodeVersions> = NO_VERSIONS;
   /** True if the node has answered a ping at its current address. Only probe.ts sets this field to true. */
@@ -67,7 +66,7 @@ export class NodeState {
     Object.assign(this, others);
   }
 
-  /** The IP address that the node announced, 4 or 16 bytes. Messages about the node contain these bytes unchanged. */
+  /** The node's advertised IP address (4 or 16 bytes). It is relayed exactly as announced. */
   get ip(): Uint8Array {
     return this.address.ip;
   }
@@ -77,12 +76,12 @@ export class NodeState {
   }
 }
 
-/** The fields of a {@linkcode NodeState} that can differ in a changed copy. */
+/** The {@linkcode NodeState} fields that can be updated. */
 export type NodeChanges = Partial<Omit<NodeState, "name" | "ip" | "port">>;
 
 /**
- * The record of the local node. It changes in place, so that all parts of the memberlist can keep a reference to it.
- * Only local_member.ts changes it after the start of the memberlist.
+ * The local node's record. It is updated in place, so that every component can keep a reference to it. After startup,
+ * only local_member.ts and `Memberlist.moveTo` modify it.
  */
 export type LocalNode = { -readonly [Field in keyof NodeState]: NodeState[Field] };
 

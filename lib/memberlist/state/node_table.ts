@@ -1,39 +1,36 @@
-/** All known nodes: by name, in probe order, and for random selection. */
+/** The table of all known nodes. Supports lookup by name, iteration in probe order, and random sampling. */
 import type { Random, RecordMap } from "../../base/ports.ts";
 import { sampleInto, shuffle } from "../../base/sampling.ts";
 import { type LocalNode, type NodeChanges, NodeState, NodeStatus } from "./node_state.ts";
 
-/**
- * The maximum number of nodes in a table. It limits the memory that forged nodes can take. Real clusters are smaller.
- */
+/** The table's capacity, which limits how much memory forged nodes can consume. Real clusters are smaller. */
 export const NODES_MAX = 100_000;
 
-/** All known nodes. The table does not limit their number: table_room.ts makes room before it adds a node. */
+/** All known nodes. The capacity is enforced by table_room.ts, not by the table itself. */
 export class NodeTable {
   readonly #random: Random;
   readonly #capacity: number;
   readonly #byName: RecordMap<NodeState>;
   /** The names of all nodes, in the order in which they are probed. */
   #names: string[] = [];
-  /** The same names in another order. {@linkcode sample} changes this order. */
+  /** A second list of the same names, which {@linkcode sample} is free to reorder. */
   #pool: string[] = [];
-  /** The number of nodes with each status. The index is the {@linkcode NodeStatus}. */
+  /** Node counts, indexed by {@linkcode NodeStatus}. */
   readonly #counts = [0, 0, 0, 0];
   #local: LocalNode | undefined = undefined;
 
-  /** @param capacity the maximum number of nodes. */
   constructor(random: Random, capacity: number = NODES_MAX, byName: RecordMap<NodeState> = new Map()) {
     this.#random = random;
     this.#byName = byName;
     this.#capacity = capacity;
   }
 
-  /** The number of all nodes, including dead nodes and nodes that left. */
+  /** The total number of nodes, including dead nodes and nodes that left. */
   get size(): number {
     return this.#names.length;
   }
 
-  /** The number of all nodes except nodes that left. This is the `n` in formulas.ts. */
+  /** The number of nodes that have not left. This is the `n` in formulas.ts. */
   get clusterSize(): number {
     return this.size - this.#counts[NodeStatus.left]!;
   }
@@ -65,15 +62,15 @@ export class NodeTable {
     return this.#byName.get(name);
   }
 
-  /** Adds the local node. Unlike the records of other nodes, its record changes in place. */
+  /** Adds the local node. Unlike other records, it is updated in place. */
   addLocal(node: LocalNode): void {
     this.#local = node;
     this.add(node);
   }
 
   /**
-   * Adds a node at a random place of the probe order (SWIM section 4.3).
-   * @param node must have a name that is not in the table.
+   * Adds a node at a random position in the probe order (SWIM section 4.3).
+   * @param node must not already be in the table.
    */
   add(node: NodeState): void {
     const { name } = node;
@@ -88,9 +85,9 @@ export class NodeTable {
   }
 
   /**
-   * Replaces the record of a node by a changed copy.
-   * @param node any record of the node, even one that was replaced. The changes apply to the newest record.
-   * @returns the new record. If the table no longer has the node, returns `node`.
+   * Replaces a node's record with an updated copy.
+   * @param node may be an outdated record. The changes are always applied to the current one.
+   * @returns the new record, or `node` if the node is no longer in the table.
    */
   change(node: NodeState, changes: NodeChanges): NodeState {
     const { name } = node;
@@ -105,7 +102,7 @@ export class NodeTable {
     return changed;
   }
 
-  /** Changes a node's status, as {@linkcode change} does. */
+  /** Updates a node's status using {@linkcode change}. */
   setStatus(node: NodeState, status: NodeStatus, nowMs: number): NodeState {
     return this.change(node, { status, statusChangeMs: nowMs });
   }

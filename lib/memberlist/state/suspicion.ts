@@ -1,28 +1,25 @@
-/**
- * One suspicion: its deadline, and the times of the pings that are sent to the suspect before the deadline.
- * suspicions.ts arms the timer.
- */
+/** Computes a suspicion's deadline and when to ping the suspect beforehand. The timer is armed by suspicions.ts. */
 import { Timer } from "../../base/timer_heap.ts";
 import type { AckSink } from "./ack_registry.ts";
 import { suspicionTimeoutMs } from "../formulas.ts";
 
-/**
- * The number of pings that are sent to the suspect before a deadline. They are one probe timeout apart.
- */
+/** How many times to ping the suspect before a deadline. The pings are one probe timeout apart. */
 const FINAL_PINGS = 2;
 
 /**
- * The reason to postpone the deadline. `late`: this process was paused. `answered`: the suspect has sent an ack. `unasked`:
- * a confirmation has moved the deadline into the past, and the last ping to the suspect is too old.
+ * Why a deadline is postponed.
+ * - `late`: this process was paused.
+ * - `answered`: the suspect acknowledged a ping.
+ * - `unasked`: a confirmation moved the deadline into the past, and the suspect has not been pinged recently.
  */
 export type PostponeReason = "late" | "answered" | "unasked";
 
 /**
- * A suspicion starts with the maximum timeout. Each confirmation shortens the timeout, down to the minimum timeout
- * (Lifeguard IV-B). If only one member misses the acks of a node, no other member confirms the suspicion. Then the
- * maximum timeout passes before the node is declared dead.
+ * A suspicion starts with the maximum timeout, and each confirmation shortens it towards the minimum (Lifeguard IV-B).
+ * If only one member has trouble reaching a node, nobody confirms the suspicion, so the node gets the full timeout
+ * before it is declared dead.
  *
- * Only {@linkcode postpone} moves the deadline to a later time, at most once for each {@linkcode PostponeReason}.
+ * {@linkcode postpone} can extend the deadline at most once per {@linkcode PostponeReason}.
  */
 export class Suspicion implements AckSink {
   readonly timer: Timer;
@@ -30,24 +27,24 @@ export class Suspicion implements AckSink {
   readonly #maxMs: number;
   #k: number;
   readonly #startMs: number;
-  /** The names of the members that suspect the node. The first one began the suspicion, and the others confirmed it. */
+  /** The names of the members that suspect the node. The first raised the suspicion, and the rest confirmed it. */
   readonly #accusers: string[];
   #postponedMs = 0;
-  /** The reasons that have already postponed the deadline. At most one entry for each {@linkcode PostponeReason}. */
+  /** The reasons already used to postpone the deadline. Each {@linkcode PostponeReason} appears at most once. */
   #postponements: readonly PostponeReason[] = [];
   #pingedMs = -Infinity;
-  /** The sequence number of all pings of this suspicion. Undefined while no ack is expected. */
+  /** The sequence number shared by all pings to the suspect. Undefined while no ack is expected. */
   pingSeqNo: number | undefined = undefined;
-  /** True if the suspect has acknowledged a ping of this suspicion, over UDP or TCP. */
+  /** True if the suspect acknowledged a UDP or TCP ping during this suspicion. */
   isAnswered = false;
-  /** Added to the minimum and the current timeout while this process lags (lag.ts). */
+  /** Extra time added to both the minimum and current timeouts while this process is lagging (lag.ts). */
   extraMs = 0;
 
   /**
-   * @param accuser the first member that suspects the node.
-   * @param k the number of confirmations that lead to the minimum timeout. With 0, the minimum timeout applies at once.
-   * @param startMs monotonic milliseconds.
-   * @param onTimer called each time that {@linkcode timer} fires.
+   * @param accuser the member that first suspected the node.
+   * @param k the number of confirmations needed to reach the minimum timeout. If 0, the minimum applies from the start.
+   * @param startMs the start time in monotonic milliseconds.
+   * @param onTimer called whenever {@linkcode timer} fires.
    */
   constructor(
     accuser: string,
@@ -70,27 +67,25 @@ export class Suspicion implements AckSink {
     return this.#accusers.length - 1;
   }
 
-  /** True if there are enough confirmations for the minimum timeout. */
+  /** True if enough confirmations have arrived to reduce the timeout to its minimum. */
   get isConfirmed(): boolean {
     return this.confirmations >= this.#k;
   }
 
-  /**
-   * The time when the node is declared dead, in monotonic milliseconds. A confirmation can move it into the past.
-   */
+  /** When the node will be declared dead, in monotonic milliseconds. A confirmation can move this into the past. */
   get deadlineMs(): number {
     const timeoutMs = suspicionTimeoutMs(this.#minMs, this.#maxMs, this.#k, this.confirmations);
     return Math.max(this.#startMs + timeoutMs + this.extraMs, this.#postponedMs);
   }
 
-  /** The earliest time at which a suspect that has answered a ping can be declared dead, whatever confirmations follow. */
+  /** The earliest time that a suspect can be declared dead if it answered a ping, regardless of later confirmations. */
   get answeredDeadlineMs(): number {
     return this.#postponements.includes("answered") ? this.#postponedMs : this.#startMs + 2 * this.#minMs;
   }
 
   /**
-   * Moves the deadline to `untilMs`. Later confirmations do not make the deadline earlier.
-   * @returns false if this reason has already postponed the deadline.
+   * Postpones the deadline to `untilMs`. Later confirmations cannot undo this.
+   * @returns false if the deadline was already postponed for this reason.
    */
   postpone(reason: PostponeReason, untilMs: number): boolean {
     if (this.#postponements.includes(reason)) return false;
@@ -105,13 +100,13 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * Calculates the time of the next ping to the suspect. Two pings are sent before the end of the minimum timeout,
-   * because confirmations can move the deadline to that time. If the deadline is later, two more pings are sent before
-   * the deadline.
+   * Computes when to ping the suspect next. Two pings are sent just before the minimum timeout expires, because
+   * confirmations may bring the deadline forward to that point. If the actual deadline is later, two more pings are
+   * sent just before it.
    * @returns monotonic milliseconds, possibly in the past. Infinity if no more pings are needed.
    */
   nextPingMs(probeTimeoutMs: number): number {
-    // The previous ping may have been sent late. So wait at least half a probe timeout after it.
+    // The previous ping may have been sent late, so leave a gap of at least half a probe timeout.
     const fromMs = this.#pingedMs + probeTimeoutMs / 2;
     for (const endMs of [this.#startMs + this.#minMs + this.extraMs, this.deadlineMs]) {
       for (let left = FINAL_PINGS; left > 0; left--) {
@@ -122,7 +117,7 @@ export class Suspicion implements AckSink {
     return Infinity;
   }
 
-  /** True if the last ping to the suspect was sent before the time of the {@linkcode FINAL_PINGS}. */
+  /** True if the last ping to the suspect is too old to count as one of the {@linkcode FINAL_PINGS}. */
   isUnasked(nowMs: number, probeTimeoutMs: number): boolean {
     return nowMs - this.#pingedMs > (FINAL_PINGS + 1) * probeTimeoutMs;
   }
@@ -133,8 +128,8 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * Shortens the timeout to `timeoutMs`, or to the minimum timeout if that is shorter. Both count from the start of the
-   * suspicion. Later confirmations are ignored.
+   * Shortens the timeout to `timeoutMs` or the minimum timeout, whichever is less. Both are measured from the start of
+   * the suspicion. Later confirmations are ignored.
    */
   shorten(timeoutMs: number): void {
     this.#minMs = Math.min(this.#minMs, timeoutMs);
