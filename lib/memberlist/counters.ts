@@ -1,9 +1,10 @@
+/** Counters for a memberlist's traffic, probes and errors. */
 import { Histogram } from "../base/histogram.ts";
 
-/** The upper limits, in milliseconds, of the ranges in which round-trip times are counted. */
+/** Upper bounds of the round-trip time histogram buckets, in milliseconds. */
 const ROUND_TRIP_LIMITS = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500];
 
-/** The counters of a memberlist. They only increase. Only the memberlist changes them. */
+/** A memberlist's counters. They never decrease, and callers must treat them as read-only. */
 export class MemberlistCounters {
   packetsReceived = 0;
   bytesReceived = 0;
@@ -12,25 +13,27 @@ export class MemberlistCounters {
   /** Datagrams that the operating system refused to send. */
   sendsRefused = 0;
 
-  /** Datagrams, streams and alive messages with an address outside of the allowed networks. */
+  /** Datagrams, streams and alive messages whose address is outside the allowed networks. */
   addressesRefused = 0;
-  /** Datagrams and TCP requests that do not have the label of this cluster, see `MemberlistOptions.label`. */
+  /** Datagrams and TCP requests that lack this cluster's label. See `MemberlistOptions.label`. */
   labelMismatches = 0;
-  /** Datagrams and TCP requests that no installed key can decrypt. In an encrypted cluster, also those in plaintext. */
+  /**
+   * Datagrams and TCP requests that no installed key could decrypt, including plaintext sent to an encrypted cluster.
+   */
   undecryptable = 0;
-  /** Datagrams with a wrong CRC. */
+  /** Datagrams that failed the CRC check. */
   badChecksums = 0;
-  /** Malformed messages, which were dropped. */
+  /** Messages dropped because they were malformed. */
   malformed = 0;
   /** Messages of an unknown type, or of a type that is not allowed in a datagram. */
   unsupported = 0;
-  /** Messages that were incomplete or missing at the end of packets with several messages. */
+  /** Messages that were cut off or missing at the end of a compound packet. */
   truncated = 0;
   /** Messages and requests that were refused because a limit was reached. */
   overLimit = 0;
-  /** Pings that were meant for a node with another name. */
+  /** Pings addressed to a different node name. */
   strayPings = 0;
-  /** Alive messages that have the name of a known node, but another address. */
+  /** Alive messages that used a known node's name with a different address. */
   conflicts = 0;
   /** Alive messages that were ignored because the node table was full or the protocol versions were incompatible. */
   nodesRefused = 0;
@@ -41,14 +44,14 @@ export class MemberlistCounters {
   returns = 0;
 
   probes = 0;
-  /** Probes without an answer. */
+  /** Probes that went unanswered. */
   probesFailed = 0;
   /**
-   * The round-trip times of probes that the target answered over UDP, in milliseconds. Acks that arrive after other
-   * members were asked to ping the target are not counted.
+   * Round-trip times, in milliseconds, of probes that the target answered over UDP. Acks relayed by other members are
+   * not counted.
    */
   readonly roundTripMs = new Histogram(ROUND_TRIP_LIMITS);
-  /** Refutations of messages about the local node. */
+  /** How many times the local node refuted a message about itself. */
   refutes = 0;
   /** Gossip packets sent. */
   gossips = 0;
@@ -57,7 +60,7 @@ export class MemberlistCounters {
   streamsServed = 0;
   /** Inbound streams with an invalid or incomplete request. Streams without any data are not counted. */
   streamsFailed = 0;
-  /** Merged push/pulls, inbound and outbound. */
+  /** Push/pulls whose state was merged, both inbound and outbound. */
   pushPulls = 0;
   /** Failed push/pulls, inbound and outbound. */
   pushPullsFailed = 0;

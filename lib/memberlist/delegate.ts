@@ -4,15 +4,15 @@ import type { BroadcastSink } from "./state/broadcast_queue.ts";
 import type { NodeState } from "./state/node_state.ts";
 
 /**
- * The objects that memberlist calls. In an agent, each is one of Serf's. All calls are synchronous. Unless a method says
- * otherwise, byte arrays in parameters are valid only during the call.
+ * The callbacks that memberlist invokes. In an agent, Serf implements all of them. All calls are synchronous. Unless
+ * noted otherwise, byte array arguments are valid only during the call.
  */
 export interface MemberlistDelegate {
   readonly router: {
-    /** Called for each received user message. @param message without its type byte 8. It can be malformed. */
+    /** Called for each incoming user message. @param message excludes the type byte (8) and may be malformed. */
     onMessage(message: Uint8Array): void;
     /**
-     * Called instead of `onMessage` for a message that has arrived over TCP.
+     * Called instead of `onMessage` for messages received over TCP.
      * @returns the reply, which is valid until the next call, or null for no reply.
      */
     onRequest?(message: Uint8Array): Uint8Array | null;
@@ -23,55 +23,58 @@ export interface MemberlistDelegate {
      * anything, because all packets are built in the same buffer.
      */
     fill(sink: BroadcastSink): void;
-    /** True if Serf has queued messages. Read very often, so it must be fast. */
+    /** True if Serf has queued messages. This is on a hot path, so it must be fast. */
     readonly waiting: boolean;
   };
   /** The user state, which is Serf's part of a push/pull. */
   readonly states: {
-    /** True if a periodic push/pull of this node can do without what members fetch from each other. */
+    /** True if this node's periodic push/pulls may omit the events that members can fetch from each other. */
     readonly mayBeBrief?: boolean;
-    /** @param isBrief true to leave that out. @returns an array that is valid until the next call. */
+    /**
+     * @param isBrief true to omit events that members can fetch. @returns an array that is valid until the next call.
+     */
     encode(isBrief: boolean): Uint8Array;
     /**
-     * Merges the user state of another member.
+     * Merges another member's user state.
      *
      * @param state valid until the last step of the merge.
-     * @param join true if the push/pull belongs to a join.
+     * @param join true if the push/pull is part of a join.
      * @returns the steps of the merge. Other messages are handled between the steps.
      * @throws {WireError} when the state is malformed.
      */
     merge(state: Uint8Array, join: boolean): Iterable<undefined>;
   };
   readonly coordinates: {
-    /** @returns the payload of an ack to a UDP ping: version byte and coordinate. Valid until the next call. */
+    /** @returns the payload for a UDP ack: a version byte followed by the coordinate. Valid until the next call. */
     payload(): Uint8Array;
-    /** The node `name` has acknowledged a direct UDP ping. @param payload empty if the ack had no payload. */
+    /** Called when node `name` acknowledges a direct UDP ping. @param payload empty if the ack had no payload. */
     onPing(name: string, rttMs: number, payload: Uint8Array): void;
   };
   readonly nodeEvents: {
-    /** A node is now alive. Before, it was unknown, was dead or had left. */
+    /** Called when a new node joins, or when a node that died or left comes back. */
     onJoin(node: NodeState): void;
-    /** A node is now dead or has left; see `node.status` and `node.reason`. */
+    /** Called when a node dies or leaves. See `node.status` and `node.reason`. */
     onLeave(node: NodeState): void;
-    /** A push/pull lists a node as left with this incarnation. It is called before the user state is merged. */
+    /** Called when a push/pull reports that a node left at this incarnation, before the user state is merged. */
     onListedLeft?(name: string, incarnation: number): void;
-    /** The metadata of a node has changed. */
+    /** Called when a node's metadata changes. */
     onUpdate(node: NodeState): void;
-    /** A node was removed because the table was full and the node never answered a ping. */
+    /** Called when a node that never answered a ping is evicted from a full node table. */
     onEvicted(node: NodeState): void;
   };
   readonly conflicts: {
-    /** Another node uses the name of `existing`. `existing` can be the local node. */
+    /** Called when another node uses the same name as `existing`, which may be the local node. */
     onConflict(existing: NodeState, otherIp: Uint8Array, otherPort: number): void;
   };
   readonly intents?: {
-    /** Another member has missed that the node `name` has left. */
+    /** Rebroadcasts the leave intent of node `name`, because another member missed it. */
     repeatLeave(name: string): void;
   };
   readonly callers?: {
     /**
-     * Joins the cluster of a node that lists this node as a member, while this node is alone. It has probably restarted.
-     * @param done called once, at the end of the join.
+     * Joins the cluster through a node that still lists this node as a member. Called when this node has no peers,
+     * which usually means that it restarted.
+     * @param done called once, when the join finishes.
      */
     join(address: Address, done: () => void): void;
   };

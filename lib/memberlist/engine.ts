@@ -1,4 +1,4 @@
-/** The objects that all parts of one memberlist share. */
+/** The state and services shared by all components of a memberlist. */
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import type { CorePorts } from "../base/ports.ts";
@@ -12,19 +12,19 @@ import type { LocalNode } from "./state/node_state.ts";
 import { NODES_MAX, NodeTable } from "./state/node_table.ts";
 import type { MemberlistOptions } from "./options.ts";
 
-/** Limits the rate of log lines that packets of other members can cause. */
+/** Rate limit for log lines triggered by other members' packets. */
 const PEER_LINES_BURST = 50;
 const PEER_LINES_PER_SECOND = 5;
-/** Limits the rate of log lines about addresses outside of the allowed networks. */
+/** Rate limit for log lines about addresses outside the allowed networks. */
 const REFUSAL_LINES_BURST = 5;
 const REFUSAL_LINES_PER_SECOND = 1 / 30;
 
 export interface MemberlistEngine extends CorePorts {
   readonly options: MemberlistOptions;
   readonly delegate: MemberlistDelegate;
-  /** The record of the local node. `table` contains it only after the start of the memberlist. */
+  /** The local node's record. It is added to `table` when the memberlist starts. */
   readonly local: LocalNode;
-  /** The local gossip port. If a message gives a node the port 0, this port is used instead. */
+  /** The local gossip port. Also used as the default when a message lists a node's port as 0. */
   readonly bindPort: number;
   readonly table: NodeTable;
   readonly queue: BroadcastQueue;
@@ -33,13 +33,13 @@ export interface MemberlistEngine extends CorePorts {
   readonly acks: AckRegistry;
   readonly counters: MemberlistCounters;
   readonly metrics: MetricsSink;
-  /** Limits the rate of log lines that packets of other members can cause. */
+  /** A rate-limited log for lines triggered by other members' packets. */
   readonly peerLog: LogLimiter;
-  /** Limits the rate of log lines about addresses outside of the allowed networks. */
+  /** A rate-limited log for lines about addresses outside the allowed networks. */
   readonly refusalLog: LogLimiter;
 }
 
-/** @param onQueued called after a broadcast was queued. */
+/** @param onQueued called whenever a broadcast is queued. */
 export function createEngine(
   options: MemberlistOptions,
   local: LocalNode,
@@ -53,7 +53,7 @@ export function createEngine(
   return {
     ...ports,
     options,
-    // Only the start of the memberlist sets it, because the objects of the delegate need the memberlist.
+    // Set in Memberlist.start(), because the delegate cannot be created until the memberlist exists.
     delegate: undefined!,
     local,
     bindPort,

@@ -1,22 +1,23 @@
-/** The formulas that depend on the size of the cluster. See protocol.md C.7, C.12, C.13. */
+/** Formulas that scale protocol limits and timeouts with cluster size. See protocol.md C.7, C.12, C.13. */
 
-/** The maximum number of nodes with which the push/pull interval is as configured. With more nodes, it is longer. */
+/** Above this many nodes, the configured push/pull interval is scaled up. */
 const PUSH_PULL_SCALE_THRESHOLD = 32;
 
 /**
- * The minimum size of a cluster in which receivers must pass on a message. In a smaller cluster, the first round of
- * gossip reaches all other nodes, because the round has at least 3 targets.
+ * The smallest cluster in which receivers need to relay messages. A gossip round has at least 3 targets, so in a
+ * smaller cluster the first round reaches every other node.
  */
 const RELAY_NODES_MIN = 5;
 
 /**
- * The transmit limit of a broadcast: how many times each node sends it. A broadcast misses some of `n` nodes with a
- * probability of about `n * exp(-limit)`, so the limit grows with the logarithm of `n` (SWIM section 4.1).
+ * The transmit limit: how many times each node sends a broadcast. The probability that a broadcast misses at least one
+ * of `n` nodes is about `n * exp(-limit)`, so the limit grows logarithmically with `n` (SWIM section 4.1).
  *
- * HashiCorp's agents use `mult * ceil(log10(n + 1))`: with the lan profile 8 for 99 nodes, and 12 for 100 nodes. Among
- * 90 nodes, a member then missed the news in 4 % of the simulated crashes, and reported it up to 49 s later.
+ * HashiCorp's agents use `mult * ceil(log10(n + 1))`, which in the `lan` profile gives 8 for 99 nodes and 12 for 100.
+ * In 90-node simulations with that formula, some member missed the broadcast in 4% of crashes and reported the failure
+ * up to 49 s later.
  *
- * @param n the number of known nodes. Memberlist does not count nodes that left.
+ * @param n the number of known nodes, excluding nodes that left.
  */
 export function transmitLimit(mult: number, n: number): number {
   return n < RELAY_NODES_MIN
@@ -26,8 +27,9 @@ export function transmitLimit(mult: number, n: number): number {
 
 /**
  * The minimum suspicion timeout in milliseconds:
- * `mult * floor(1000 * max(1, log10(max(1, n)))) / 1000 * probeInterval`. With the lan profile, it is 4 s for up to ten
- * members. With fewer than four, every suspicion has this timeout, because too few members can confirm it.
+ * `mult * floor(1000 * max(1, log10(max(1, n)))) / 1000 * probeInterval`. In the `lan` profile, this is 4 s for up to
+ * ten members. Clusters of fewer than four members always use the minimum, because there are too few members to confirm
+ * a suspicion.
  */
 export function suspicionMinMs(mult: number, n: number, probeIntervalMs: number): number {
   const nodeScale = Math.max(1, Math.log10(Math.max(1, n)));
@@ -35,8 +37,8 @@ export function suspicionMinMs(mult: number, n: number, probeIntervalMs: number)
 }
 
 /**
- * The number of confirmations after which a suspicion has the minimum timeout ("K" in Lifeguard IV-B). It is
- * `mult - 2`, or 0 if fewer than `mult - 2` members can confirm.
+ * The number of confirmations needed to reduce a suspicion's timeout to the minimum ("K" in Lifeguard IV-B). This is
+ * `mult - 2`, or 0 if the cluster is too small to provide that many.
  */
 export function suspicionConfirmationsMax(mult: number, n: number): number {
   const k = mult - 2;
@@ -54,9 +56,8 @@ export function suspicionTimeoutMs(minMs: number, maxMs: number, k: number, conf
 }
 
 /**
- * The push/pull interval in milliseconds. Above 32 nodes it is `interval * (ceil(log2 n - log2 32) + 1)`: twice the
- * interval from 33 nodes on, three times the interval from 65 nodes on. With a constant interval, the traffic of a
- * cluster would grow with the square of its size.
+ * The push/pull interval in milliseconds. Above 32 nodes it is `interval * (ceil(log2 n - log2 32) + 1)`, so it doubles
+ * at 33 nodes and triples at 65. With a fixed interval, traffic would grow quadratically with cluster size.
  */
 export function pushPullIntervalMs(intervalMs: number, n: number): number {
   let scale = 1;

@@ -1,6 +1,4 @@
-/**
- * Creates and connects the parts of one node's memberlist. The algorithms are from the papers on SWIM and Lifeguard.
- */
+/** Creates the components of a node's memberlist and wires them together. Based on the SWIM and Lifeguard papers. */
 import type { Address } from "../base/address.ts";
 import { SizeLimitError, StateError, type TransportError } from "../base/errors.ts";
 import {
@@ -50,31 +48,31 @@ import { pingOverTcp, type PingTarget } from "./ping/stream_ping.ts";
 import { StreamServer } from "./inbound/stream_server.ts";
 import { ANY_REPLY, askUser, encodeUserFrame, sendUserRequest } from "./network/user_stream.ts";
 
-/** The address that the local node announces, and the port on which it listens. */
+/** The local node's advertised address and listening port. */
 export interface LocalEndpoint {
-  /** The advertised address. An IPv4 address can have 4 or 16 bytes. Messages contain these bytes unchanged. */
+  /** The advertised address. IPv4 addresses may be in 4-byte or 16-byte form, and are sent exactly as given. */
   readonly address: Address;
   /**
-   * The local gossip port. If a message gives a node the port 0, this port is used instead.
+   * The local gossip port. Also used as the default when a message lists a node's port as 0.
    * @default the port of `address`
    */
   readonly bindPort?: number;
 }
 
 /**
- * The memberlist of one node. It has these states:
+ * A single node's memberlist. Its lifecycle is:
  *
  * ```
  * new --start--> running --leave--> left --stop--> stopped
  *                   +---------------stop--------------^
  * ```
- * In the state `left`, the node still answers other members and gossips. In the states `new` and `stopped`, all input
- * is ignored. But {@linkcode ask} and {@linkcode linkTests} send messages in every state.
+ * In the `left` state, the node still gossips and answers other members. In the `new` and `stopped` states, it ignores
+ * all input. {@linkcode ask} and {@linkcode linkTests} send messages regardless of the state.
  */
 export class Memberlist implements TransportSink {
-  /** The keys of an encrypted cluster; undefined without encryption. A change applies to the next packet. */
+  /** The encryption keys, or undefined if encryption is off. Key changes take effect with the next packet. */
   readonly keyring: Keyring | undefined;
-  /** Pings a node by name, outside of the budget for repairs. */
+  /** Pings a node by name. These pings do not count against the repair budget. */
   readonly pinger: Pick<Pinger, "ping">;
   readonly linkTests: LinkTests;
   readonly #repairs: RepairScheduler;
@@ -94,7 +92,7 @@ export class Memberlist implements TransportSink {
   #state: "new" | "running" | "stopped" = "new";
 
   /**
-   * @param options the caller must not change this object. Use {@linkcode change}.
+   * @param options must not be modified directly. Use {@linkcode change} instead.
    * @param keyring shared with the caller, which can change the keys.
    */
   constructor(
@@ -143,7 +141,7 @@ export class Memberlist implements TransportSink {
 
   /**
    * Announces the local node as alive and arms the timers.
-   * @param meta the metadata of the local node, at most 512 bytes; copied.
+   * @param meta the local node's metadata, at most 512 bytes. The bytes are copied.
    * @throws {StateError} when called twice.
    */
   start(delegate: MemberlistDelegate, meta: Uint8Array): void {
@@ -162,8 +160,8 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Adds alive nodes without broadcasts. The simulator uses this method to begin with a complete cluster.
-   * @param nodes must have names that are not in the table.
+   * Adds live nodes without broadcasting them. The simulator uses this to start with a fully formed cluster.
+   * @param nodes must not already be in the table.
    */
   addKnown(nodes: Iterable<NodeState>): void {
     const { table, delegate } = this.#engine;
@@ -172,13 +170,13 @@ export class Memberlist implements TransportSink {
       table.add(node);
       delegate.nodeEvents.onJoin(node);
     }
-    // The interval grows with the cluster, and the first one was drawn for a cluster of one member.
+    // Reschedule the push/pull: its interval depends on cluster size, and was computed for a single member.
     this.#pushPull.start();
   }
 
   /**
-   * Stops the memberlist at once, without a leave message. The callbacks of pending {@linkcode leave} and
-   * {@linkcode updateMeta} calls are not called. Has no effect before {@linkcode start}, or if called again.
+   * Stops the memberlist immediately, without announcing a leave. Pending {@linkcode leave} and {@linkcode updateMeta}
+   * callbacks are never called. Does nothing if the memberlist has not started or has already stopped.
    */
   stop(): void {
     if (this.#state !== "running") return;
@@ -198,17 +196,17 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Begins a push/pull with each partner, at most eight at the same time.
-   * @param done called once, after the last push/pull. Not always called if {@linkcode stop} ends a push/pull.
+   * Runs a push/pull with each partner, up to eight at a time.
+   * @param done called once, after the last push/pull. May never be called if {@linkcode stop} interrupts the join.
    */
   join(partners: readonly Partner[], done: (result: JoinResult) => void): void {
     joinAll(this.#engine, this.#pushPull, partners, done);
   }
 
   /**
-   * Leaves the cluster. A second call has no effect, except that its `done` is called.
-   * @param done called once, after this method has returned. If there are other live members, `done` is called when the
-   *   leave message has reached its transmit limit. After the timeout, `done` gets an error, but the node has left.
+   * Leaves the cluster. Subsequent calls do nothing except invoke `done`.
+   * @param done called once, asynchronously. If there are other live members, this happens when the leave message
+   *   reaches its transmit limit. On timeout, `done` receives an error, but the node has left regardless.
    */
   leave(timeoutMs: number, done: (error?: Error) => void): void {
     const end = this.#waits.begin(timeoutMs, "timeout waiting for leave broadcast", done);
@@ -220,10 +218,10 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Announces new metadata of the local node to the other members.
-   * @param meta at most 512 bytes; copied.
-   * @param done called once, as in {@linkcode leave}. After a SizeLimitError or StateError, nothing has changed. Any
-   *   other Error is a timeout: the metadata has changed, but some members may not know the new metadata yet.
+   * Updates the local node's metadata and announces it to the other members.
+   * @param meta at most 512 bytes. The bytes are copied.
+   * @param done called once, as in {@linkcode leave}. A SizeLimitError or StateError means that nothing changed. Any
+   *   other error is a timeout: the metadata was updated, but some members may not have received it yet.
    */
   updateMeta(meta: Uint8Array, timeoutMs: number, done: (error?: Error) => void): void {
     const end = this.#waits.begin(timeoutMs, "timeout waiting for update broadcast", done);
@@ -238,15 +236,15 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Changes the options in {@linkcode LIVE_OPTIONS}. The next packet, probe, suspicion or round of gossip uses the new
-   * values. Other options do not change.
+   * Updates the options listed in {@linkcode LIVE_OPTIONS} and ignores the rest. The new values take effect with the
+   * next packet, probe, suspicion or gossip round.
    */
   change(options: Readonly<MemberlistOptions>): void {
     for (const field of LIVE_OPTIONS) Object.assign(this.#engine.options, { [field]: options[field] });
   }
 
   /**
-   * Sends a message of Serf in a separate datagram. A lost message is not sent again.
+   * Sends a Serf message in its own datagram, without retries.
    * @param message begins with type byte 8.
    */
   sendUser(to: Address, message: Uint8Array, mayCompress = true): void {
@@ -254,10 +252,10 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Sends a message of Serf over TCP.
-   * @param message begins with type byte 8; copied. Agents of this program accept at most 64 KiB.
-   * @param done called once, when the peer has closed the stream, or after a failure. Never called if not running, or
-   *   if the transport is closed first.
+   * Sends a Serf message over TCP.
+   * @param message begins with type byte 8, and is copied. This implementation accepts at most 64 KiB.
+   * @param done called once, when the peer closes the stream or the send fails. Never called if the memberlist is not
+   *   running or the transport closes first.
    */
   sendLongUser(to: Address, message: Uint8Array, done: (error?: Error) => void): void {
     const { engine, frames } = this.#parts;
@@ -271,14 +269,14 @@ export class Memberlist implements TransportSink {
     );
   }
 
-  /** Sends a message of Serf over TCP, and reads the reply. See {@linkcode askUser}. */
+  /** Sends a Serf message over TCP and reads the reply. See {@linkcode askUser}. */
   askUser(to: Address, message: Uint8Array, done: (reply?: Uint8Array) => void): void {
     askUser(this.#parts, to, message, done);
   }
 
   /**
-   * Sends a message of Serf that is too long for a packet to the other members, over TCP.
-   * @param message without type byte 8; copied. Agents of this program accept at most 64 KiB.
+   * Uses TCP to gossip a Serf message that is too long for a packet.
+   * @param message excludes the type byte (8), and is copied. This implementation accepts at most 64 KiB.
    * @param startsHere true if the local node created the message, and false if it came from another member.
    */
   gossipLong(message: Uint8Array, startsHere: boolean): void {
@@ -291,20 +289,20 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Begins a push/pull. A partner with a name must first answer a ping to this name.
-   * @param done called once, after the merge or a failure. Not always called if {@linkcode stop} ends the push/pull.
+   * Starts a push/pull. If the partner has a name, a ping verifies its identity first.
+   * @param done called once, after the merge or on failure. May never be called if {@linkcode stop} interrupts it.
    */
   pushPullWith(partner: Partner, join: boolean, done: (error?: Error) => void): void {
     this.#pushPull.exchange(partner, join, done);
   }
 
-  /** Suspects a node for a short time, because its process refuses connections. A running node refutes that. */
+  /** Briefly marks a node as suspect because it refuses connections. A running node will refute the suspicion. */
   suspect(name: string): void {
     const node = this.liveNode(name);
     if (node !== undefined && this.#state === "running") this.#parts.membership.suspectMissing(node);
   }
 
-  /** Reports a request to the repair scheduler. */
+  /** Submits a repair request to the scheduler. */
   repair(request: RepairRequest): void {
     this.#repairs.report(request);
   }
@@ -312,9 +310,9 @@ export class Memberlist implements TransportSink {
   /**
    * Requests an agent report (lib/report/report.ts) from `node`, over TCP.
    * @param request 1 to {@linkcode ASK_BYTES_MAX} bytes.
-   * @param done called once, after this method has returned. Never called if the transport is closed first. `answer` is
-   *   the report, valid only during the call. If `error` and `answer` are both undefined, the agent is alive, but has
-   *   sent no report. HashiCorp's agents never send reports.
+   * @param done called once, asynchronously, unless the transport closes first. `answer` is the report, valid only
+   *   during the call. If `error` and `answer` are both undefined, the agent is alive but sent no report. HashiCorp's
+   *   agents never send reports.
    * @throws {SizeLimitError} when the request is empty or too long.
    */
   ask(
@@ -332,20 +330,20 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Asks whether another node with the name of the local node runs at `address`. If not, the local node announces itself
-   * again, so that the other members ask too.
-   * @param done called once. Not called if {@linkcode stop} ends the check.
+   * Checks whether another node is running at `address` under the local node's name. If not, the local node announces
+   * itself again, which prompts the other members to run the same check.
+   * @param done called once, unless {@linkcode stop} cancels the check.
    */
   checkNamesake(address: Address, done: (isRunning: boolean) => void): void {
     if (this.#state === "running") this.#addressClaims.checkNamesake(address, done);
   }
 
-  /** While `hasAddress` returns false, this member does not refute its failure. */
+  /** Stops this member from refuting reports of its failure whenever `hasAddress` returns false. */
   watchAddress(hasAddress: () => boolean): void {
     this.#parts.membership.self.hasAddress = hasAddress;
   }
 
-  /** Advertises another address, because the host has lost the old one. The others follow as after a restart. */
+  /** Advertises a new address after the host loses its old one. Peers treat this like a restart at a new address. */
   moveTo(address: Address): void {
     const { local, delegate } = this.#engine;
     const old = local.address;
@@ -363,13 +361,13 @@ export class Memberlist implements TransportSink {
     return this.#engine.table.get(name);
   }
 
-  /** @returns the node with that name if it is alive or suspect. Otherwise, returns undefined. */
+  /** @returns the named node if it is alive or suspect, otherwise undefined. */
   liveNode(name: string): NodeState | undefined {
     const node = this.node(name);
     return node === undefined || isGone(node) ? undefined : node;
   }
 
-  /** The record of the local node. Its status is dead before {@linkcode start}. */
+  /** The local node's record. Its status is `dead` until {@linkcode start} is called. */
   get local(): NodeState {
     return this.#engine.local;
   }
@@ -384,7 +382,7 @@ export class Memberlist implements TransportSink {
     return this.#engine.table.aliveCount;
   }
 
-  /** True if a live node has not answered its latest direct ping. Other members may still reach that node. */
+  /** True if any live node failed to answer its latest direct ping. Other members may still be able to reach it. */
   get missesLiveNode(): boolean {
     return !this.#unreached.isEmpty;
   }
@@ -403,12 +401,12 @@ export class Memberlist implements TransportSink {
     return this.#engine.awareness.score;
   }
 
-  /** True while news is being gossiped, or this process is short of CPU time. */
+  /** True while there are messages to gossip or this process is short of CPU time. */
   get isBusy(): boolean {
     return this.#gossiper.isActive || this.#engine.lag.slackMs > 0;
   }
 
-  /** The numbers of pending pings and of queued membership broadcasts. */
+  /** Counts of pending pings and queued membership broadcasts. */
   get sizes(): { readonly pings: number; readonly broadcasts: number } {
     const { acks, queue } = this.#engine;
     return { pings: acks.size, broadcasts: queue.size };

@@ -1,55 +1,57 @@
-/** The options of a memberlist, and their values in the three profiles. See protocol.md C.1. */
+/** Memberlist options and their defaults in the three timing profiles. See protocol.md C.1. */
 import { isTextWithin } from "../base/byte_text.ts";
 import { OptionError } from "../base/errors.ts";
 import type { IpNetwork } from "../base/ip_network.ts";
 import { NAME_BYTES_MAX } from "./state/node_state.ts";
 import { PACKET_SIZE_MAX } from "../base/packet_sizes.ts";
 
-/** The values of the flag `-profile`. */
+/** The valid values of the `-profile` flag. */
 export type ProfileName = "lan" | "wan" | "local";
 
-/** Times and limits that a profile sets. Times are in milliseconds. */
+/** The timings and limits that a profile sets. Durations are in milliseconds. */
 export interface ProfileOptions {
-  /** The timeout of a push/pull, of a message of Serf over TCP, and of each inbound request. @default {10000} */
+  /** The timeout for push/pulls, Serf messages sent over TCP, and inbound requests. @default {10000} */
   tcpTimeoutMs: number;
-  /** The number of members that are asked to ping a member that has not answered. @default {3} */
+  /** How many members are asked to ping a target that did not answer directly. @default {3} */
   indirectChecks: number;
-  /** The factor of the transmit limit, see `transmitLimit` in formulas.ts. @default {4} */
+  /** The transmit limit multiplier. See `transmitLimit` in formulas.ts. @default {4} */
   retransmitMult: number;
   /**
-   * A factor of the minimum suspicion timeout. This timeout is
-   * `suspicionMult * max(1, log10(max(1, n))) * probeIntervalMs`, where `n` is the number of nodes. With 0, a suspect
-   * is declared dead at once, as in SWIM without suspicions (SWIM section 4.2). Only experiments use 0. @default {4}
+   * Scales the minimum suspicion timeout, which is `suspicionMult * max(1, log10(max(1, n))) * probeIntervalMs` for `n`
+   * nodes. If 0, suspects are declared dead immediately, as in SWIM without the suspicion mechanism (SWIM section 4.2).
+   * Use 0 only for experiments. @default {4}
    */
   suspicionMult: number;
   /** The maximum suspicion timeout, as a multiple of the minimum timeout. @default {6} */
   suspicionMaxTimeoutMult: number;
   /**
-   * The time between two periodic push/pulls. It is longer in clusters of more than 32 nodes. With 0, there are no
-   * periodic push/pulls. @default {30000}
+   * The interval between periodic push/pulls, scaled up in clusters of more than 32 nodes. Set to 0 to disable them.
+   * @default {30000}
    */
   pushPullIntervalMs: number;
-  /** The time between the starts of two probes. It can be longer while the health score is above 0. @default {1000} */
+  /** How often a probe starts. Probes may be less frequent while the health score is above 0. @default {1000} */
   probeIntervalMs: number;
-  /** The time from the direct ping to the indirect pings. Must be less than `probeIntervalMs`. @default {500} */
+  /**
+   * How long to wait for a direct ack before sending indirect pings. Must be less than `probeIntervalMs`.
+   * @default {500}
+   */
   probeTimeoutMs: number;
-  /** The health score is always below this value. @default {8} */
+  /** The exclusive upper bound of the health score. @default {8} */
   awarenessMaxMultiplier: number;
-  /** The time between two regular rounds of gossip. @default {200} */
+  /** The interval between regular gossip rounds. @default {200} */
   gossipIntervalMs: number;
-  /** The number of members that receive a packet in a regular round of gossip. @default {3} */
+  /** How many members each regular gossip round is sent to. @default {3} */
   gossipNodes: number;
   /**
-   * The time for which a dead node still receives gossip. After this time, the node is removed from the node table when
-   * the next round of probes begins. @default {30000}
+   * How long a dead node can still be picked as a gossip target, although its packets are never sent (see gossiper.ts).
+   * After this time, the next probe round removes it from the node table. @default {30000}
    */
   gossipToTheDeadMs: number;
 }
 
 /**
- * The mechanisms of Lifeguard. Only experiments disable a mechanism, to compare the results. If all of them and the
- * options `eagerGossip`, `deathWatch`, `refutableDeaths` and `finalPings` are false, the algorithm is SWIM with
- * suspicion.
+ * Switches for the Lifeguard mechanisms, which are disabled only for comparison in experiments. Turning all of them
+ * off, along with `eagerGossip`, `deathWatch`, `refutableDeaths` and `finalPings`, yields plain SWIM with suspicion.
  */
 export interface LifeguardOptions {
   /** Enables the health score, and the nacks that change it (Lifeguard IV-A). @default {true} */
@@ -77,41 +79,41 @@ export interface MemberlistOptions extends ProfileOptions {
   name: string;
   /** Serf's protocol version, from 2 to 5. @default {5} */
   delegateProtocol: number;
-  /** True if sent messages are compressed. A datagram is compressed only if it becomes shorter. @default {true} */
+  /** Whether to compress outgoing messages. Datagrams are compressed only if that saves space. @default {true} */
   compression: boolean;
-  /** True if a probe also pings over TCP after the UDP ping got no ack. @default {true} */
+  /** Whether a probe falls back to TCP when its UDP ping goes unanswered. @default {true} */
   tcpPings: boolean;
-  /** The maximum payload of a datagram with gossip, in bytes. @default {1400} */
+  /** The maximum payload size of a gossip datagram, in bytes. @default {1400} */
   packetBytesMax: number;
   /**
-   * If true, a message is gossiped as soon as it is queued. If false, it waits for the next regular round of gossip.
-   * Only experiments use false. @default {true}
+   * If true, a message is gossiped as soon as it is queued instead of waiting for the next regular round. Disable only
+   * for experiments. @default {true}
    */
   eagerGossip: boolean;
   /**
-   * If true, members keep idle TCP connections to each other. When a process ends, its connections close, so other
-   * members detect the end at once. @default {true}
+   * If true, members keep idle TCP connections to each other. When a process exits, its connections close and its peers
+   * notice immediately. @default {true}
    */
   deathWatch: boolean;
   /**
-   * If true, a dead message begins a short suspicion, so that the node can refute the message (precedence.ts). If
-   * false, the node is dead at once. Only experiments use false. @default {true}
+   * If true, a dead message starts a short suspicion that the node can refute (precedence.ts). If false, the node is
+   * declared dead immediately. Disable only for experiments. @default {true}
    */
   refutableDeaths: boolean;
   /**
-   * The time for which a node that left stays in the node table, together with its last incarnation. If the node
-   * returns, it learns this incarnation from other members, and then uses a higher one. HashiCorp's agents ignore a
-   * returning node until its incarnation is higher than before. @default {86400000}
+   * How long the node table remembers a node that left, including its last incarnation. A rejoining node learns that
+   * incarnation from its peers and picks a higher one. Until it does, HashiCorp's agents ignore it.
+   * @default {86400000}
    */
   leftMemoryMs: number;
   /**
-   * If true, a suspect gets additional pings before it is declared dead. If it acknowledges one of them, the suspicion
-   * lasts longer. Only experiments use false. @default {true}
+   * If true, a suspect is pinged again before being declared dead, and an ack extends its deadline. Disable only for
+   * experiments. @default {true}
    */
   finalPings: boolean;
   /**
-   * The label of packets and streams, at most 255 bytes. With "", there is no label. HashiCorp's Serf has no label.
-   * @default {""}
+   * The label attached to packets and streams, at most 255 bytes. An empty string means no label, as in HashiCorp's
+   * Serf. @default {""}
    */
   label: string;
   /**
@@ -119,7 +121,7 @@ export interface MemberlistOptions extends ProfileOptions {
    * @default {[]}
    */
   allowedNetworks: readonly IpNetwork[];
-  /** The mechanisms of Lifeguard. Only experiments disable them. @default {@linkcode LIFEGUARD} */
+  /** Which Lifeguard mechanisms are enabled. Disable them only for experiments. @default {@linkcode LIFEGUARD} */
   lifeguard: Readonly<LifeguardOptions>;
 }
 
@@ -133,7 +135,7 @@ const TIMINGS = [
 /** The timings that users can set. */
 export type Timings = Pick<ProfileOptions, typeof TIMINGS[number]>;
 
-/** The options that can change while a memberlist runs. */
+/** The options that can be changed at runtime. */
 export const LIVE_OPTIONS = [...TIMINGS, "allowedNetworks", "leftMemoryMs"] as const;
 
 const LAN: ProfileOptions = {
@@ -164,7 +166,8 @@ export const PROFILES: Readonly<Record<ProfileName, Readonly<ProfileOptions>>> =
     gossipNodes: 4,
     gossipToTheDeadMs: 60_000,
   }),
-  // HashiCorp's `local` has a `retransmitMult` of 2, with which gossip often misses a member.
+  // HashiCorp's `local` profile lowers `retransmitMult` to 2. This one does not, because gossip would often miss a
+  // member.
   local: Object.freeze({
     ...LAN,
     tcpTimeoutMs: 1_000,
@@ -178,7 +181,7 @@ export const PROFILES: Readonly<Record<ProfileName, Readonly<ProfileOptions>>> =
 });
 
 /**
- * Merges `overrides` with the options of the profile, and validates the result.
+ * Applies `overrides` to the profile's defaults and validates the result.
  *
  * @throws {OptionError} for a value that is out of range.
  */
@@ -235,7 +238,7 @@ function validate(options: MemberlistOptions): void {
   if (new TextEncoder().encode(options.label).length > 255) {
     throw new OptionError("label", "A label has at most 255 bytes");
   }
-  // The error text is the same as in HashiCorp's agents, because users search for it.
+  // The error message matches HashiCorp's, because users search for it.
   const protocol = options.delegateProtocol;
   if (protocol < 2 || protocol > 5) {
     const fault = protocol < 2 ? "low" : "high";

@@ -4,7 +4,7 @@ import { Timer } from "../../base/timer_heap.ts";
 
 export class BroadcastWaits {
   readonly #clock: Clock;
-  /** One timer for each call of a leave or an update that waits. */
+  /** One timer for each pending leave or metadata update. */
   readonly #timers = new Set<Timer>();
 
   constructor(clock: Clock) {
@@ -12,9 +12,10 @@ export class BroadcastWaits {
   }
 
   /**
-   * @param done called once, with the error that ended the wait, or with `timeoutText` after the timeout. It is called from
-   *   a timer, because it may send a message, and a broadcast can finish while a packet is being filled.
-   * @returns the function that ends the wait.
+   * Starts waiting. `done` always runs from a timer, because a broadcast can finish while a packet is being filled,
+   * when it would be unsafe for the callback to send a message.
+   * @param done called once, with the error that ended the wait, if any. On timeout, its message is `timeoutText`.
+   * @returns a function that ends the wait.
    */
   begin(timeoutMs: number, timeoutText: string, done: (error?: Error) => void): (error?: Error) => void {
     let result: Error | undefined = new Error(timeoutText);
@@ -31,7 +32,7 @@ export class BroadcastWaits {
     };
   }
 
-  /** Ends all waits. Their callbacks are not called. */
+  /** Cancels all pending waits without calling their callbacks. */
   stop(): void {
     for (const timer of this.#timers) this.#clock.disarm(timer);
     this.#timers.clear();

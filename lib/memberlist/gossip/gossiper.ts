@@ -8,50 +8,48 @@ import type { Urgency } from "../state/broadcast_queue.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 
-/**
- * The minimum time between two early rounds (see {@linkcode Gossiper}). Messages that are queued during this time are
- * sent in the same packets.
- */
+/** The minimum time between early rounds (see {@linkcode Gossiper}). Messages queued in the meantime are batched. */
 const EARLY_GAP_MS = 10;
-/** The maximum rate of early rounds (see {@linkcode Gossiper}), and their maximum number in a burst. */
+/** Rate limit for early rounds (see {@linkcode Gossiper}). */
 const EARLY_PER_SECOND = 20;
 const EARLY_BURST = 10;
 /**
- * The maximum number of messages in each packet of an early round that counts as one round. With more messages, the
- * round counts as more than one round for the limit EARLY_PER_SECOND.
+ * An early round with up to this many messages per packet counts as one round against EARLY_PER_SECOND. Larger rounds
+ * count proportionally more.
  */
 const MESSAGES_PER_ROUND = 5;
 
 /**
- * An **early round** sends new messages at once. **Ticks** repeat each message every `gossipIntervalMs`, until the
- * transmit limit is reached. HashiCorp's agents have ticks only.
+ * Gossips in two kinds of rounds. An **early round** sends new messages immediately. **Ticks** resend each message
+ * every `gossipIntervalMs` until it reaches the transmit limit. HashiCorp's agents only use ticks.
  *
  * ```
  * round                                         number of members that receive a packet
- * early round with a message of this member     transmit limit - `gossipNodes` - 1, but at least `gossipNodes`
+ * early round with a locally created message    transmit limit - `gossipNodes` - 1, but at least `gossipNodes`
  * other early rounds, and ticks                 `gossipNodes`
  * ```
- * Each packet counts as one transmission. The early round leaves some transmissions of a new message for the next one
- * or two ticks. If all packets of the early round are lost, only this member can repeat the message.
+ * Each packet counts as one transmission. The early round saves a few transmissions for the next tick or two, because
+ * if all of its packets are lost, no other member can resend the message.
  *
- * Early rounds change when a message is sent, but not how often. The rate of early rounds is limited. Above the limit,
- * a message waits for the next round, and shares its packets with other messages. Early rounds are useful at a high
- * rate of messages too: without them, at 200 messages per second, 2 % of the messages missed one of ten members.
- * At a few messages per second they need more packets than ticks, because fewer messages share one. So while ticks are
- * running, news of another member's join waits for the next one. Otherwise, a cluster that is forming would send twice as
- * many packets, just when its hosts are busy starting.
+ * Early rounds change when a message is sent, not how many times. They are rate-limited: once the limit is reached,
+ * messages are batched into the next round. They help even under heavy load: without them, at 200 messages per second,
+ * 2% of messages failed to reach one of ten members.
  *
- * While this process lags (lag.ts), ticks are further apart, and only its own messages get an early round. Each message
- * is still sent equally often, but in fewer and fuller packets.
+ * At a few messages per second, early rounds use more packets than ticks because there is less batching. For this
+ * reason, another member's join announcement waits for the next tick if one is already scheduled. Otherwise a new
+ * cluster would send twice as many packets just when its hosts are busy starting up.
  *
- * Two ways to send fewer packets are not worth it, measured with 30 members:
- * - To hold messages back until there is more to send. Under packet loss, a single event then reaches 99 % of the
- *   members after 660 ms instead of 350 ms.
- * - To send to one member instead of three at 20 events per second. This saves 41 % of the packets, but only 4 % of
- *   the CPU time, and an event reaches all members after 103 ms instead of 31 ms.
+ * While this process is lagging (lag.ts), ticks are less frequent and only its own messages trigger an early round.
+ * Each message is still sent the same number of times, but in fewer, fuller packets.
  *
- * The timers stop when the queues are empty, or when no other member is known. The next queued message arms the timers
- * again, for example the alive message of a new member.
+ * Two other ways of reducing the packet count were measured with 30 members and rejected:
+ * - Delaying messages until there is more to send. Under packet loss, a single event takes 660 ms instead of 350 ms to
+ *   reach 99% of members.
+ * - Sending to one member instead of three. At 20 events per second, this saves 41% of packets but only 4% of CPU time,
+ *   and an event takes 103 ms instead of 31 ms to reach all members.
+ *
+ * The timers stop when the queues are empty or no other member is known. They restart when the next message is queued,
+ * such as a new member's alive message.
  */
 export class Gossiper {
   readonly #engine: MemberlistEngine;
@@ -61,9 +59,9 @@ export class Gossiper {
   readonly #earlyRounds: TokenBucket;
   readonly #roundMs: Metric;
   /**
-   * True if `node` takes a turn in gossip. The packet for a dead node is not sent, because another cluster may have its
-   * address (protocol.md C.16). It counts as lost. Otherwise a member that is cut off would keep its messages about the
-   * death of all others, and spread them after the cut.
+   * True if `node` can be picked as a gossip target. Packets for dead nodes are never actually sent, because the
+   * address may now belong to another cluster (protocol.md C.16), but they still count as transmissions. Otherwise an
+   * isolated member would keep its messages declaring everyone else dead, and spread them once the partition healed.
    */
   readonly #isTarget = (node: NodeState) => {
     const { clock, local, options } = this.#engine;
@@ -71,10 +69,10 @@ export class Gossiper {
     return node.status !== NodeStatus.dead ||
       clock.nowMs() - node.statusChangeMs <= options.gossipToTheDeadMs;
   };
-  /** Ticks come at this time plus whole multiples of the gossip interval. Undefined while the gossiper is stopped. */
+  /** Ticks fire at multiples of the gossip interval after this time. Undefined while the gossiper is stopped. */
   #phaseMs: number | undefined = undefined;
   #lastEarlyMs = -Infinity;
-  /** True if the next early round sends a message that this member has created. */
+  /** True if the next early round includes a message that originated on this member. */
   #isSource = false;
 
   constructor(engine: MemberlistEngine, sender: PacketSender) {
@@ -91,7 +89,7 @@ export class Gossiper {
 
   start(): void {
     const { clock, random, options } = this.#engine;
-    // The first tick comes after a random time, so that members do not all send at the same time.
+    // Delay the first tick by a random amount, so that members do not all send at the same time.
     this.#phaseMs = clock.nowMs() + random.uniform() * options.gossipIntervalMs;
     if (this.#isWaiting()) this.onBroadcastQueued("own");
   }
@@ -102,7 +100,7 @@ export class Gossiper {
     this.#engine.clock.disarm(this.#early);
   }
 
-  /** Arms the timers for the next rounds. Call this method after a message was queued, in memberlist or in Serf. */
+  /** Schedules the next gossip rounds. Call this whenever memberlist or Serf queues a message. */
   onBroadcastQueued(urgency: Urgency): void {
     if (this.#phaseMs === undefined || urgency === "routine" && this.#tick.armed) return;
     this.#armTick(this.#phaseMs);

@@ -1,4 +1,4 @@
-/** Gossip of long messages: user events and queries that do not fit into a packet. See protocol.md C.12. */
+/** Gossips long messages: user events and queries that do not fit in a packet. See protocol.md C.12. */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
@@ -8,50 +8,50 @@ import { isGone, type NodeState } from "../state/node_state.ts";
 import type { StreamFrames } from "../network/stream_frames.ts";
 import { encodeUserFrame, sendUserRequest } from "../network/user_stream.ts";
 
-/** The maximum number of open connections with long messages. */
+/** The maximum number of concurrent connections for sending long messages. */
 const PARALLEL_MAX = 64;
-/** The maximum number of messages that wait for any members. Together, they take at most 16 MiB. */
+/** The maximum number of queued messages across all recipients. Together they use at most 16 MiB. */
 const WAITING_MAX = 256;
-/** The maximum burst and rate of all sent bytes. The burst is enough for 18 events of 9 KiB to 100 members. */
+/** Rate limit for outgoing bytes. The burst is large enough to send 18 events of 9 KiB each to 100 members. */
 const BYTES_BURST = 16 * 1024 * 1024;
 const BYTES_PER_SECOND = 4 * 1024 * 1024;
-/** The time until the next attempt when the rate is too high, or when too many connections are open. */
+/** The retry delay after hitting the rate limit or running out of connections. */
 const PAUSE_MS = 10;
 
-/** A member to which a message is being sent, or for which one waits. */
+/** The send queue for one member. It exists only while a message is queued or in flight. */
 interface Link {
   readonly name: string;
-  /** The numbers of the messages that wait, in the order in which they must arrive. At most {@linkcode WAITING_MAX}. */
+  /** The IDs of the queued messages, in delivery order. At most {@linkcode WAITING_MAX}. */
   readonly waiting: number[];
 }
 
 /**
  * Sends long messages over TCP:
  * ```
- * the member that creates the message    to all live members, at once
+ * the member that creates the message    to all live members, immediately
  * each member that receives it           to random members, as many as the transmit limit, within a gossip interval
  * ```
- * So the members that the creator cannot reach get the message from others, as with short messages. HashiCorp's agents
- * accept long messages, but do not pass them on. So only the creator reaches all of them.
+ * As with short messages, relaying covers members that the original sender cannot reach. HashiCorp's agents accept long
+ * messages but do not relay them, so the original sender has to contact every member itself.
  *
- * Each member gets one message after the other. This keeps their order, and a member that does not answer takes only one
- * of the connections.
+ * Messages are sent to each member one at a time. This preserves their order, and an unresponsive member ties up only
+ * one connection.
  */
 export class LongGossiper {
   readonly #engine: MemberlistEngine;
   readonly #frames: StreamFrames;
   readonly #bytes: TokenBucket;
   readonly #isTarget = (node: NodeState) => node !== this.#engine.local && !isGone(node);
-  /** The encoded messages by number, the oldest first. At most {@linkcode WAITING_MAX}. Empty when nothing waits. */
+  /** Encoded messages by ID, oldest first. Holds at most {@linkcode WAITING_MAX}, and is cleared when all are sent. */
   readonly #messages = new Map<number, Uint8Array>();
   #nextNumber = 0;
-  /** The links by the member's name. */
+  /** Send queues, keyed by member name. */
   readonly #links = new Map<string, Link>();
-  /** The links without an open connection. The link that has waited longest comes first. */
+  /** The links that are waiting for a connection, in FIFO order. */
   readonly #ready: Link[] = [];
   #open = 0;
   readonly #pause = new Timer(() => this.#sendNext());
-  /** The numbers of the received messages that wait to be passed on. At most {@linkcode WAITING_MAX}. */
+  /** The IDs of received messages that have yet to be relayed. At most {@linkcode WAITING_MAX}. */
   #received: number[] = [];
   readonly #passOn = new Timer(() => this.#passAllOn());
 
@@ -62,9 +62,9 @@ export class LongGossiper {
   }
 
   /**
-   * Sends a message of Serf.
-   * @param message without type byte 8; copied.
-   * @param startsHere true if this member created the message, and false if the message came from another member.
+   * Gossips a Serf message.
+   * @param message excludes the type byte (8). The bytes are copied.
+   * @param startsHere true if the message originated on this member, false if it is being relayed.
    */
   send(message: Uint8Array, startsHere: boolean): void {
     const { clock, random, options } = this.#engine;
@@ -91,7 +91,7 @@ export class LongGossiper {
     this.#sendTo(transmitLimit(options.retransmitMult, table.clusterSize), received);
   }
 
-  /** Sends messages to `nodes` random members. */
+  /** Sends the messages to randomly chosen members. @param nodes the maximum number of recipients. */
   #sendTo(nodes: number, messages: readonly number[]): void {
     for (const { name } of this.#engine.table.sample(nodes, this.#isTarget)) {
       let link = this.#links.get(name);
@@ -114,16 +114,16 @@ export class LongGossiper {
     if (this.#links.size === 0 && this.#received.length === 0) this.#messages.clear();
   }
 
-  /** Sends the oldest message that waits for a member. */
+  /** Sends the oldest message in a member's queue. */
   #sendFirst(link: Link): void {
     const { name, waiting } = link;
     const node = this.#engine.table.get(name);
-    // The member has failed or left since the messages were added. Another cluster may have its address.
+    // The member failed or left after the messages were queued, and its address may now belong to another cluster.
     if (node === undefined || isGone(node)) return void this.#links.delete(name);
     const number = waiting.shift()!;
     const request = this.#messages.get(number);
     const onSent = (error?: Error) => {
-      // A member that cannot be reached gets the messages from others, or by a push/pull.
+      // Give up on an unreachable member. It will get the messages from other members or through a push/pull.
       if (error !== undefined) waiting.length = 0;
       if (waiting.length > 0) this.#ready.push(link);
       else this.#links.delete(name);
@@ -135,7 +135,7 @@ export class LongGossiper {
     sendUserRequest(this.#engine, node.address, request, (error) => {
       this.#open--;
       if (error?.remote === false && this.#open > 0) {
-        // This host can open no more connections until others have ended.
+        // This host has run out of connections, so retry after some of them have closed.
         this.#bytes.take(-request.length);
         waiting.unshift(number);
         this.#ready.push(link);
@@ -155,7 +155,7 @@ export class LongGossiper {
   }
 }
 
-/** Adds messages to a list. Removes the oldest ones of a list that is too long, because they were dropped. */
+/** Appends messages to a queue. On overflow, removes the oldest entries, whose messages were already dropped. */
 function add(waiting: number[], messages: readonly number[]): void {
   waiting.push(...messages);
   if (waiting.length > WAITING_MAX) waiting.splice(0, waiting.length - WAITING_MAX);

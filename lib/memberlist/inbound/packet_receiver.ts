@@ -1,8 +1,9 @@
 /**
- * Handles inbound datagrams: removes label, encryption, checksum and compression, splits compound messages, and
- * dispatches each message. See protocol.md A.9.
+ * Handles inbound datagrams: unwraps the label, encryption, checksum and compression layers, splits compound messages,
+ * and dispatches each message. See protocol.md A.9.
  *
- * Malformed messages are counted, logged at a limited rate and dropped. The rest of the packet is still handled.
+ * Malformed messages are counted, logged (subject to a rate limit) and dropped. The rest of the packet is still
+ * processed.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import type { Address } from "../../base/address.ts";
@@ -34,8 +35,8 @@ import type { DeathWatch } from "../detector/death_watch.ts";
 import type { PingResponder } from "../detector/ping_responder.ts";
 
 /**
- * The maximum number of nested compress and compound messages around one message. Agents use two: a compress message
- * that contains a compound message.
+ * The maximum nesting depth of `compress` and `compound` messages. Real agents use two levels: a `compound` message
+ * inside a `compress` message.
  */
 const DEPTH_MAX = 8;
 /** The maximum number of messages in one packet. Agents send at most 255. */
@@ -43,18 +44,16 @@ const MESSAGES_MAX = 512;
 /** The maximum number of pings and indirect pings in one packet. Agents send one. */
 const REQUESTS_MAX = 8;
 
-/** The log texts for packets with an invalid label, encryption or checksum. The keys are names of counters. */
+/** Log messages for packets that fail the label, decryption or checksum step, keyed by counter name. */
 const WRAPPER_FAILURES = {
   labelMismatches: "discarding packet with",
   undecryptable: "Decrypt packet failed:",
   badChecksums: "Got invalid checksum for UDP packet:",
 } as const;
 
-/** The type of an empty message, which has no type byte. */
+/** A placeholder type for empty messages, which have no type byte. */
 const NO_TYPE = -1;
-/**
- * The log texts for malformed messages, by message type. They are the same as in HashiCorp's agents.
- */
+/** Log prefixes for decoding errors, keyed by message type. The wording matches HashiCorp's agents. */
 const DECODE_FAILURES: Readonly<Record<number, string>> = {
   [MessageType.ping]: "Failed to decode ping request:",
   [MessageType.indirectPing]: "Failed to decode indirect ping request:",
@@ -81,7 +80,7 @@ export class PacketReceiver {
   readonly #deathWatch: DeathWatch | undefined;
   readonly #receivedBytes: Metric;
 
-  // What the current packet may still contain: messages, pings, and bytes after decompression.
+  // The current packet's remaining allowance of messages, pings and decompressed bytes.
   #messagesLeft = 0;
   #requestsLeft = 0;
   #decompressedBytesLeft = 0;
@@ -136,8 +135,8 @@ export class PacketReceiver {
   }
 
   /**
-   * @returns the decrypted packet. If no key fits, but unencrypted packets are accepted, returns `packet` itself.
-   * @throws {WireError} when no key fits, and unencrypted packets are not accepted.
+   * @returns the decrypted packet, or `packet` unchanged if decryption fails and plaintext is allowed.
+   * @throws {WireError} when decryption fails and plaintext is not allowed.
    */
   #decrypt(from: Address, keyring: Keyring, packet: Uint8Array): Uint8Array {
     try {
@@ -151,7 +150,7 @@ export class PacketReceiver {
 
   /**
    * Handles the message in `bytes[start, end)`, which begins with its type byte.
-   * @param depth the number of compress and compound messages that contain this message.
+   * @param depth how many `compress` and `compound` messages enclose this message.
    */
   #onMessage(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
     if (this.#messagesLeft === 0 || depth > DEPTH_MAX) {
@@ -225,8 +224,8 @@ export class PacketReceiver {
   }
 
   #onCompound(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
-    // Handle dead messages last, as HashiCorp's agents do. If a node leaves, the packet can also contain Serf's leave
-    // message, which must come first. Otherwise, Serf reports the node as failed.
+    // Handle dead messages last, as HashiCorp's agents do. When a node leaves, the same packet may contain Serf's leave
+    // message. That message must be handled first, or Serf would report the node as failed.
     const deaths: number[] = [];
     const missing = decodeCompound(bytes, start, end, (partStart, partEnd) => {
       if (bytes[partStart] === MessageType.dead) deaths.push(partStart, partEnd);
@@ -242,8 +241,8 @@ export class PacketReceiver {
 
   #onCompressed(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
     const allowance = this.#decompressedBytesLeft;
-    // If decompressMessage() throws, this limit stays 0, and the other compressed messages of this packet fail at once.
-    // So one packet cannot cause many long decompressions.
+    // If decompressMessage() throws, the allowance stays at 0 and the packet's remaining compressed messages fail
+    // immediately. This stops a single packet from triggering many expensive decompressions.
     this.#decompressedBytesLeft = 0;
     const message = decompressMessage(bytes, start, end, allowance);
     this.#decompressedBytesLeft = allowance - message.length;
@@ -259,7 +258,7 @@ export class PacketReceiver {
     return false;
   }
 
-  /** Logs a {@linkcode WireError}. @throws every other error, because it is a bug. */
+  /** Logs a {@linkcode WireError}. Any other error indicates a bug and is rethrown. */
   #report(level: LogLevel, what: string, error: unknown, from: Address): void {
     if (!(error instanceof WireError)) throw error;
     this.#log(level, `${what} ${error.message}`, from);

@@ -1,6 +1,4 @@
-/**
- * Handles the requests of other members over TCP. A stream has one request and at most one reply. See protocol.md B.
- */
+/** Serves TCP requests from other members. Each stream carries one request and at most one reply. See protocol.md B. */
 import type { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { type TransportError, WireError } from "../../base/errors.ts";
@@ -29,7 +27,7 @@ import {
 } from "../network/stream_frames.ts";
 import { encodeUserFrame } from "../network/user_stream.ts";
 
-/** The start of the log text for a failed request, by message type. */
+/** Log prefixes for failed requests, keyed by message type. */
 const FAILURES: ReadonlyMap<number, string> = new Map([
   [MessageType.ping, "Failed to decode ping: "],
   [MessageType.pushPull, "Failed to read remote state: "],
@@ -37,15 +35,13 @@ const FAILURES: ReadonlyMap<number, string> = new Map([
 ]);
 
 /**
- * Limits the rate of agent reports (lib/report/report.ts) that are sent to other agents. Above the limit, the ping that
- * requests a report gets an ack with an empty report. Then the other agent can ask again later.
+ * Rate limit for sending agent reports (lib/report/report.ts) to other agents. Requests over the limit get an ack with
+ * an empty report, and can be retried later.
  */
 const REPORTS_BURST = 20;
 const REPORTS_PER_SECOND = 10;
 
-/**
- * Handles the requests of other members over TCP. Malformed requests are counted and logged, and end their stream.
- */
+/** Serves TCP requests from other members. A malformed request is counted and logged, and its stream is closed. */
 export class StreamServer {
   readonly #engine: MemberlistEngine;
   readonly #frames: StreamFrames;
@@ -64,7 +60,7 @@ export class StreamServer {
   }
 
   /**
-   * @param request must not change after this call, because a push/pull is merged after this method has returned.
+   * @param request must not be modified afterwards, because a push/pull is merged after this method returns.
    * @returns the reply, or null to close the stream without a reply.
    */
   onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | null {
@@ -84,12 +80,12 @@ export class StreamServer {
       if (error instanceof WrongKeyError) counters.undecryptable++;
       if (error instanceof WrongLabelError) counters.labelMismatches++;
       this.#onFailed(from, what + error.message);
-      // Only a StreamUnwrapError causes an err reply, as in HashiCorp's agents.
+      // Like HashiCorp's agents, send an `err` reply only if the request could not be unwrapped.
       return error instanceof StreamUnwrapError ? this.#frames.encodeErr(error.message) : null;
     }
   }
 
-  /** Called when a stream has ended before the request was complete. */
+  /** Called when a stream closes before the whole request has arrived. */
   onExchangeFailed(from: Address, received: number, error: TransportError): void {
     this.#engine.metrics.counter("memberlist.tcp.accept", 1);
     // Ignore streams without data. Monitoring tools open and close connections to check the port.
@@ -133,7 +129,7 @@ export class StreamServer {
     return this.#frames.encode(this.#writer.view(), "reply");
   }
 
-  /** @returns the requested agent report; null if there is none; no bytes if there are too many requests now. */
+  /** @returns the requested agent report, null if there is none, or an empty array if rate-limited. */
   #reportFor({ ask }: Readonly<Ping>): Uint8Array | null {
     if (ask.length === 0) return null;
     const { clock, counters, onReportRequest } = this.#engine;

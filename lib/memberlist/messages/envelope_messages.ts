@@ -1,4 +1,6 @@
-/** The messages compress and err. A compress message contains another message. Conventions and layouts: messages.ts. */
+/**
+ * Codecs for the `compress` message, which wraps another message, and the `err` message. See messages.ts for layouts.
+ */
 import { WireError } from "../../base/errors.ts";
 import { once } from "../../base/once.ts";
 import { lzwBoundBytes, lzwCompressInto, lzwDecompress } from "../../wire/lzw.ts";
@@ -10,8 +12,8 @@ import { MessageType } from "./message_type.ts";
 const U16_MAX = 0xffff;
 
 /**
- * The maximum size in bytes of all decompressed messages of one datagram together. Valid datagrams are smaller, because
- * agents limit the size before they compress.
+ * The maximum total size of a datagram's messages after decompression, in bytes. Valid datagrams are smaller, because
+ * agents apply the packet size limit before compressing.
  */
 export const PACKET_DECOMPRESSED_BYTES_MAX: number = 64 * 1024;
 /**
@@ -19,10 +21,10 @@ export const PACKET_DECOMPRESSED_BYTES_MAX: number = 64 * 1024;
  * Decompression blocks the event loop, and a hostile peer needs only 20 KB to reach this limit.
  */
 export const STREAM_DECOMPRESSED_BYTES_MAX: number = 20 * 1024 * 1024;
-/** The maximum size of a compressed stream message in bytes. A push/pull with 50 000 nodes has up to 4 MB. */
+/** The maximum size of a compressed stream message in bytes. A push/pull with 50,000 nodes takes up to 4 MB. */
 export const STREAM_COMPRESSED_BYTES_MAX: number = 8 * 1024 * 1024;
 
-/** The compression algorithm 0 is LZW, the only one. */
+/** The only supported compression algorithm is 0 (LZW). */
 const COMPRESSED = message(MessageType.compress, record({ algo: ["Algo", uint8], buf: ["Buf", bytes] }));
 
 export function encodeCompressed(writer: MsgpackWriter, buf: Uint8Array): void {
@@ -40,19 +42,19 @@ export function compressedOverheadBytes(length: number): number {
  */
 export function decodeCompressed(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const { algo, buf } = COMPRESSED.decode(bytes, start, end);
-  // HashiCorp's agents send the same text in the err reply.
+  // The wording matches the `err` reply from HashiCorp's agents.
   if (algo !== 0) throw new WireError(`Cannot decompress unknown algorithm ${algo}`, start);
   return buf;
 }
 
-/** The output buffer for compression, which all calls share. Longer messages get a new buffer. */
+/** A shared output buffer for compression. Messages that do not fit get their own buffer. */
 const scratch = once(() => new Uint8Array(lzwBoundBytes(64 * 1024)));
 
 /**
- * Compresses a message, and appends it as a compress message.
+ * Compresses a message and appends it to `writer`, wrapped in a `compress` message.
  *
  * @param plain must not be a view into the buffer of `writer`.
- * @param onlyIfShorter true for datagrams: if the result is not shorter than `plain`, nothing is appended.
+ * @param onlyIfShorter if true, nothing is appended unless the result is shorter than `plain`. Used for datagrams.
  * @returns true if the message was appended.
  */
 export function compressMessage(writer: MsgpackWriter, plain: Uint8Array, onlyIfShorter: boolean): boolean {
@@ -67,10 +69,10 @@ export function compressMessage(writer: MsgpackWriter, plain: Uint8Array, onlyIf
 }
 
 /**
- * Decompresses the content of a compress message. `bytes[start, end)` is the compress message without its type byte.
+ * Decompresses `bytes[start, end)`, a `compress` message without its type byte.
  *
  * @param maxBytes the maximum size of the result.
- * @returns the contained message in a new array. It begins with its type byte, or is empty.
+ * @returns the inner message, including its type byte, in a new array. The array may be empty.
  * @throws {WireError} when the message or the compressed data is malformed, or the result would be too large.
  */
 export function decompressMessage(
@@ -83,5 +85,5 @@ export function decompressMessage(
   return lzwDecompress(compressed, 0, compressed.length, maxBytes);
 }
 
-/** The reply to a request that could not be read. The value is the error text. */
+/** The reply to an unreadable request. It carries the error message. */
 export const { encode: encodeErr, decode: decodeErr } = message(MessageType.err, single("Error", text));

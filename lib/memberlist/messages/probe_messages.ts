@@ -1,6 +1,6 @@
 /**
- * The messages of the failure detector: ping, indirect ping, ack, nack. Conventions and layouts: messages.ts. Ping and
- * ack are the most frequent messages, so their codecs are written by hand, for speed.
+ * Codecs for the failure detector's messages: ping, indirect ping, ack and nack. Pings and acks are the most frequent
+ * messages, so they have specialized codecs for speed. See messages.ts for conventions and layouts.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { message } from "../../wire/message.ts";
@@ -18,34 +18,34 @@ const reader = new MsgpackReader();
 
 /** A ping. The receiver answers with an ack. */
 export interface Ping {
-  /** An unsigned number of 32 bits. The ack contains the same number. */
+  /** An unsigned 32-bit integer that is echoed in the ack. */
   seqNo: number;
-  /** The name of the pinged node. With "" every node answers. */
+  /** The target node's name. If empty, any node will answer. */
   node: string;
   /**
-   * The IP address for the ack: 4 or 16 bytes, or empty. The length is not validated. If it is empty or the port is 0,
-   * the ack goes to the sender of the packet. Empty fields of the source are not sent.
+   * The IP address to send the ack to: 4 or 16 bytes, or empty. The length is not validated. If the address is empty or
+   * the port is 0, the ack goes to the packet's sender. Empty source fields are omitted on the wire.
    */
   sourceAddr: Uint8Array;
   sourcePort: number;
   sourceNode: string;
-  /** Only over TCP: true if the receiver should keep the connection open. HashiCorp's agents ignore the field. */
+  /** TCP only. Asks the receiver to keep the connection open. HashiCorp's agents ignore this field. */
   hold: boolean;
   /**
-   * Only over TCP: a request for an agent report (lib/report/report.ts), at most {@linkcode ASK_BYTES_MAX} bytes. Empty
-   * if no report is requested. HashiCorp's agents ignore the field.
+   * TCP only. A request for an agent report (lib/report/report.ts), at most {@linkcode ASK_BYTES_MAX} bytes. Empty if
+   * no report is requested. HashiCorp's agents ignore this field.
    */
   ask: Uint8Array;
   /**
-   * The address at which the sender looks for the node, such as `10.0.0.1:7946`. A node that advertises another address
-   * does not answer. If empty, every address is right. HashiCorp's agents ignore the field.
+   * The address that the sender expects the node to advertise, such as `10.0.0.1:7946`. A node that advertises a
+   * different address does not answer. An empty string matches any address. HashiCorp's agents ignore this field.
    */
   at: string;
 }
 
 /** The maximum size of a request for an agent report, in bytes. */
 export const ASK_BYTES_MAX = 4 * 1024;
-/** The maximum size of an agent report in bytes. The ack that contains the report can have at most 64 KiB. */
+/** The maximum size of an agent report in bytes. The ack that carries it is limited to 64 KiB. */
 export const ANSWER_BYTES_MAX: number = 60 * 1024;
 
 const PING = new StructFields("SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Hold", "Ask", "At");
@@ -75,7 +75,7 @@ export function pingFrom(
   return { ...createPing(), seqNo, node, sourceAddr: ip, sourcePort: port, sourceNode: name };
 }
 
-/** @param pad makes the packet longer, to measure which packet sizes arrive. The receiver skips these bytes. */
+/** @param pad padding, used to test which packet sizes get through. The receiver ignores it. */
 export function encodePing(writer: MsgpackWriter, ping: Readonly<Ping>, pad: Uint8Array = NO_BYTES): void {
   const asks = ping.ask.length > 0;
   const hasAt = ping.at !== "";
@@ -116,13 +116,13 @@ const INDIRECT_PING = record({
   seqNo: ["SeqNo", uint32],
   /** The IP address of the node to ping. The length is not validated. */
   target: ["Target", bytes],
-  /** The port of the node to ping. With 0, the receiver of this request uses its own gossip port number instead. */
+  /** The port of the node to ping. If 0, the receiver substitutes its own gossip port. */
   port: ["Port", uint16],
   /** The name of the node to ping. */
   node: ["Node", text],
   /** True if the receiver must send a nack when it gets no ack. */
   nack: ["Nack", flag],
-  // The address for the ack, as in a ping.
+  // Where to send the ack, as in a direct ping.
   sourceAddr: ["SourceAddr", omitEmpty(bytes)],
   sourcePort: ["SourcePort", omitEmpty(uint16)],
   sourceNode: ["SourceNode", omitEmpty(text)],
@@ -139,11 +139,11 @@ export interface Ack {
   seqNo: number;
   /** A version byte and the sender's network coordinate. Null over TCP, and in acks to indirect pings. */
   payload: Uint8Array | null;
-  /** Only over TCP: true if the sender of the ack keeps the connection open. */
+  /** TCP only. True if the responder will keep the connection open. */
   hold: boolean;
   /**
-   * Only over TCP: the requested agent report, at most {@linkcode ANSWER_BYTES_MAX} bytes. Null if there is no report;
-   * empty if the agent gets too many requests.
+   * TCP only. The requested agent report, at most {@linkcode ANSWER_BYTES_MAX} bytes. Null if there is no report, and
+   * empty if the request was rate-limited.
    */
   answer: Uint8Array | null;
 }
@@ -179,5 +179,5 @@ export function decodeAck(bytes: Uint8Array, start: number, end: number, into: A
   }
 }
 
-/** An indirect ping got no ack. The value is the sequence number of its request. */
+/** A nack reports that an indirect ping went unanswered. It carries the request's sequence number. */
 export const { encode: encodeNack, decode: decodeNack } = message(MessageType.nack, single("SeqNo", uint32));

@@ -1,13 +1,13 @@
 /**
- * The two messages on TCP streams that have several parts: push/pull and user message (a message of Serf).
+ * Codecs for the two multipart TCP messages: push/pull, and the user message that carries Serf's data.
  *
  * ```
  * 06 {Brief? bool, Join bool, Nodes int, UserStateLen int}   then Nodes entries   then UserStateLen raw bytes
  *    entry {Addr, Incarnation u32, Meta, Name, Port u16, State int, Vsn}
  * 08 {UserMsgLen int}                                        then UserMsgLen raw bytes
  * ```
- * The parts are decoded one after the other from one reader. A push/pull has an entry for each node of the cluster, so
- * its codec is written by hand, for speed. See protocol.md B.
+ * The parts are decoded in sequence from a single reader. A push/pull contains an entry for every node in the cluster,
+ * so it has a specialized codec for speed. See protocol.md B.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
@@ -22,14 +22,14 @@ import { checkVersionLength } from "./state_messages.ts";
 const U16_MAX = 0xffff;
 const U32_MAX = 0xffffffff;
 
-/** The maximum number of nodes in one push/pull. HashiCorp's newest memberlist has the same limit. */
+/** The maximum number of nodes in a push/pull. The latest version of HashiCorp's memberlist has the same limit. */
 export const PUSH_PULL_NODES_MAX = 1_048_576;
-/** The maximum size of Serf's part of a push/pull: 20 MiB. For user messages, stream_frames.ts has a lower limit. */
+/** The maximum size of Serf's part of a push/pull: 20 MiB. stream_frames.ts sets a lower limit for user messages. */
 export const SERF_DATA_BYTES_MAX: number = 20 * 1024 * 1024;
 
-/** The maximum number of values in unknown fields of one push/pull. Agents send no unknown fields. */
+/** The maximum number of values to skip in a push/pull's unknown fields. Real agents do not send unknown fields. */
 const UNKNOWN_VALUES_MAX = 64 * 1024;
-/** The maximum size of one node entry in bytes. Valid entries have less than 1.2 KiB. */
+/** The maximum size of a node entry in bytes. Valid entries are under 1.2 KiB. */
 const NODE_BYTES_MAX = 64 * 1024;
 
 export interface PushPullHeader {
@@ -37,7 +37,7 @@ export interface PushPullHeader {
   nodes: number;
   userStateLen: number;
   join: boolean;
-  /** True if the sender has left out what members can fetch, and needs none of it. Older agents ignore the field. */
+  /** True if both sides may omit the events that members can fetch separately. Older agents ignore this field. */
   isBrief?: boolean;
 }
 
@@ -67,14 +67,12 @@ export function decodePushPullHeader(reader: MsgpackReader): PushPullHeader {
   return header;
 }
 
-/** The entry of one node in a push/pull. Byte fields are views into the decoded buffer. */
+/** One node's entry in a push/pull. Byte fields are views into the message buffer. */
 export interface PushPullNode {
   name: string;
   /** The IP address. The length is not validated. */
   addr: Uint8Array;
-  /**
-   * The gossip port of the node. With 0, the member that receives the message uses its own gossip port number instead.
-   */
+  /** The node's gossip port. If 0, the receiver substitutes its own gossip port. */
   port: number;
   meta: Uint8Array;
   incarnation: number;
@@ -116,7 +114,7 @@ export function decodePushPullNode(reader: MsgpackReader, node: PushPullNode): v
   checkVersionLength(node.vsn, start);
 }
 
-/** Applies the checks of {@linkcode decodePushPullNode} to the next entry, checks its size too, and skips it. */
+/** Skips the next entry after validating it as {@linkcode decodePushPullNode} would. Also checks the entry's size. */
 function validatePushPullNode(reader: MsgpackReader): void {
   const start = reader.position;
   reader.beginStruct(NODE);
@@ -132,8 +130,8 @@ function validatePushPullNode(reader: MsgpackReader): void {
 }
 
 /**
- * A received push/pull. The constructor checks the whole message, but does not store the decoded nodes, because one
- * object for each node would need much more memory than the message. Each loop over the nodes decodes them again.
+ * An incoming push/pull. The constructor validates the whole message but does not keep the decoded nodes, because an
+ * object per node would use far more memory than the raw bytes. Instead, the nodes are decoded again on every pass.
  */
 export class PushPullMessage {
   readonly join: boolean;
@@ -145,7 +143,8 @@ export class PushPullMessage {
   readonly #nodesStart: number;
 
   /**
-   * @param message begins with its type byte. Must not change while this object is in use. Further bytes are ignored.
+   * @param message starts with the type byte, and must not be modified while this object is in use. Trailing bytes are
+   *   ignored.
    * @throws {WireError} when the message is malformed, truncated or too large.
    */
   constructor(message: Uint8Array) {
@@ -161,8 +160,8 @@ export class PushPullMessage {
   }
 
   /**
-   * Calls `visit` for each node, in the sender's order, with one step for each node. Other messages can be handled
-   * between the steps. `visit` always receives the same object, with new values.
+   * Calls `visit` for each node in message order, yielding after each one so that other messages can be handled. The
+   * object passed to `visit` is reused between calls.
    */
   *visitNodes(visit: (node: Readonly<PushPullNode>) => void): Steps {
     const reader = new MsgpackReader().reset(this.#message, this.#nodesStart);
@@ -177,7 +176,7 @@ export class PushPullMessage {
 
 const USER_HEADER = single("UserMsgLen", uint(SERF_DATA_BYTES_MAX));
 
-/** Begins a user message on a stream. The caller then appends the content, which has `userMsgLen` bytes. */
+/** Writes the stream header for a user message. The caller must then append `userMsgLen` bytes of content. */
 export function encodeUserHeader(writer: MsgpackWriter, userMsgLen: number): void {
   USER_HEADER.write(writer.byte(MessageType.user), userMsgLen);
 }

@@ -1,4 +1,4 @@
-/** The messages about a node's state: alive, suspect, dead. Conventions and layouts: messages.ts. */
+/** Codecs for the node state messages: alive, suspect and dead. See messages.ts for conventions and layouts. */
 import { containsAt, NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
@@ -23,15 +23,15 @@ const ACCUSATION = record({
   /** The member that suspects the node or has declared it dead. */
   from: ["From", text],
   /**
-   * Only in dead messages: the node's host refused a connection, so its process has ended. HashiCorp's agents ignore
-   * this.
+   * Dead messages only. True if the node's host refused a connection, which shows that its process exited. HashiCorp's
+   * agents ignore this field.
    */
   refused: ["Refused", omitEmpty(flag)],
 });
 /** A suspect or a dead message. A dead message with `node === from` means that the node left. */
 export type Accusation = Of<typeof ACCUSATION>;
 
-/** `from` says that a node is suspect or dead. */
+/** Creates a message in which member `from` reports a node as suspect or dead. */
 export function accuse(
   { name, incarnation }: Readonly<{ name: string; incarnation: number }>,
   from: string,
@@ -53,19 +53,17 @@ export function decodeAccusation(bytes: Uint8Array, start: number, end: number):
   return ACCUSATION.read(reader.reset(bytes, start, end));
 }
 
-/** The most frequent message about a node. Its codec is written by hand, for speed. */
+/** An alive message. It is the most frequent membership message, so it has a specialized codec for speed. */
 export interface Alive {
-  /** An unsigned number of 32 bits. */
+  /** An unsigned 32-bit integer. */
   incarnation: number;
   node: string;
   /**
-   * The IP address of the node. The length is not validated. An IPv4 address can have 4 or 16 bytes. Pass on the same
-   * bytes, because HashiCorp's agents compare addresses byte by byte.
+   * The node's IP address. The length is not validated. An IPv4 address can be encoded in 4 or 16 bytes and must be
+   * relayed unchanged, because HashiCorp's agents compare addresses byte by byte.
    */
   addr: Uint8Array;
-  /**
-   * The gossip port of the node. With 0, the member that receives the message uses its own gossip port number instead.
-   */
+  /** The node's gossip port. If 0, the receiver substitutes its own gossip port. */
   port: number;
   meta: Uint8Array;
   /**
@@ -81,7 +79,7 @@ export function createAlive(): Alive {
   return { incarnation: 0, node: "", addr: NO_BYTES, port: 0, meta: NO_BYTES, vsn: NO_BYTES };
 }
 
-/** Appends an alive message. `vsn` must have six bytes; see {@linkcode decodeAlive}. */
+/** Appends an alive message. `vsn` must be six bytes long; see {@linkcode decodeAlive}. */
 export function encodeAlive(writer: MsgpackWriter, alive: Readonly<Alive>): void {
   writer.byte(MessageType.alive).mapHeader(6);
   writer.string("Addr").bytes(alive.addr).string("Incarnation").uint(alive.incarnation);
@@ -91,8 +89,8 @@ export function encodeAlive(writer: MsgpackWriter, alive: Readonly<Alive>): void
 
 /**
  * Decodes `bytes[start, end)`, a message without its type byte.
- * @throws {WireError} when the message is malformed, or Vsn has 1 to 5 bytes. Such a Vsn crashes HashiCorp's agents up
- *   to memberlist 0.6, so the message must not be passed on.
+ * @throws {WireError} when the message is malformed or `Vsn` is 1 to 5 bytes long. A truncated `Vsn` crashes
+ *   HashiCorp's agents up to memberlist 0.6, so the message must not be relayed.
  */
 export function decodeAlive(bytes: Uint8Array, start: number, end: number, into: Alive): void {
   Object.assign(into, createAlive());
@@ -108,7 +106,7 @@ export function decodeAlive(bytes: Uint8Array, start: number, end: number, into:
   checkVersionLength(into.vsn, start);
 }
 
-/** @throws {WireError} when `vsn` has 1 to 5 bytes. An empty `vsn` is valid. */
+/** @throws {WireError} when `vsn` is 1 to 5 bytes long. An empty `vsn` is valid. */
 export function checkVersionLength(vsn: Uint8Array, offset: number): void {
   if (vsn.length > 0 && vsn.length < VERSION_BYTES) {
     throw new WireError(`Vsn has ${vsn.length} bytes instead of ${VERSION_BYTES}`, offset);
@@ -117,13 +115,13 @@ export function checkVersionLength(vsn: Uint8Array, offset: number): void {
 
 const NO_VERSIONS = new Uint8Array(VERSION_BYTES);
 
-/** The number of slots in the cache of {@linkcode sharedVersions}. Clusters have few different sets of versions. */
+/** The size of the {@linkcode sharedVersions} cache. A cluster uses only a few distinct version combinations. */
 const SHARED_SLOTS = 16;
 const shared = new Array<Readonly<NodeVersions> | undefined>(SHARED_SLOTS).fill(undefined);
 
 /**
- * Reads version bytes. If `vsn` has fewer than six bytes, all versions are 0.
- * @returns a read-only record. Equal versions usually get the same record.
+ * Parses version bytes. If `vsn` is shorter than six bytes, all versions are 0.
+ * @returns a read-only record, usually shared by all nodes with the same versions.
  */
 export function sharedVersions(vsn: Uint8Array): Readonly<NodeVersions> {
   const bytes = vsn.length < VERSION_BYTES ? NO_VERSIONS : vsn;

@@ -1,4 +1,6 @@
-/** Refuses packets, streams and members from networks that are not allowed, and members that this host cannot reach. */
+/**
+ * Rejects traffic and members from outside the allowed networks, and remote members that advertise a loopback address.
+ */
 import { bytesEqual } from "../../base/bytes.ts";
 import { type Address, ipText, sameIp } from "../../base/address.ts";
 import { isInNetworks } from "../../base/ip_network.ts";
@@ -7,9 +9,9 @@ import type { MemberlistEngine } from "../engine.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
 
 /**
- * Refuses `ip` if it is not in the allowed networks: counts the refusal, and writes a log line.
+ * Checks `ip` against the allowed networks. Refusals are counted and logged.
  * @param what the source of the address, for the log line.
- * @param name the name of the member, if the address is that of a member.
+ * @param name the member's name, if the address belongs to a member.
  * @returns true if the address was refused.
  */
 export function refuseAddress(
@@ -33,8 +35,9 @@ export function refuseAddress(
 }
 
 /**
- * Refuses a member with a loopback address if another host has announced it. Here, that address leads to this host, and
- * DNS would publish it. A node that has such an address itself accepts all, because tunnels can connect its cluster.
+ * Refuses a member that a remote host announced with a loopback address. The address would point to this host instead
+ * of the member, and DNS would publish it. The check is skipped if the local node also advertises a loopback address,
+ * because the cluster may be connected through tunnels.
  * @returns true if the member was refused.
  */
 export function refuseLoopback(

@@ -1,4 +1,7 @@
-/** The keys of an encrypted cluster. The primary key encrypts; every key decrypts. */
+/**
+ * Holds the cluster's encryption keys. Messages are encrypted with the primary key, and all keys are tried for
+ * decryption.
+ */
 import { bytesEqual } from "../../base/bytes.ts";
 import { KeyringError, WireError } from "../../base/errors.ts";
 import type { Random } from "../../base/ports.ts";
@@ -10,10 +13,10 @@ import {
   sealInto,
 } from "../../wire/packet_cipher.ts";
 
-/** The error text for an invalid key size. The valid sizes are those of AES-128, AES-192 and AES-256. */
+/** The error message for an invalid key size. The valid sizes correspond to AES-128, AES-192 and AES-256. */
 export const KEY_SIZE_TEXT = "key size must be 16, 24 or 32 bytes";
 
-/** The error text for requests to list or change the keys, if {@linkcode Keyring.isStrict} is false. */
+/** The error message for attempts to list or change keys while {@linkcode Keyring.isStrict} is false. */
 export const NOT_STRICT_TEXT =
   "Keys can be changed and listed only if encrypt_verify_incoming and encrypt_verify_outgoing are true";
 
@@ -21,21 +24,21 @@ export function isKeyLength(bytes: number): boolean {
   return bytes === 16 || bytes === 24 || bytes === 32;
 }
 
-/** The installed keys, the primary key first. There is always at least one key, and no key occurs twice. */
+/** The installed keys, starting with the primary key. A keyring is never empty and contains no duplicates. */
 export class Keyring {
-  /** If false, unencrypted messages are accepted too. A running cluster needs this while it changes to encryption. */
+  /** If false, unencrypted messages are also accepted. Used while migrating a running cluster to encryption. */
   verifyIncoming = true;
-  /** If false, messages are sent unencrypted. A running cluster needs this while it changes to encryption. */
+  /** If false, messages are sent unencrypted. Used while migrating a running cluster to encryption. */
   verifyOutgoing = true;
   #keys: readonly Uint8Array[] = [];
   #aes192: Aes192Gcm | undefined;
   readonly #nonce = new Uint8Array(CIPHER_NONCE_BYTES);
 
   /**
-   * @param keys the primary key first; copied. Duplicates are ignored.
-   * @param aes192 the cipher for keys of 24 bytes. If `keys` contains no such key, {@linkcode supportAes192} can set
-   *   the cipher later.
-   * @throws {KeyringError} when `keys` is empty, or contains a key that {@linkcode install} refuses.
+   * @param keys the keys to copy into the keyring, starting with the primary key. Duplicates are ignored.
+   * @param aes192 the cipher for 24-byte keys. If `keys` contains none, the cipher can be provided later through
+   *   {@linkcode supportAes192}.
+   * @throws {KeyringError} when `keys` is empty or contains a key that {@linkcode install} rejects.
    */
   constructor(keys: readonly Uint8Array[], aes192?: Aes192Gcm) {
     this.#aes192 = aes192;
@@ -43,34 +46,33 @@ export class Keyring {
     if (this.#keys.length === 0) throw new KeyringError("a keyring needs a key");
   }
 
-  /** Allows keys of 24 bytes. */
+  /** Enables support for 24-byte keys. */
   supportAes192(aes192: Aes192Gcm): void {
     this.#aes192 = aes192;
   }
 
   /**
-   * True if every sent and received message must be encrypted. If false, requests to change or list the keys are
-   * refused, because a host without a key could read such requests, or send them itself.
+   * True if encryption is required in both directions. If false, requests to list or change keys are refused, because a
+   * host without a key could read or forge them.
    */
   get isStrict(): boolean {
     return this.verifyIncoming && this.verifyOutgoing;
   }
 
-  /** All keys, the primary key first. Read-only. */
+  /** All keys, starting with the primary key. Do not modify them. */
   list(): readonly Uint8Array[] {
     return this.#keys;
   }
 
-  /** The key that encrypts. Read-only. */
+  /** The key used for encryption. Do not modify it. */
   get primary(): Uint8Array {
     return this.#keys[0]!;
   }
 
   /**
-   * Adds a key at the end of the list. Has no effect if the key is already installed.
+   * Appends a copy of `key` to the keyring. Does nothing if the key is already installed.
    *
-   * @param key copied.
-   * @throws {KeyringError} for an invalid key size. A key of 24 bytes needs {@linkcode supportAes192} first.
+   * @throws {KeyringError} when the key size is invalid. Call {@linkcode supportAes192} before adding a 24-byte key.
    */
   install(key: Uint8Array): void {
     if (!isKeyLength(key.length)) throw new KeyringError(KEY_SIZE_TEXT);
@@ -97,10 +99,10 @@ export class Keyring {
   }
 
   /**
-   * Encrypts `plaintext` with the primary key into `target` at `offset`, in version 1 of the encryption format
-   * (packet_cipher.ts).
+   * Encrypts `plaintext` with the primary key and writes the result to `target` at `offset`. Uses version 1 of the
+   * encryption format (packet_cipher.ts).
    *
-   * @param target must have space for the plaintext and CIPHER_OVERHEAD_BYTES more, and must not overlap the plaintext.
+   * @param target must have room for the plaintext plus CIPHER_OVERHEAD_BYTES, and must not overlap the plaintext.
    * @returns the number of bytes written.
    */
   sealInto(
@@ -115,10 +117,10 @@ export class Keyring {
   }
 
   /**
-   * Decrypts `bytes[start, end)` with the first key that fits.
+   * Decrypts `bytes[start, end)`, trying each key in turn.
    *
    * @returns the plaintext, in a new array.
-   * @throws {WireError} when the message is malformed or no key fits.
+   * @throws {WireError} when the message is malformed or no key can decrypt it.
    */
   open(bytes: Uint8Array, start: number, end: number, aad: Uint8Array): Uint8Array {
     checkSealed(bytes, start, end);

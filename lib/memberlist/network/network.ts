@@ -1,4 +1,4 @@
-/** What a part of the memberlist needs to send datagrams and to open streams. */
+/** The dependencies that memberlist components use to send datagrams and open streams. */
 import type { MemberlistEngine } from "../engine.ts";
 import type { PacketSender } from "./packet_sender.ts";
 import type { StreamFrames } from "./stream_frames.ts";

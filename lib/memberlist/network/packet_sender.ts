@@ -1,5 +1,5 @@
 /**
- * Sends datagrams. Queued broadcasts can fill the space that a message leaves free.
+ * Builds and sends datagrams, piggybacking queued broadcasts when there is room.
  *
  * ```
  * [f4 label] [encrypted] [0c CRC] [09 compressed] [07 compound] messages                        outermost first
@@ -24,20 +24,20 @@ import type { Keyring } from "./keyring.ts";
 import { compressMessage, MessageType } from "../messages/messages.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 
-/** The first memberlist protocol version with checksums. */
+/** The first memberlist protocol version that supports checksums. */
 const CRC_VERSION = 5;
 /**
- * The minimum size of the packets that are compressed. In shorter packets, compression saves 120 bytes at most, and
- * often nothing, but takes a third of the CPU time of a packet.
+ * Packets smaller than this are not compressed. Compression would save at most 120 bytes, and often nothing, while
+ * accounting for a third of the CPU time per packet.
  */
 const COMPRESSION_BYTES_MIN = 400;
-/** Serf's messages come first in one of this many packets. Otherwise a long one may never find room. */
+/** Serf's messages get priority in every Nth packet. Otherwise there might never be room for a long one. */
 const SERF_FIRST_PERIOD = 4;
-/** With more than this number of queued membership broadcasts, Serf's messages come first in every second packet. */
+/** When more than this many membership broadcasts are queued, Serf's messages get priority in every second packet. */
 const LONG_QUEUE = 32;
 /** The maximum size of the label header: a type byte, a length byte and a label of up to 255 bytes. */
 const LABEL_HEADER_BYTES_MAX = 257;
-/** Free space for the largest possible headers. It lies in the buffer before the first message. */
+/** Space reserved at the start of the buffer for the largest possible headers. */
 const HEADROOM = new Uint8Array(
   LABEL_HEADER_BYTES_MAX + CRC_HEADER_BYTES + COMPOUND_HEADER_BYTES +
     COMPOUND_PARTS_MAX * COMPOUND_PART_OVERHEAD_BYTES,
@@ -45,26 +45,26 @@ const HEADROOM = new Uint8Array(
 /** The offset of the first message in a buffer. */
 const START = HEADROOM.length;
 
-// Only one packet is built at a time, so all senders of a process can share their buffers.
+// Only one packet is built at a time, so all senders in the process can share these buffers.
 let packetBuffer: Uint8Array = new Uint8Array(4096);
 let sealed: Uint8Array = new Uint8Array(0);
 const compressed = new MsgpackWriter(2048);
 const lengths = new Uint16Array(COMPOUND_PARTS_MAX);
 
 /**
- * Builds one packet at a time in a reused buffer. Each message is copied once. The headers are then written into the
- * free space before the messages.
+ * Builds one packet at a time in a reusable buffer. Each message is copied once, and the headers are then written into
+ * the space reserved in front of the messages.
  *
- * Nothing may be sent while a packet is being filled, not even by callbacks of finished broadcasts.
+ * Nothing may be sent while a packet is being filled, not even from a broadcast's completion callback.
  */
 export class PacketSender implements BroadcastSink {
   readonly #engine: MemberlistEngine;
   readonly #sentBytes: Metric;
   readonly #label: Label;
   readonly #keyring: Keyring | undefined;
-  /** The number of bytes that label and encryption add to a packet. Too high while `verifyOutgoing` is false. */
+  /** The bytes that the label and encryption add to a packet. This is an overestimate if `verifyOutgoing` is false. */
   readonly overheadBytes: number;
-  /** The maximum size of a gossip packet in bytes, without label, encryption and checksum. */
+  /** The maximum size of a gossip packet in bytes, excluding label, encryption and checksum overhead. */
   readonly #budgetBytes: number;
   #end = 0;
   #count = 0;
@@ -72,7 +72,7 @@ export class PacketSender implements BroadcastSink {
   #leftBytes = 0;
   #leftMessages = 0;
   #isFilling = false;
-  /** The number of packets to members since the last one that began with Serf's messages. */
+  /** The number of packets sent to members since Serf's messages last had priority. */
   #sinceSerfFirst = 0;
 
   constructor(engine: MemberlistEngine, label: Label, keyring: Keyring | undefined) {
@@ -85,9 +85,9 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Sends a message of the failure detector, and fills the packet with queued broadcasts.
-   * @param isMember false for an unknown host. The packet then contains no broadcasts of Serf, and it does not count
-   *   towards the transmit limit of the other broadcasts. Otherwise, many pings could use up the limit.
+   * Sends a failure detector message, and fills the rest of the packet with queued broadcasts.
+   * @param isMember false for an unknown host. In that case, Serf's broadcasts are left out and the packet does not
+   *   count towards any transmit limit. Otherwise, a flood of pings could drain the broadcast queue.
    * @returns false when the operating system refused the packet.
    */
   sendDirect(to: Address, message: Uint8Array, isMember = true): boolean {
@@ -110,7 +110,7 @@ export class PacketSender implements BroadcastSink {
 
   /**
    * Sends one message, without broadcasts.
-   * @param mayCompress false for a message that goes to many members, and would be compressed for each.
+   * @param mayCompress pass false when sending to many members, to avoid compressing the message once per recipient.
    * @returns false when the operating system refused the packet.
    */
   sendAlone(to: Address, message: Uint8Array, mayCompress = true): boolean {
@@ -120,8 +120,9 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Sends a packet that contains only queued broadcasts. For a dead node, it only counts their transmission.
-   * @returns the number of messages in the packet. Without any message, nothing is sent, and the result is 0.
+   * Sends a packet containing only queued broadcasts. If the node is dead, the broadcasts count as transmitted but
+   * nothing is sent.
+   * @returns the number of messages in the packet. Empty packets are not sent.
    */
   sendGossip(node: NodeState): number {
     this.#begin();
@@ -135,7 +136,7 @@ export class PacketSender implements BroadcastSink {
 
   reserve(messageBytes: number): boolean {
     const bytes = messageBytes + COMPOUND_PART_OVERHEAD_BYTES;
-    // With a small packet size, long tags do not fit. They are sent alone, because they would wait for ever otherwise.
+    // A message with long tags may exceed a small packet size limit. Send it on its own, or it would wait forever.
     const isAlone = this.#leftMessages === COMPOUND_PARTS_MAX;
     if (bytes > this.#leftBytes && !isAlone || this.#leftMessages === 0) return false;
     this.#leftBytes -= bytes;
@@ -163,8 +164,8 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Adds broadcasts to the packet: usually first membership broadcasts, then Serf's messages. Without turns of their
-   * own, Serf's messages would wait for minutes after a join to 1000 members.
+   * Adds broadcasts to the packet. Membership broadcasts usually go first, but Serf's messages periodically get
+   * priority. Otherwise they would be delayed for minutes after joining a 1,000-member cluster.
    */
   #fill(to: Address, leftBytes: number, isMember = true): void {
     const { queue, delegate } = this.#engine;
@@ -183,7 +184,7 @@ export class PacketSender implements BroadcastSink {
     }
   }
 
-  /** Wraps the messages. @returns the packet, valid until the next packet begins. */
+  /** Assembles the messages into a packet. @returns the packet, valid until the next one is started. */
   #finish(withCrc: boolean, mayCompress: boolean): Uint8Array {
     const { options } = this.#engine;
     let buffer = packetBuffer;
@@ -248,7 +249,7 @@ export class PacketSender implements BroadcastSink {
   }
 }
 
-/** Makes the buffer larger, to at least `end` bytes. @param used the number of bytes to keep. */
+/** Grows the buffer to at least `end` bytes. @param used the number of bytes to preserve. */
 function growPacketBuffer(end: number, used: number): void {
   const grown = new Uint8Array(Math.max(end, packetBuffer.length * 2));
   grown.set(packetBuffer.subarray(0, used));

@@ -16,9 +16,7 @@ export const ENCRYPTED_BYTES_MAX: number = 20 * 1024 * 1024;
 /** The maximum size of an unencrypted message in bytes: 40 MiB. */
 export const STREAM_MESSAGE_BYTES_MAX: number = 40 * 1024 * 1024;
 
-/**
- * The possible type bytes of an unencrypted message on a stream. An encrypted message begins with another type byte.
- */
+/** The valid type bytes for unencrypted stream messages. Encrypted messages have their own type byte. */
 export const PLAIN_TYPES: readonly number[] = [
   MessageType.pushPull,
   MessageType.user,
@@ -28,17 +26,17 @@ export const PLAIN_TYPES: readonly number[] = [
   MessageType.err,
 ];
 
-/** Finds the end of the message on one stream. The message can arrive in many pieces. */
+/** Finds the end of a stream's message, which may arrive in multiple chunks. */
 export class StreamFrameReader implements FrameReader {
   /** The received bytes. Only the first `#length` bytes of the array are valid. */
   #bytes = NO_BYTES;
   #length = 0;
   /** The offset of the next byte to read. */
   #position = 0;
-  /** The offset of the end of the message. 0 as long as the end is not known. */
+  /** The offset at which the message ends, or 0 if it is not known yet. */
   #end = 0;
   #isBroken = false;
-  /** The running search for the end of the message. Each `yield` waits for more bytes. */
+  /** The generator that scans for the end of the message. It yields whenever it needs more bytes. */
   readonly #steps: Steps;
 
   /**

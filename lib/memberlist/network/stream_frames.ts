@@ -1,5 +1,5 @@
 /**
- * The format of TCP streams. A stream has one request and at most one reply. Each is a message in up to three wrappers.
+ * Framing for TCP streams. A stream carries one request and at most one reply, each wrapped in up to three layers:
  *
  * ```
  * [f4 label]                        only in the request
@@ -38,34 +38,33 @@ import {
 export type StreamDirection = "request" | "reply";
 
 /**
- * Thrown when a received message cannot be decrypted or decompressed, or when it is empty or too long. If the message
- * was a request, the text of this error is sent back in an err reply. After other errors, the stream is closed without
- * a reply.
+ * Thrown when an incoming message is empty, is too long, or cannot be decrypted or decompressed. If the message was a
+ * request, the error is sent back in an `err` reply. Any other error closes the stream without a reply.
  */
 export class StreamUnwrapError extends WireError {}
 
-/** Thrown when the sender has another key, or when only one side has a key. */
+/** Thrown when the sender uses a different key, or when only one side uses encryption. */
 export class WrongKeyError extends StreamUnwrapError {}
 
-/** Thrown when a request does not have the label of this cluster. */
+/** Thrown when a request's label does not match this cluster's label. */
 export class WrongLabelError extends WireError {}
 
-/** The parameters that all streams of a node share. */
+/** Settings shared by all of a node's streams. */
 export interface StreamFramesConfig {
   readonly label: Label;
-  /** True if sent messages are compressed. Received messages can always be compressed. */
+  /** Whether to compress outgoing messages. Compressed incoming messages are always accepted. */
   readonly compression: boolean;
-  /** The keys of an encrypted cluster. Undefined without encryption. */
+  /** The encryption keys, or undefined if encryption is off. */
   readonly keyring: Keyring | undefined;
-  /** Creates the nonces for encryption. */
+  /** The source of encryption nonces. */
   readonly random: Random;
   readonly observer?: MemberObserver | undefined;
 }
 
-/** Memory for short messages, such as pings and acks. */
+/** An allocator for short messages, such as pings and acks. */
 const slab = new Slab(4096);
 
-/** Encodes and decodes the messages of streams. */
+/** Encodes and decodes stream messages. */
 export class StreamFrames {
   readonly #config: StreamFramesConfig;
 
@@ -73,7 +72,7 @@ export class StreamFrames {
     this.#config = config;
   }
 
-  /** The key that {@linkcode encode} uses; undefined without encryption. */
+  /** The key that {@linkcode encode} uses, or undefined if outgoing messages are not encrypted. */
   get sealingKey(): Uint8Array | undefined {
     return this.#sealingKeyring?.primary;
   }
@@ -93,7 +92,7 @@ export class StreamFrames {
   /**
    * Encodes a message for the transport.
    *
-   * @param message begins with its type byte; copied.
+   * @param message starts with the type byte. The bytes are copied.
    * @param mayCompress false to send the message uncompressed, even if compression is on.
    * @throws {SizeLimitError} when the encrypted message is larger than peers accept.
    */
@@ -131,9 +130,8 @@ export class StreamFrames {
    * Decodes a message.
    *
    * @param bytes a whole request or reply.
-   * @param from the address of the sender. If label or key are wrong, the failure and this address are reported to
-   *   {@linkcode StreamFramesConfig.observer}.
-   * @returns the message, which begins with its type byte. Can be a view into `bytes`.
+   * @param from the sender's address, reported to {@linkcode StreamFramesConfig.observer} if the label or key is wrong.
+   * @returns the message, starting with its type byte. It may be a view into `bytes`.
    * @throws {StreamUnwrapError} when decryption or decompression fails, when encryption is missing or unexpected, or
    *   when the decoded message is empty or too long.
    * @throws {WireError} when the label is wrong, or when `bytes` is empty or contains only a label.
@@ -173,7 +171,7 @@ export class StreamFrames {
     }
   }
 
-  /** Decrypts a message. If this fails and `from` is defined, the failure is reported to the observer in the config. */
+  /** Decrypts a message. If `from` is given, failures are reported to the observer. */
   #decrypt(bytes: Uint8Array, start: number, from: Address | undefined): Uint8Array {
     const { keyring, observer } = this.#config;
     const isEncrypted = bytes[start] === MessageType.encrypt;
@@ -204,8 +202,8 @@ export class StreamFrames {
   }
 
   /**
-   * @returns the additional authenticated data: the header at `at`, and the label. Replies do not contain the label,
-   *   but they authenticate it too.
+   * @returns the additional authenticated data: the header at offset `at`, followed by the label. The label is
+   *   authenticated even in replies, where it is not transmitted.
    */
   #aad(frame: Uint8Array, at: number): Uint8Array {
     const label = this.#config.label.bytes;
@@ -218,7 +216,10 @@ export class StreamFrames {
   }
 }
 
-/** Another program, such as the health check of a load balancer, has no wrong key and no wrong label. */
+/**
+ * True if the stream appears to come from an agent. Other traffic, such as a load balancer's health check, should not
+ * be reported as a key or label mismatch.
+ */
 function isOfAgent(firstByte: number): boolean {
   return firstByte === MessageType.label || firstByte === MessageType.encrypt ||
     PLAIN_TYPES.includes(firstByte);

@@ -1,4 +1,4 @@
-/** Sends a user message (a message of Serf) over TCP, because it is too long for a datagram. See protocol.md B. */
+/** Uses TCP to send user messages (Serf's messages) that are too long for a datagram. See protocol.md B. */
 import type { Address } from "../../base/address.ts";
 import { type TransportError, WireError } from "../../base/errors.ts";
 import type { FrameReader } from "../../base/ports.ts";
@@ -8,7 +8,7 @@ import { decodeUserStream, encodeUserHeader, MessageType } from "../messages/mes
 import type { Network } from "./network.ts";
 import type { StreamDirection, StreamFrames } from "./stream_frames.ts";
 
-/** Waits until the peer has handled the message and closed the stream. So the sender is no faster than the peer. */
+/** Provides backpressure by waiting until the peer has handled the message and closed the stream. */
 export const ANY_REPLY: FrameReader = { scan: (_, length) => length };
 
 // Only one message is encoded at a time, so all callers can share the writer.
@@ -17,9 +17,9 @@ const writer = new MsgpackWriter();
 /**
  * Encodes a frame that can be sent to any number of members.
  *
- * @param message Serf's type byte and body; copied. Agents of this program accept at most 64 KiB.
- * @param mayCompress false for batches of events. They would be compressed once for each member that fetches them, and
- *   that takes about a fifth of the processor time of their sender.
+ * @param message Serf's type byte and body, which are copied. This implementation accepts at most 64 KiB.
+ * @param mayCompress false for event batches. Compressing them for every member that fetches them would take about a
+ *   fifth of the sender's CPU time.
  */
 export function encodeUserFrame(
   frames: StreamFrames,
@@ -33,8 +33,8 @@ export function encodeUserFrame(
 
 /**
  * @param request the result of {@linkcode encodeUserFrame}.
- * @param done called once, when the message was sent or has failed. Never called if the transport is closed first.
- * @param newReader reads the reply. Without it, the exchange ends when the message was sent.
+ * @param done called once, when the exchange succeeds or fails. Never called if the transport closes first.
+ * @param newReader creates a reader for the reply. If omitted, the exchange ends as soon as the message is sent.
  */
 export function sendUserRequest(
   { transport, options, metrics }: MemberlistEngine,
@@ -54,8 +54,9 @@ export function sendUserRequest(
 }
 
 /**
- * @param message as for {@linkcode encodeUserFrame}. The reply has the same form.
- * @param done as for {@linkcode sendUserRequest}. `reply` is undefined after a failure, or without a valid reply.
+ * Sends a user message over TCP and reads the reply.
+ * @param message see {@linkcode encodeUserFrame}. The reply has the same format.
+ * @param done see {@linkcode sendUserRequest}. `reply` is undefined if the request failed or no valid reply arrived.
  */
 export function askUser(
   { engine, frames }: Network,

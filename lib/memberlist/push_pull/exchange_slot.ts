@@ -1,36 +1,36 @@
 /**
- * Paces repairs by how long push/pulls really take. A slow push/pull means that this host, its partner or the network is
- * overloaded, and more push/pulls would make that worse.
+ * Throttles repairs based on how long push/pulls take. A slow push/pull means that this host, the peer or the network
+ * is overloaded, and more push/pulls would make things worse.
  *
- * Every push/pull that this member starts occupies the slot, but only repairs wait for it:
+ * Every outgoing push/pull occupies a shared slot, but only repairs wait for the slot to become free:
  *
  * ```
  * the push/pull           occupies the slot
  * is still connecting     briefly, because a dead host never answers
  * is connected            until it ends
- * has succeeded           for three more times its duration
- * has failed              no longer
+ * has succeeded           for a cooldown of three times its duration
+ * has failed              not at all
  * ```
- * A partner that hangs must not block all repairs. So no push/pull occupies the slot for more than half the minimum
- * suspicion timeout, which grows with the cluster and with the lag of this process.
+ * To keep a hung peer from blocking all repairs, a push/pull never holds the slot for more than half the minimum
+ * suspicion timeout. That timeout grows with cluster size and with this process's lag.
  */
 import type { MemberlistEngine } from "../engine.ts";
 import { suspicionMinMs } from "../formulas.ts";
 
-/** Repairs keep this member in a push/pull for at most this share of the time, unless the limit above applies. */
+/** The maximum fraction of time spent on repair push/pulls. It can be exceeded if they hit `#occupiedMsMax`. */
 const BUSY_SHARE = 1 / 4;
 
-/** The slot's view of one push/pull. */
+/** Callbacks through which a push/pull reports its progress to the slot. */
 export interface SlotUse {
   onConnected(): void;
   onEnd(isSuccess: boolean): void;
 }
 
 export class ExchangeSlot {
-  /** Called after a push/pull has ended, because {@linkcode freeAtMs} can be earlier then. */
+  /** Called when a push/pull finishes, since {@linkcode freeAtMs} may have moved earlier. */
   onRelease: () => void = () => {};
   readonly #engine: MemberlistEngine;
-  /** The running push/pulls. The transport limits their number. */
+  /** The push/pulls in progress. The transport limits how many there can be. */
   readonly #running = new Set<{ untilMs: number }>();
   #restUntilMs = 0;
 
@@ -45,7 +45,7 @@ export class ExchangeSlot {
     return atMs;
   }
 
-  /** The longest time for which one push/pull occupies the slot. */
+  /** The longest that a single push/pull may hold the slot. */
   get #occupiedMsMax(): number {
     const { lag, options, table } = this.#engine;
     return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs + lag.slackMs) /
@@ -58,7 +58,7 @@ export class ExchangeSlot {
     const startMs = clock.nowMs();
     const latestMs = startMs + this.#occupiedMsMax;
     const use = { untilMs: Math.min(latestMs, startMs + options.probeTimeoutMs / 2) };
-    // Retransmitted connection requests, such as those during a partition, cost nobody any work. They do not count.
+    // Don't count time spent connecting: retrying a handshake, as during a partition, puts no load on either side.
     let connectedMs = startMs;
     this.#running.add(use);
     return {

@@ -1,22 +1,22 @@
-/** A join: a push/pull with each address of a list. See protocol.md C.13. */
+/** Joins a cluster by running a push/pull with each address in a list. See protocol.md C.13. */
 import type { JoinFailure } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { addressOf, type Partner } from "./partner.ts";
 import type { PushPull } from "./push_pull.ts";
 
-/** The maximum number of push/pulls that one join runs at the same time. */
+/** The maximum number of concurrent push/pulls per join. */
 const PARALLEL_MAX = 8;
 
-/** The result of a join. The join has succeeded if `contacted` is not 0. */
+/** The result of a join. The join succeeded if `contacted` is greater than 0. */
 export interface JoinResult {
   /** The number of successful push/pulls. A push/pull with the local node counts too. */
   readonly contacted: number;
-  /** One entry for each address that could not be joined, in the order of the join request. */
+  /** One entry for each address that could not be joined, in the order the addresses were given. */
   readonly failures: readonly JoinFailure[];
 }
 
-/** Runs a push/pull with each partner, at most PARALLEL_MAX at the same time. @param done called once, at the end. */
+/** Runs a push/pull with each partner, up to PARALLEL_MAX at a time. @param done called once all have finished. */
 export function joinAll(
   { logger }: MemberlistEngine,
   pushPull: PushPull,

@@ -1,10 +1,10 @@
-/** With whom a push/pull begins. See protocol.md C.16. */
+/** Identifies the peer to contact for a push/pull. See protocol.md C.16. */
 import { Address } from "../../base/address.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
 /**
- * An address alone is trusted: any agent there gets the state. An address with a name is only remembered, and may now
- * belong to another cluster. It gets the state only if that name answers a ping there.
+ * A bare address is trusted, so the state is sent to whichever agent is listening there. An address paired with a node
+ * name was saved earlier and may now belong to another cluster, so the named node must answer a ping first.
  */
 export type Partner = Address | PingTarget;
 

@@ -1,14 +1,14 @@
 /**
- * Push/pull: two members exchange their node tables and Serf's data over TCP. So members also receive what they missed
- * in gossip. A push/pull runs periodically with a random node, and at each join. See protocol.md B, C.8, C.9, C.13.
+ * Push/pull: two members exchange their node tables and Serf state over TCP, to catch up on any gossip they missed.
+ * This happens on every join, and periodically with a random node. See protocol.md B, C.8, C.9, C.13.
  *
  * ```
  * client     sends its table,  reads the reply
  * server     reads the request, sends its table            even if it does not merge the client's table
  * both       check versions, merge the nodes, pass Serf's data to Serf
  * ```
- * A large node table is merged in slices, and other messages are handled between the slices. These messages can be
- * about the same nodes. Incarnations and Lamport times make the result independent of the order.
+ * A large node table is merged in slices, interleaved with other messages that may concern the same nodes. Incarnations
+ * and Lamport times ensure that the order does not affect the result.
  */
 import { Address } from "../../base/address.ts";
 import { SizeLimitError, StateError, TransportError, WireError } from "../../base/errors.ts";
@@ -30,36 +30,34 @@ import type { StreamFrames } from "../network/stream_frames.ts";
 import { findIncompatibility } from "../membership/version_check.ts";
 
 /**
- * The maximum total size in bytes of the requests that are being merged. Above this limit, a request is answered, but
- * not merged. A later push/pull transfers the missing data.
+ * The maximum total size, in bytes, of requests being merged at any one time. Requests over the limit are answered but
+ * not merged. A later push/pull will deliver the missing data.
  */
 const MERGING_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The maximum share of the event loop's time that this node uses to encode large push/pull replies. Above this limit,
- * it answers each request with its latest large reply, which can be out of date.
+ * The maximum fraction of event loop time spent encoding large push/pull replies. Beyond this limit, requests are
+ * answered with a cached reply, which may be stale.
  */
 const REPLY_TIME_SHARE = 0.1;
 const REPLY_BURST_MS = 5;
-/**
- * The maximum size of a reply that is not stored: about 900 members. Encoding such a reply takes only a millisecond.
- */
+/** Replies up to this size (about 900 members) are not cached, because encoding them takes only a millisecond. */
 const SMALL_REPLY_BYTES = 64 * 1024;
 
 /**
- * A node that knows at most this number of nodes has just started, and needs all others. It knows itself, and perhaps
- * those of the first gossip.
+ * A peer that lists no more than this many nodes has just started and needs the full table. It knows only itself, and
+ * perhaps a few nodes from the first gossip it received.
  */
 const STARTING_NODES_MAX = 3;
 
 /** A lagging member delays its periodic push/pull by this fraction of the interval. */
 const POSTPONED_INTERVALS = 1 / 2;
 
-/** Knows whether the node table can be trusted, see catch_up.ts. */
+/** Tracks whether the node table is up to date. See catch_up.ts. */
 export interface TableReview {
   /** True if this node does not know which of the other nodes are alive. */
   readonly isOutdated: boolean;
-  /** Called with the reply to a push/pull, after it was merged. */
+  /** Called after a push/pull reply has been merged. */
   onReply(reply: PushPullMessage): Steps;
 }
 
@@ -76,13 +74,13 @@ export class PushPull {
   readonly #merges: SlicedWork;
   readonly #timer = new Timer(() => this.#onTimer());
   #isRunning = false;
-  /** True while the periodic push/pull runs. With a node that cannot be reached, it takes long. */
+  /** True while a periodic push/pull is in progress, which can be a long time if the peer is unreachable. */
   #isExchanging = false;
-  /** True if the periodic push/pull was put off because this process lags. That never happens twice in a row. */
+  /** True if the periodic push/pull was postponed because of lag. It is never postponed twice in a row. */
   #isPostponed = false;
   /**
-   * The latest large reply of each kind, with its encryption key. If encoding takes too much time, peers receive the
-   * stored reply again.
+   * Caches the latest large reply of each kind, along with its encryption key. Cached replies are reused when encoding
+   * is taking too much time.
    */
   readonly #lastReplies = new Map<string, { bytes: Uint8Array; key: Uint8Array | undefined }>();
   readonly #replyTime: TimeShare;
@@ -112,7 +110,7 @@ export class PushPull {
     this.#merges.stop();
   }
 
-  /** A random alive node. Nodes that have answered a ping are preferred, because a hostile peer can forge many others. */
+  /** Picks a random live node, preferring nodes that have answered a ping, since the rest could be forged. */
   randomPartner(except?: ReadonlySet<string>): NodeState | undefined {
     const { local, table } = this.#engine;
     const fits = (node: NodeState) =>
@@ -124,7 +122,7 @@ export class PushPull {
     this.#isPostponed = !this.#isPostponed && this.#engine.lag.slackMs > 0;
     if (this.#isPostponed) return this.#arm(POSTPONED_INTERVALS);
     this.#arm(1);
-    // Frees the memory of the stored replies, which can have megabytes.
+    // Free the cached replies, which can take up megabytes.
     this.#lastReplies.clear();
     const node = this.#isExchanging ? undefined : this.randomPartner();
     if (node === undefined) return;
@@ -140,11 +138,12 @@ export class PushPull {
   }
 
   /**
-   * Runs a push/pull. If the partner has a name, a ping to this name comes first. The ping uses TCP, so that it arrives
-   * wherever the push/pull would. An agent with another name closes the connection: a TransportError "closed".
+   * Runs a push/pull. If the partner has a name, a ping verifies its identity first. The ping uses TCP so that it tests
+   * the same path as the push/pull. An agent with a different name closes the connection, which results in a "closed"
+   * TransportError.
    *
-   * @param done called at most once, after the merge or a failure. If nothing can be sent, `done` is called before this
-   *   method returns. Not called if the memberlist stops during the ping or the merge, or if the transport is closed.
+   * @param done called at most once, after the merge or on failure. Called synchronously if nothing can be sent. Never
+   *   called if the memberlist stops during the ping or the merge, or if the transport closes.
    */
   exchange(partner: Partner, join: boolean, done: (error?: Error) => void): void {
     const cause = join ? "join" : "repair";
@@ -158,7 +157,7 @@ export class PushPull {
     });
   }
 
-  /** @param name for the log; can be empty. */
+  /** @param name used only for logging, and may be empty. */
   #exchangeAt(
     address: Address,
     name: string,
@@ -209,7 +208,7 @@ export class PushPull {
           onError(error);
           return;
         }
-        // Merge this reply before the queued requests of other members, because a join waits for its merges.
+        // Merge this reply ahead of queued requests from other members, because a join may be waiting for it.
         this.#merges.run(this.#mergeReply(remote, join, address), true, onEnd);
       },
       onError,
@@ -219,9 +218,9 @@ export class PushPull {
   /**
    * Answers a push/pull.
    *
-   * @param message begins with its type byte. Must not change after this call, because the merge can continue later.
+   * @param message starts with the type byte. Must not be modified afterwards, because the merge may still be running.
    * @returns the reply, or null when the reply would be too large.
-   * @throws {WireError} when the message is malformed. Nothing is merged then.
+   * @throws {WireError} when the message is malformed, in which case nothing is merged.
    */
   serve(from: Address, message: Uint8Array): Uint8Array | null {
     const { counters, local, logger, metrics } = this.#engine;
@@ -265,8 +264,8 @@ export class PushPull {
   }
 
   /**
-   * @returns the reply to a push/pull. If the previous replies took too much time to encode, the latest large reply is
-   *   returned again. So the caller must not change the returned bytes.
+   * @returns the push/pull reply, which comes from the cache if recent replies took too long to encode. The caller must
+   *   not modify it.
    * @throws {SizeLimitError} when the reply is too large.
    */
   #encodeReply({ join, isBrief, nodeCount }: PushPullMessage): Uint8Array {
@@ -283,7 +282,7 @@ export class PushPull {
     return bytes;
   }
 
-  /** Encodes the local node table and Serf's data, and updates the metrics about them. See {@linkcode encodeState}. */
+  /** Encodes the local node table and Serf's data, and updates the related metrics. See {@linkcode encodeState}. */
   #localState(kind: StateKind): Uint8Array {
     const { metrics, table } = this.#engine;
     const message = encodeState(this.#engine, kind);
@@ -294,13 +293,13 @@ export class PushPull {
     return message;
   }
 
-  /** @returns the reason why a request of `bytes` bytes cannot be merged now, or undefined if it can be merged. */
+  /** @returns why a request of this size cannot be merged right now, or undefined if it can. */
   #findOverload(bytes: number): string | undefined {
     if (this.#mergingBytes === 0 || this.#mergingBytes + bytes <= MERGING_BYTES_MAX) return undefined;
     return `${this.#mergingBytes} bytes of other states are being merged`;
   }
 
-  /** Merges the request of another member. Its size counts towards {@linkcode MERGING_BYTES_MAX}. */
+  /** Merges a request from another member. Its size counts towards {@linkcode MERGING_BYTES_MAX}. */
   *#mergeRequest(remote: PushPullMessage, bytes: number, from: Address): Steps {
     this.#mergingBytes += bytes;
     try {
@@ -314,7 +313,8 @@ export class PushPull {
     const { local } = this.#engine;
     const { incarnation } = local;
     yield* this.#merge(remote, join, from);
-    // This node has refuted the reply. Gossip may not bring that to the partner, which can be dead in this table.
+    // If the reply triggered a refutation, send it to the partner directly. Gossip would skip the partner if the local
+    // table lists it as dead.
     const hasRefuted = local.incarnation > incarnation && local.status === NodeStatus.alive;
     if (hasRefuted) this.#parts.sender.sendAlone(from, this.#membership.self.encodeAlive());
     yield* this.review.onReply(remote);
@@ -338,7 +338,7 @@ export class PushPull {
     this.#engine.peerLog.log(LogLevel.error, `memberlist: Failed push/pull merge: ${text} from=${from}`);
   }
 
-  /** Arms the timer. @param fraction the part of the push/pull interval to wait, from 0 to 1. */
+  /** Arms the timer. @param fraction the delay as a fraction of the push/pull interval, from 0 to 1. */
   #arm(fraction: number): void {
     const { clock, options, table } = this.#engine;
     if (options.pushPullIntervalMs === 0) return;

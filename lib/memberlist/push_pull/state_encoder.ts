@@ -6,16 +6,16 @@ import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { encodePushPullHeader, encodePushPullNode } from "../messages/push_pull_messages.ts";
 import { versionBytes } from "../messages/state_messages.ts";
 
-// Only one message is encoded at a time. So these objects can be shared, even if one process runs several members.
+// Only one message is encoded at a time, so these objects can be shared even if the process runs several members.
 const writer = new MsgpackWriter(1024);
 const vsnBytes = new Uint8Array(6);
 
 export interface StateKind {
   readonly join: boolean;
   readonly isBrief: boolean;
-  /** False if this node does not know which of the other nodes are alive. Then these are missing. */
+  /** False if this node is unsure which other nodes are alive. In that case, its live peers are omitted. */
   readonly isSure: boolean;
-  /** The address of the receiver. If it is suspect, its node is not missing, so that it can refute that. */
+  /** The recipient's address. A suspected recipient is always included, so that it can refute the suspicion. */
   readonly to?: Address;
 }
 

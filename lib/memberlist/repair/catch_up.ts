@@ -1,19 +1,20 @@
 /**
- * Brings the node table up to date after this node was cut off from many other members, or was paused. Meanwhile
- * members have left, crashed and returned, and this node has not heard of it.
+ * Brings the node table up to date after this node was paused or partitioned from much of the cluster. During that
+ * time, members may have left, crashed or rejoined without this node noticing.
  *
  * ```
  *            most probes fail, many dead nodes return, or a pause
  * up to date ---------------------------------------------> outdated
  *      ^                                                       | at most one push/pull per probe interval
  *      +-------------------------------------------------------+
- *        two replies of members that are up to date, or ten push/pulls
+ *        two replies from up-to-date members, or ten push/pulls
  * ```
- * While the table is outdated, this node sends others only the nodes that it is sure of (state_encoder.ts). Otherwise
- * members that have started since then would list nodes that are gone. A reply can lack nodes of this table:
- * - A live node is merged as if it were listed as dead, because dead nodes leave push/pulls after 30 s. But if it has
- *   joined within that time, the other member has probably just not heard of it yet.
- * - A dead node may have left before the other member started. So all ten push/pulls run, each with another member.
+ * While the table is outdated, this node shares only the entries that it is sure of (state_encoder.ts). Otherwise,
+ * recently started members would add nodes that no longer exist. If a node in the local table is missing from a reply:
+ * - A live node is treated as if the reply listed it as dead, because dead nodes are dropped from push/pulls after
+ *   30 s. Nodes that joined within that time are exempt, since the peer probably just has not heard of them yet.
+ * - A dead node may actually have left before the peer started. To find out, this node runs all ten push/pulls, each
+ *   with a different member.
  */
 import type { Steps } from "../../base/sliced_work.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -22,25 +23,25 @@ import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
 import type { TableReview } from "../push_pull/push_pull.ts";
 
-/** The table is outdated when failed probes are ahead of successful ones by this number. */
+/** The table is considered outdated once failed probes outnumber successful ones by this much. */
 const LEAD_OUTDATED = 3;
-/** The lead does not grow further, so that it is soon lost after the end of a long cut. */
+/** Caps the surplus of failed probes, so that it quickly returns to zero after a long partition heals. */
 const LEAD_MAX = 6;
-/** The table is outdated when this part of the alive nodes returned from the dead in one probe interval. */
+/** The table is considered outdated if this fraction of the live nodes was revived within one probe interval. */
 const RETURNED_PART = 1 / 4;
 const RETURNED_MIN = 2;
-/** This process was paused if no tick has come for this number of probe intervals, plus what its lag explains. */
+/** Assume that the process was paused after this many probe intervals without a tick, plus an allowance for lag. */
 const PAUSE_INTERVALS = 3;
-/** The number of push/pulls. After a failure of the whole network, nobody is up to date. */
+/** The maximum number of push/pulls. A limit is needed because no member is up to date after a network-wide outage. */
 const EXCHANGES = 10;
-/** The number of replies of members that are up to date. One alone can have missed the same changes. */
+/** How many up-to-date members must reply. One is not enough, because it may have missed the same changes. */
 const REPLIES = 2;
-/** The maximum number of nodes that this node suspects after one reply. */
+/** The maximum number of nodes to mark as suspect based on a single reply. */
 const SUSPECTED_MAX = 128;
 
-/** How a catch-up gets its push/pulls. */
+/** The interface through which a catch-up requests push/pulls. */
 interface Asker {
-  /** Reports a request about a random live member, if possible one that is not in `asked`. @returns its name. */
+  /** Requests a push/pull with a random live member, preferably one not in `asked`. @returns the member's name. */
   ask(asked: ReadonlySet<string>, persists: () => boolean): string | undefined;
   /** True if the push/pull for the previous request has not started yet. */
   isWaiting(): boolean;
@@ -54,13 +55,13 @@ export class CatchUp implements TableReview {
   #lead = 0;
   #exchangesLeft = 0;
   #repliesLeft = 0;
-  /** True if the replies have made further push/pulls unnecessary, even one that is already waiting. */
+  /** True once no more push/pulls are needed. Any that are still queued will be dropped. */
   #isFinished = false;
   /** The members that were asked since the table became outdated. At most EXCHANGES. */
   readonly #asked = new Set<string>();
   #tickMs = Infinity;
   #resumedMs = -Infinity;
-  /** The last tick at which the table was up to date, and probes were answered. */
+  /** The time of the last tick at which the table was up to date and probes were succeeding. */
   #inTouchMs = Infinity;
   /** The counters at the previous tick. */
   #before = { received: 0, probes: 0, probesFailed: 0, returns: 0 };
@@ -75,7 +76,10 @@ export class CatchUp implements TableReview {
     return this.isResuming || this.#exchangesLeft > 0 && this.#repliesLeft > 0;
   }
 
-  /** True in the probe timeout after a pause, in which old packets are read. They can come before the next tick. */
+  /**
+   * True for one probe timeout after the process resumes from a pause, while it is reading stale packets. The pause is
+   * detected here because those packets may be handled before the next tick.
+   */
   get isResuming(): boolean {
     const { clock, lag, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
     const nowMs = clock.nowMs();
@@ -90,7 +94,7 @@ export class CatchUp implements TableReview {
   onTick(): void {
     const { counters, clock, table } = this.#engine;
     const { probes, probesFailed, returns } = counters;
-    // Where UDP is blocked, only requests over TCP show that the network works again.
+    // If UDP is blocked, TCP requests are the only sign that the network has recovered.
     const received = counters.packetsReceived + counters.streamsServed;
     const before = this.#before;
     this.#before = { received, probes, probesFailed, returns };
@@ -122,7 +126,7 @@ export class CatchUp implements TableReview {
       known.add(name);
       if (state === NodeStatus.alive) alive++;
     });
-    // The other member is outdated too, and has sent only itself.
+    // The peer's table is also outdated, so it listed only itself as alive.
     if (alive < 2) return;
     const { table, local } = this.#engine;
     const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);
@@ -135,8 +139,8 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True if the node was alive so recently that the others would still list it even if it had died since. News that
-   * arrived while the table was outdated can be as old as the start of the pause or the partition.
+   * True if the node was alive so recently that peers would still list it even if it had since died. Updates received
+   * while the table was outdated may date back to the start of the pause or partition.
    */
   #isNewcomer({ statusChangeMs }: NodeState): boolean {
     const { clock, options } = this.#engine;

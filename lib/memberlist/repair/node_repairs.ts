@@ -1,4 +1,4 @@
-/** Reports the requests of the memberlist to the scheduler. Serf's member_repairs.ts reports the others. */
+/** Submits memberlist's repair requests to the scheduler. Serf submits its own in member_repairs.ts. */
 import type { Parts } from "../membership/parts.ts";
 import { refuseAddress } from "../network/address_filter.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
@@ -6,9 +6,9 @@ import type { PushPull } from "../push_pull/push_pull.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { RepairScheduler } from "./scheduler.ts";
 
-/** Older messages about a node still arrive in this time after its leave. */
+/** Stale messages about a node may keep arriving for this long after it leaves. */
 const SETTLED_MS = 1_000;
-/** In a larger cluster, only about this number of members look into a missed leave. */
+/** Roughly how many members investigate a missed leave in a large cluster. */
 const CHECKERS = 50;
 
 export class NodeRepairs {
@@ -26,9 +26,10 @@ export class NodeRepairs {
   }
 
   /**
-   * A node has pinged this one by name, so it lists it as a member. When many agents start at once, gossip does not
-   * bring all of them to all others. And after a restart without a join, the others know this node, which knows nobody.
-   * @param about the sender. It can be forged.
+   * Requests a repair when an unknown node pings this node by name, which shows that the sender considers it a member.
+   * This happens when many agents start together and gossip misses some of them, or when this node restarts without
+   * rejoining.
+   * @param about the sender, whose identity may be forged.
    */
   onPing(about: PingTarget): void {
     const { engine } = this.#parts;
@@ -44,8 +45,8 @@ export class NodeRepairs {
   }
 
   /**
-   * This node has missed gossip, which any live member can replace.
-   * @param persists asked before the push/pull starts.
+   * Requests a push/pull with a random live member, to catch up on missed gossip.
+   * @param persists called before the push/pull starts, to check whether it is still needed.
    * @returns the name of the chosen member.
    */
   onBehind(
@@ -58,7 +59,10 @@ export class NodeRepairs {
     return about?.name;
   }
 
-  /** Gossip alone does not make this node a member: only a push/pull brings all nodes, and Serf's clocks. */
+  /**
+   * True if this node has no live peers or has never completed a push/pull. Gossip is not enough to join a cluster,
+   * because only a push/pull delivers the full node table and Serf's clocks.
+   */
   get #isAlone(): boolean {
     return this.#pushPull.isNew || this.#parts.engine.table.aliveCount === 1;
   }
@@ -79,7 +83,7 @@ export class NodeRepairs {
     });
   }
 
-  /** A probe that is answered over TCP begins no suspicion. So an answer over TCP must be able to end one, too. */
+  /** Pings the suspect over TCP too. A TCP ack prevents a suspicion, so it must also be able to help clear one. */
   #onSuspectPinged(about: NodeState): void {
     const { options, table } = this.#parts.engine;
     const suspicion = about.suspicion!;
@@ -93,11 +97,14 @@ export class NodeRepairs {
     });
   }
 
-  /** Without the repeated leave, the other member would report a failure. A node that answers has returned instead. */
+  /**
+   * Rebroadcasts a node's leave, so that a member that missed it does not report a failure. The node is pinged first in
+   * case it has rejoined.
+   */
   #onLeaveMissed(about: NodeState): void {
     const { engine: { clock, local, random, table }, membership } = this.#parts;
     const { name } = about;
-    // A member that was cut off may have missed a return at another address.
+    // If the table is outdated, the node may have rejoined at another address without this member noticing.
     if (about === local || this.#pushPull.review.isOutdated) return;
     if (clock.nowMs() - about.statusChangeMs < SETTLED_MS || random.below(table.aliveCount) >= CHECKERS) {
       return;

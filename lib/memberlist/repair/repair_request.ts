@@ -1,45 +1,48 @@
-/** What a member can request, and how it finds out. See "The way of a repair" in architecture.md. */
+/** Defines the reasons for requesting a repair and the remedy for each. See "Repair flow" in architecture.md. */
 import type { PingEnd, PingOptions } from "../ping/pinger.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
-/** The steps of a repair. Each is left out if it is undefined. The push/pull follows only if the ping was answered. */
+/** The steps of a repair, both optional. If there is a ping, the push/pull runs only if the ping succeeds. */
 export interface Remedy {
   readonly ping?: PingOptions;
   readonly pushPull?: "plain" | "join";
   /**
-   * True if gossip is likely to settle the request soon. The push/pull then waits for a random time that grows with the
-   * cluster, so that a few members do the work, and the others hear the result.
+   * True if gossip is likely to resolve the problem soon. The push/pull is then delayed by a random amount that scales
+   * with cluster size, so that a few members do the work and the rest learn the result through gossip.
    */
   readonly isSpread?: boolean;
 }
 
 /**
- * The remedy for each reason, the most urgent one first. Timers of this member pace the first six reasons. Any host
- * can cause the last five with forged messages, so these get what the others leave of the budget.
+ * The remedy for each reason, in priority order. The first six reasons are paced by this member's own timers. Any host
+ * can trigger the last five with forged messages, so they only get whatever budget is left over.
  */
 // deno-fmt-ignore
 const TABLE = {
-  /** This member was cut off, and has missed gossip. The request names a random live member. */
+  /** This member missed gossip during a partition. The request targets a random live member. */
   cutOff:      {                               pushPull: "plain" },
-  /** The same, because gossip went to an old address of this member. */
+  /** This member missed gossip that was sent to its old address. */
   moved:       {                               pushPull: "plain" },
-  /** A failed member may be behind a partition that has ended. */
+  /** A failed member may be reachable again because a partition has healed. */
   failed:      { ping: { effort: "datagram" }, pushPull: "join" },
-  /** The same, but rarely and over TCP, in case UDP is blocked. */
+  /** Like `failed`, but less frequent, and uses TCP in case UDP is blocked. */
   reconnect:   { ping: { effort: "stream" },   pushPull: "join" },
-  /** A member stays in the status leaving. This member has missed its refutation, or its end. */
+  /** A peer is stuck in the `leaving` status, because this member missed either its refutation or its departure. */
   leaving:     { ping: { effort: "stream" },   pushPull: "plain" },
-  /** A member answers probes only over TCP, so gossip has not brought it the latest incarnation of this member. */
+  /** A peer answers probes only over TCP, so it cannot have received this member's latest incarnation by gossip. */
   unannounced: {                               pushPull: "plain" },
-  /** A suspect answers pings, but its refutation does not arrive. */
+  /** A suspect answers pings, but its refutation has not arrived. */
   unrefuted:   {                               pushPull: "plain", isSpread: true },
-  /** A suspect has not answered over UDP. If only TCP passes, a push/pull is its only way to learn of the suspicion. */
+  /** A suspect did not answer over UDP. If UDP is blocked, it can only learn of the suspicion through a push/pull. */
   unanswered:  { ping: { effort: "stream" },   pushPull: "plain", isSpread: true },
-  /** Another member suspects a node that has left. It has missed the leave, or this member has missed a return. */
+  /** A peer suspects a node that left. Either the peer missed the leave, or this member missed the node rejoining. */
   missedLeave: { ping: { effort: "brief" } },
-  /** A node lists this member, which has not heard of it. A ping with a name would make this member a stranger there. */
+  /**
+   * An unknown node pinged this member. The ping back is anonymous, so that it cannot trigger the same repair on that
+   * node.
+   */
   stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain", isSpread: true },
-  /** After a merge, the last events of the other cluster come only as copies in a push/pull. */
+  /** After two clusters merge, the other cluster's recent events are only available through a push/pull. */
   merged:      {                               pushPull: "plain" },
 } as const satisfies Record<string, Remedy>;
 
@@ -47,18 +50,18 @@ export type Reason = keyof typeof TABLE;
 export const REMEDIES: Readonly<Record<Reason, Remedy>> = TABLE;
 export const REASONS = Object.keys(TABLE) as readonly Reason[];
 
-/** A request about a node at an address. Its callbacks must not report further requests. */
+/** A repair request for a node at a specific address. Its callbacks must not submit new requests. */
 export interface RepairRequest {
   readonly reason: Reason;
   readonly about: PingTarget;
-  /** Asked before each step, and before {@linkcode onPinged}. False if the request was settled in another way. */
+  /** Returns false if the repair is no longer needed. Called before each step and before {@linkcode onPinged}. */
   readonly persists?: () => boolean;
-  /** When the push/pull would be too late. Halfway to that time, it starts even if the slot is occupied. */
+  /** The deadline for the push/pull. Halfway to the deadline, it starts even if the exchange slot is occupied. */
   readonly deadlineMs?: () => number;
   readonly onPinged?: PingEnd;
   /**
-   * Can run the push/pull in place of the scheduler, and must then call `done` once.
-   * @returns false to leave it to the scheduler.
+   * Lets the requester run the push/pull itself, in which case it must call `done` exactly once.
+   * @returns false to let the scheduler run the push/pull.
    */
   readonly pushPull?: (done: () => void) => boolean;
 }

@@ -1,14 +1,14 @@
 /**
- * Runs all repairs of one member, with one queue and one budget. Each request takes the steps that repair_request.ts has for its
- * reason:
+ * Schedules all of a member's repairs from a single queue with a shared budget. Each request goes through the steps
+ * that repair_request.ts defines for its reason:
  *
  * ```
  * reported --budget--> ping by name --ack, budget, free slot--> push/pull --> settled
  *                           +--------no ack---------------------------------> settled
  * ```
- * The budget limits what forged messages can cause. The slot (exchange_slot.ts) spaces push/pulls out, the more so
- * the longer they take. Both go to the most urgent reason that has a step waiting, and a step that is no longer needed
- * is dropped. A repair is never repeated from here: if its cause lasts, the request is reported again.
+ * The budget limits how much traffic forged messages can trigger. The slot (exchange_slot.ts) spaces out push/pulls in
+ * proportion to how long they take. The most urgent pending step is served first, and steps that are no longer needed
+ * are dropped. The scheduler never retries: if the problem persists, the request will be submitted again.
  */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -21,14 +21,14 @@ import { type Reason, REASONS, REMEDIES, type RepairRequest } from "./repair_req
 /** The budget in tokens: 4 push/pulls or 40 datagrams per second, after a burst of 30 push/pulls. */
 const TOKENS_BURST = 300;
 const TOKENS_PER_SECOND = 40;
-/** The tokens that a ping of each effort, and a push/pull, cost. */
+/** The token cost of a ping at each effort level, and of a push/pull. */
 const COST = { datagram: 1, stream: 2, brief: 4, full: 6, pushPull: 10 } as const;
-/** The maximum number of open requests with one reason. So a flood of one reason leaves room for the others. */
+/** The maximum number of open requests per reason, so that one kind of request cannot crowd out the others. */
 const REQUESTS_MAX = 32;
-/** If all members have the same request about one node, that node gets a push/pull about this often. See `isSpread`. */
+/** The average gap between push/pulls to a node when every member requests the same repair for it. See `isSpread`. */
 const SPREAD_MS_PER_MEMBER = 40;
 const SPREAD_MS_MAX = 5_000;
-/** A node can serve this many members at once. */
+/** Clusters up to this size need no random delay, because a node can serve this many members concurrently. */
 const UNSPREAD_MEMBERS = 10;
 
 type Exchanges = Pick<PushPull, "exchange" | "slot">;
@@ -37,9 +37,9 @@ type Exchanges = Pick<PushPull, "exchange" | "slot">;
 interface Repair {
   readonly key: string;
   readonly request: RepairRequest;
-  /** The step that is waiting. Undefined while a step runs. */
+  /** The next step to run. Undefined while a step is in progress. */
   next: PingOptions | "pushPull" | undefined;
-  /** The push/pull does not start before the first of these monotonic times, and ignores the slot after the second. */
+  /** The push/pull waits until `earliestMs`, and stops waiting for the slot at `latestMs`. Both are monotonic times. */
   earliestMs: number;
   latestMs: number;
 }
@@ -48,7 +48,7 @@ export class RepairScheduler {
   readonly #engine: MemberlistEngine;
   readonly #pinger: Pick<Pinger, "ping">;
   readonly #pushPull: Exchanges;
-  /** The open requests of each reason, by name and address. The oldest comes first. */
+  /** The open requests for each reason, keyed by address and name, oldest first. */
   readonly #queue = new Map<Reason, Map<string, Repair>>(REASONS.map((reason) => [reason, new Map()]));
   readonly #budget: TokenBucket;
   readonly #timer = new Timer(() => this.#run());
@@ -59,11 +59,11 @@ export class RepairScheduler {
     this.#pinger = pinger;
     this.#pushPull = pushPull;
     this.#budget = new TokenBucket(TOKENS_BURST, TOKENS_PER_SECOND, engine.clock.nowMs());
-    // A timer lets the owner of the push/pull handle its end first, which can settle the waiting requests.
+    // Use a timer so that the push/pull's completion callback runs first. It may make queued requests unnecessary.
     pushPull.slot.onRelease = () => this.#timer.armed && engine.clock.arm(this.#timer, 0);
   }
 
-  /** Queues a request, unless it is open already. Its first step can begin before this method returns. */
+  /** Queues a request unless it duplicates an open one. The first step may start before this method returns. */
   report(request: RepairRequest): void {
     const { reason, about: { name, address } } = request;
     const open = this.#queue.get(reason)!;
@@ -81,13 +81,13 @@ export class RepairScheduler {
     return [...this.#queue.get(reason)!.values()].some(({ next }) => next !== undefined);
   }
 
-  /** Begins no further step. */
+  /** Prevents any new steps from starting. */
   stop(): void {
     this.#isStopped = true;
     this.#engine.clock.disarm(this.#timer);
   }
 
-  /** Begins the steps that are due, and arms the timer for the next one. */
+  /** Starts the steps that are due, and arms the timer for the next one. */
   #run(): void {
     const { clock } = this.#engine;
     let wakeMs = Infinity;
@@ -109,7 +109,7 @@ export class RepairScheduler {
     if (wakeMs < Infinity && !this.#isStopped) clock.arm(this.#timer, wakeMs);
   }
 
-  /** How long the next step must wait at least. 0 or less if it can begin. */
+  /** The minimum wait before the next step. Zero or negative if the step can start now. */
   #waitMs({ next, earliestMs, latestMs }: Repair): number {
     const nowMs = this.#engine.clock.nowMs();
     const budgetMs = this.#budget.has(nowMs) ? 0 : 1_000 / TOKENS_PER_SECOND;

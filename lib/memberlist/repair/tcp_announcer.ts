@@ -1,29 +1,31 @@
 /**
- * Announces the local node over TCP while UDP is blocked. Its alive message travels by gossip, so the others would learn
- * of a return, a refutation or new tags only from periodic push/pulls, which takes minutes.
+ * Announces the local node over TCP when UDP is blocked. Alive messages normally spread by gossip. Without it, peers
+ * would only learn of a rejoin, a refutation or new tags through periodic push/pulls, which can take minutes.
  *
- * After each new incarnation, every member that answers a probe only over TCP gets one push/pull. The first ack over UDP
- * ends this, because it shows that gossip leaves this host. So packet loss alone causes few push/pulls.
+ * Whenever the incarnation changes, this node runs one push/pull with each member that answers a probe only over TCP.
+ * It stops at the first UDP ack, which shows that gossip is getting through, so ordinary packet loss causes few
+ * push/pulls.
  */
 import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 import type { RepairScheduler } from "./scheduler.ts";
 
 /**
- * The number of incarnations that are announced while nobody connects to this member. A return needs two: the first one,
- * and the refutation of the failure. With more, a member that nobody can reach would refute every suspicion for ever.
+ * The maximum number of incarnations to announce without receiving any inbound connection. Rejoining takes two: the
+ * initial incarnation, and one to refute the failure. Without a limit, an unreachable member would keep refuting
+ * suspicions forever.
  */
 const UNREACHED_INCARNATIONS_MAX = 2;
 
 export class TcpAnnouncer {
   readonly #engine: MemberlistEngine;
   readonly #repairs: RepairScheduler;
-  /** The local incarnation at the latest ack over UDP. */
+  /** The local incarnation at the time of the last UDP ack. */
   #gossipedIncarnation = 0;
-  /** The local incarnation that is being announced, and the members that were told. The node table bounds them. */
+  /** The incarnation being announced, and the members notified so far (bounded by the size of the node table). */
   #incarnation = 0;
   readonly #told = new Set<string>();
-  /** The number of announced incarnations since the counter `streamsServed` got this value. */
+  /** The last seen value of the `streamsServed` counter, and how many incarnations were announced since it changed. */
   #unreached = { streamsServed: 0, incarnations: 0 };
 
   constructor(engine: MemberlistEngine, repairs: RepairScheduler) {
@@ -45,7 +47,7 @@ export class TcpAnnouncer {
     this.#repairs.report({ reason: "unannounced", about });
   }
 
-  /** @returns false if this incarnation is not announced yet, because nobody seems to reach this member. */
+  /** @returns false if the announcement must wait because this member appears to be unreachable. */
   #begin(incarnation: number): boolean {
     const { streamsServed } = this.#engine.counters;
     if (streamsServed > this.#unreached.streamsServed) this.#unreached = { streamsServed, incarnations: 0 };
