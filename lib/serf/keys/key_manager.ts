@@ -1,4 +1,4 @@
-/** Changes and lists the encryption keys of the whole cluster. See protocol.md D.7. */
+/** Manages encryption keys across the cluster. See protocol.md D.7. */
 import { StateError, WireError } from "../../base/errors.ts";
 import { goBytes } from "../../base/go_text.ts";
 import { type Logger, LogLevel } from "../../base/ports.ts";
@@ -13,11 +13,11 @@ import { RepeatedQuery } from "../queries/repeated_query.ts";
 import { errorText } from "../../base/error_text.ts";
 import { encodeBase64 } from "../../base/go_base64.ts";
 
-/** The responses of all members to one request about keys. */
+/** The combined responses of all members to a key request. */
 export interface KeyResult {
   /** Messages by node name: an error, a warning, or a note that the node did not respond. */
   readonly messages: Map<string, string>;
-  /** The number of nodes that have each key, by key in base64. Only a list request fills this map. */
+  /** Maps each base64-encoded key to the number of nodes that have it. Populated only for list requests. */
   readonly keys: Map<string, number>;
   /** Number of nodes that should respond. */
   readonly nodeCount: number;
@@ -33,7 +33,7 @@ export interface KeyResult {
   readonly error: string;
 }
 
-/** The text that the user sees for a member that did not respond. The user can safely repeat every key request. */
+/** Shown for a member that did not respond. All key requests are safe to retry. */
 const MISSING_TEXT = "no answer; run the command again";
 const LACKING_TEXT =
   "lacks the key, and would be cut off, so nothing was changed; run 'serf keys -install' again";
@@ -41,19 +41,19 @@ const LACKING_TEXT =
 /** Receives the complete list of a node's keys, in base64. */
 type ListListener = (from: string, keys: readonly string[]) => void;
 
-/** Maximum number of different keys that are counted, because a hostile member can report invented keys. */
+/** Maximum number of distinct keys to count, since a malicious member could report any number of fake keys. */
 const DISTINCT_KEYS_MAX = 4096;
 
 /**
- * Sends requests about keys to all members, the local node included. A request ends when all members have responded, or
- * at the default timeout of a query. Before the timeout, it is sent again to members that have not responded. A member
- * that never responds can still have applied the request.
+ * Sends key requests to all members, including the local node. A request completes when every member has responded or
+ * the default query timeout expires. Until then, it is retried for members that have not responded. A member that never
+ * responds may still have applied the request.
  *
- * A request that waits at an isolated member can reach the others after they have completed the next steps of a
- * rotation, and revert them. So keys should be replaced only while all members are reachable.
+ * Rotate keys only while all members are reachable. A request queued on an isolated member could otherwise reach the
+ * cluster late and undo subsequent steps of the rotation.
  *
- * All methods throw the errors of {@linkcode QuerySender.send}, and a StateError if messages without encryption are
- * allowed ({@linkcode Keyring.isStrict}). In these cases, `done` is not called.
+ * All methods throw the same errors as {@linkcode QuerySender.send}, plus a StateError if unencrypted messages are
+ * allowed ({@linkcode Keyring.isStrict}). If a method throws, `done` is not called.
  */
 export class KeyManager {
   readonly #engine: SerfEngine;
@@ -71,8 +71,8 @@ export class KeyManager {
   }
 
   /**
-   * Makes an installed key the primary key of all nodes. Changes nothing if another node says that it lacks the key: that
-   * node could not even read the request, and no later one.
+   * Makes an installed key the primary key on all nodes. Changes nothing if any other node reports that it lacks the
+   * key, because that node would be unable to decrypt this request or any later one.
    */
   use(key: Uint8Array, done: (result: KeyResult) => void): void {
     const { keyring, memberlist } = this.#engine;
@@ -90,15 +90,15 @@ export class KeyManager {
       try {
         change();
       } catch (error) {
-        // The caller has returned, and the node can have left since.
+        // The node may have left since use() returned, and it is too late to throw to the caller.
         fail(errorText(error));
       }
     }, onList);
   }
 
   /**
-   * @param ask called when this node has removed a key, which is valid only during the call. The response waits for its
-   *   warning, which is "" if there is nothing to say.
+   * @param ask called after this node removes a key. The key bytes are valid only during the call. The response is held
+   *   until `ask` supplies a warning, or "" for no warning.
    */
   set warningOnRemoval(ask: NonNullable<SerfEngine["warningOnRemoval"]>) {
     this.#engine.warningOnRemoval = ask;

@@ -1,9 +1,9 @@
-/** The payloads of queries about keys, and of the responses. */
+/** Encodes and decodes the payloads of key queries and their responses. */
 import { message } from "../../wire/message.ts";
 import { bytes, flag, list, nullable, type Of, record, single, text } from "../../wire/record.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 
-/** The raw key, of any length; empty to list keys. */
+/** A key request contains the raw key, which may be any length. The key is empty in a list request. */
 export const { encode: encodeKeyRequest, decode: decodeKeyRequest } = message(
   SerfMessageType.keyRequest,
   single("Key", bytes),
@@ -11,15 +11,15 @@ export const { encode: encodeKeyRequest, decode: decodeKeyRequest } = message(
 
 const KEY_RESPONSE = record({
   result: ["Result", flag],
-  /** The error message. After success, a warning or an empty text. */
+  /** On failure, the error message. On success, a warning or an empty string. */
   message: ["Message", text],
-  /** The installed keys in base64. Only the response to a list request contains keys. */
+  /** The installed keys, in base64. Set only in response to a list request. */
   keys: ["Keys", nullable(list(text))],
-  /** The primary key in base64. Only the response to a list request contains it. */
+  /** The primary key, in base64. Set only in response to a list request. */
   primaryKey: ["PrimaryKey", text],
 });
 
-/** The response of one node to a query about keys. */
+/** One node's response to a key query. */
 export type KeyResponseMessage = Of<typeof KEY_RESPONSE>;
 export const { encode: encodeKeyResponse, decode: decodeKeyResponse } = message(
   SerfMessageType.keyResponse,

@@ -1,6 +1,4 @@
-/**
- * Answers the internal queries that change or list the keys of this node. See protocol.md D.7 and interfaces.md 6.2.
- */
+/** Answers the internal queries that change or list this node's keys. See protocol.md D.7 and interfaces.md 6.2. */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { KeyringError, WireError } from "../../base/errors.ts";
@@ -14,7 +12,7 @@ import { INTERNAL_PREFIX } from "../queries/internal_queries.ts";
 import { decodeKeyRequest, encodeKeyResponse, type KeyResponseMessage } from "./key_messages.ts";
 import type { ResponseSender } from "../queries/response_sender.ts";
 
-/** A change of the keyring. `action` is its name in error messages. */
+/** A keyring operation. `action` describes it in error messages. */
 interface Change {
   readonly apply: (keyring: Keyring, key: Uint8Array) => void;
   readonly action: string;
@@ -27,13 +25,13 @@ const CHANGES: ReadonlyMap<string, Change> = new Map([
 ]);
 
 const LIST = "list-keys";
-/** The maximum burst and rate of log lines about key queries. */
+/** Rate limit for logging key queries. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
 /**
- * Answers the queries that change or list the keys. A change takes effect before the response is sent. So the response
- * to `use-key` is already encrypted with the new primary key.
+ * Answers key queries. Changes take effect before the response is sent, so the response to `use-key` is encrypted with
+ * the new primary key.
  */
 export class KeyQueries {
   readonly #engine: SerfEngine;
@@ -48,9 +46,9 @@ export class KeyQueries {
   }
 
   /**
-   * Carries out a request about keys.
-   * @param respond receives the payload of the response, during this call or after the keyring file is written.
-   * @returns false for any other request.
+   * Executes a key request.
+   * @param respond receives the response payload, either synchronously or after the keyring file is written.
+   * @returns false if the query is not a key request.
    */
   answer(query: IncomingQuery, respond: (payload: Uint8Array) => void): boolean {
     const verb = query.name.slice(INTERNAL_PREFIX.length);
@@ -70,7 +68,7 @@ export class KeyQueries {
 
   /**
    * Changes the keyring.
-   * @returns the key after success, or the error message for the response. The message can be empty.
+   * @returns the key on success, or else a (possibly empty) error message for the response.
    */
   #change(
     verb: string,
@@ -129,7 +127,8 @@ export class KeyQueries {
         if (message !== "") this.#limiter.log(LogLevel.warn, `serf: ${message}`);
         return answer;
       }
-      // Never removes too many keys. With thousands of keys, removing them one by one would block the agent.
+      // Shrink the list proportionally, which never removes too many keys. Removing thousands of keys one at a time
+      // would block the agent.
       count = Math.max(0, Math.min(count - 1, Math.floor(count * bytesMax / bytes)));
     }
   }

@@ -1,4 +1,4 @@
-/** Sends a direct query to one member, and repeats it until the member has answered. See protocol.md D.5. */
+/** Sends a direct query to one member, and retries until the member answers. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
@@ -10,24 +10,27 @@ import { encodeQuery, QueryFlag, type QueryMessage } from "./query_messages.ts";
 import { sendToRelays, wrapForRelay } from "./relay_sender.ts";
 import type { StreamQueue } from "./stream_queue.ts";
 
-/** The pause after a copy is one gossip interval at first. It doubles up to this number of intervals. */
+/** Maximum retry backoff, in gossip intervals. The delay starts at one interval and doubles after each attempt. */
 const PAUSE_INTERVALS_MAX = 8;
-/** The number of members that relay each repeat. They reach a member to which the direct way is cut, as gossip would. */
+/** Number of members that relay each retry. Like gossip, relays can reach a member when the direct path is down. */
 const RELAYS = 2;
 
 const writer = new MsgpackWriter(1024);
 
 /**
- * A copy goes in a datagram, or over TCP if it is long. After the receipt, the copies are only pings with the same ID, so
- * that the member repeats a lost response. They run no handler, even if the member has forgotten the query. The copies
- * end with the response or the decline, with the query, or when the member is gone.
+ * Sends the query over UDP, or over TCP if it is large. Once the member confirms receipt, retries are just pings with
+ * the same ID, which prompt it to resend a lost response. Pings never run a handler, even if the member has forgotten
+ * the query. Retries stop when the member responds, declines or is gone, or when the query ends.
  */
 export class DirectDelivery {
   readonly #timer = new Timer(() => this.send());
   readonly #startMs: number;
   #copies = 0;
 
-  /** @param query must not change while it runs. @param mayRelay asked before each repeat that has had no receipt. */
+  /**
+   * @param query must not be modified while the query is running.
+   * @param mayRelay decides whether a retry may use relays. Called before each retry until the member confirms receipt.
+   */
   constructor(
     readonly engine: SerfEngine,
     readonly streams: StreamQueue,
@@ -39,7 +42,7 @@ export class DirectDelivery {
     this.#startMs = engine.clock.nowMs();
   }
 
-  /** Sends a copy if it is needed, and arms the timer for the next one. */
+  /** Sends the query if the member still needs it, and schedules the next retry. */
   send(): void {
     const { broadcasts, memberlist } = this.engine;
     const to = this.#address();
@@ -59,7 +62,7 @@ export class DirectDelivery {
   }
 
   #sendLong(to: Address, bytes: number): void {
-    // The copy is encoded when it is its turn, because it carries its age.
+    // The message includes the query's age, so encode it only when it reaches the front of the queue.
     const take = () => this.#address() === undefined ? undefined : this.#encode();
     if (!this.streams.add({ to, bytes, take, onEnd: () => this.#armRepeat() })) this.#armRepeat();
   }
@@ -70,10 +73,10 @@ export class DirectDelivery {
     if (this.running.isRunning) clock.arm(this.#timer, intervals * options.memberlist.gossipIntervalMs);
   }
 
-  /** @returns the address of the member; undefined if it needs no further copy. */
+  /** @returns the member's address, or undefined if no more attempts are needed. */
   #address(): Address | undefined {
     const { running, member } = this;
-    // Nobody declines an internal query.
+    // Internal queries are never declined, so stop retrying them as soon as the member confirms receipt.
     const isDone = this.query.flags & QueryFlag.extended
       ? running.hasSettled(member)
       : running.hasReached(member);

@@ -1,21 +1,24 @@
-/** Detects the repeated copies of direct queries, so that each query is handled at most once. See protocol.md D.5. */
+/** Deduplicates retransmitted direct queries, so that each query is handled at most once. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 
-/** The number of queries that are remembered. They take about 2 MB. */
+/** Maximum number of queries to remember (about 2 MB of memory). */
 const REMEMBERED_MAX = 16_384;
-/** How much longer than the first copy a later one may travel, and still be recognized. */
+/** A retry is still recognized if it spends up to this much longer in transit than the first attempt did. */
 const TRAVEL_MS_MAX = 1_000;
 
-/** `unsure`: the query is so old that this process may have forgotten it, or that its predecessor may have handled it. */
+/**
+ * `unsure` means that the query is too old to tell whether it is a duplicate: it may have been evicted from the filter,
+ * or handled before a restart.
+ */
 export type DirectVerdict = "new" | "duplicate" | "unsure";
 
-/** Remembers the latest direct queries. Two messages are the same query if they have the same sender and ID. */
+/** Remembers recent direct queries. A query is identified by its sender and ID. */
 export class DirectFilter {
   readonly #clock: Pick<Clock, "nowMs">;
-  /** When each query has arrived, the oldest first. At most {@linkcode REMEMBERED_MAX} entries. */
+  /** The arrival time of each query, oldest first. At most {@linkcode REMEMBERED_MAX} entries. */
   readonly #arrivals = new Map<string, number>();
-  /** All queries that were first sent after this time, and that have arrived, are in `#arrivals`. */
+  /** `#arrivals` contains every received query that was first sent after this time. */
   #sinceMs: number;
 
   constructor(clock: Pick<Clock, "nowMs">) {
@@ -23,7 +26,7 @@ export class DirectFilter {
     this.#sinceMs = clock.nowMs();
   }
 
-  /** Remembers the query if it is new. @param ageMs the time from the start of the query until this copy was sent. */
+  /** Records the query if it is new. @param ageMs how long the query had been running when this message was sent. */
   record(from: Address, id: number, ageMs: number): DirectVerdict {
     const key = `${from} ${id}`;
     const nowMs = this.#clock.nowMs();

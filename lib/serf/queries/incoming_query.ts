@@ -1,4 +1,4 @@
-/** A received query. This node can respond until the deadline of the query. See protocol.md D.5. */
+/** An incoming query, which this node can answer until its deadline. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { StateError } from "../../base/errors.ts";
@@ -12,16 +12,16 @@ import type { ResponseSender, ResponseTarget } from "./response_sender.ts";
 const NS_PER_MS = 1_000_000;
 
 /**
- * A received query has these states:
+ * An incoming query moves through these states:
  * ```
  * open --respond()------------------------> answered
  *   +----no handler or client responds----> declined
  *   +----deadline-------------------------> closed
  * ```
- * "declined" means: this node has sent the message that it will not respond. HashiCorp's agents do not understand this
- * message, so they do not receive it.
+ * "declined" means that this node told the sender not to expect a response. Declines are never sent to HashiCorp's
+ * agents, which do not understand them.
  *
- * The payload is copied, because the bytes of a received packet are only valid for a short time.
+ * The payload is copied, because the packet buffer is only valid briefly.
  */
 export class IncomingQuery implements QueryEvent, ResponseTarget {
   readonly type = "query";
@@ -43,9 +43,8 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   /** Why the latest response was not sent. */
   #fault: string | undefined = undefined;
   /**
-   * The number of event handlers and RPC clients that can still respond. At 0, this node tells the sender of the query
-   * that it will not respond. The number starts at 1, not 0, so that it cannot reach 0 before all handlers and clients
-   * have received the query.
+   * Number of event handlers and RPC clients that may still respond. When it drops to 0, this node declines the query.
+   * It starts at 1 so that it cannot reach 0 before every handler and client has seen the query.
    */
   #claims = 1;
 
@@ -74,7 +73,7 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   }
 
   claim(): void {
-    // If the claim ends without a reason, nobody knows whether a handler has run.
+    // Clear the "no handler" reason: if the claim is released without explanation, a handler may or may not have run.
     if (this.#fault === RequestFault.noHandler) this.#fault = undefined;
     this.#claims++;
   }
@@ -86,10 +85,10 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   }
 
   respond(payload: Uint8Array): void {
-    // If the response is too long, only send() throws an error: the one about the length.
+    // Skip these checks for an oversized response, so that the size error from send() takes precedence.
     if (this.#responses.lengthOf(this, payload) <= this.#responses.bytesMaxFor(this)) {
       if (this.#isAnswered) throw new StateError("response already sent");
-      // The comparison includes the deadline itself, because with a timeout of 0 every response is too late.
+      // Use >= so that a timeout of 0 rejects every response.
       if (this.#clock.nowMs() >= this.deadlineMs) throw new StateError("response is past the deadline");
     }
     try {
@@ -101,7 +100,7 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
     this.#isAnswered = true;
   }
 
-  /** Tells the sender of the query at once, because an RPC client can delay the decline until the deadline. */
+  /** Notifies the query's sender immediately, because an RPC client can hold up the decline until the deadline. */
   reportUnsent(why: string): void {
     if (this.#isAnswered) return;
     this.#fault = why;

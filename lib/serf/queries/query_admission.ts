@@ -1,4 +1,4 @@
-/** Decides whether a query is new, and passes it on. See protocol.md D.5. */
+/** Deduplicates incoming queries and rebroadcasts the new ones. See protocol.md D.5. */
 import { Address } from "../../base/address.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -6,14 +6,14 @@ import type { SerfEngine } from "../engine.ts";
 import { DirectFilter } from "./direct_filter.ts";
 import { QueryFlag, type QueryMessage } from "./query_messages.ts";
 
-/** The maximum burst and rate of log lines about dropped queries. */
+/** Rate limit for logging dropped queries. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** `new`: the query must be handled. `repeated`: a further copy of a direct query, which needs a receipt. */
+/** A `new` query must be handled. A `repeated` query is a retry of a direct query, and needs a receipt. */
 export type Admission = "new" | "repeated" | "dropped";
 
-/** Lets each query through once, whether another member or the local node has sent it. */
+/** Admits each query only once, whether it came from a peer or from the local node. */
 export class QueryAdmission {
   readonly #engine: SerfEngine;
   readonly #limiter: LogLimiter;
@@ -25,7 +25,7 @@ export class QueryAdmission {
     this.#directFilter = new DirectFilter(engine.clock);
   }
 
-  /** @param message the bytes of `query`, with Serf's type byte. */
+  /** @param message the encoded query, including Serf's type byte. */
   admit(query: QueryMessage, message: Uint8Array, isOwn: boolean): Admission {
     const { metrics } = this.#engine;
     const admission = (query.flags & QueryFlag.direct) === 0
@@ -45,9 +45,9 @@ export class QueryAdmission {
     }
     if (verdict === "full") this.#warn(`dropped query ${name}: too many messages with time ${lTime}`);
     if (verdict !== "new") return "dropped";
-    // A long query has the flag `noBroadcast` only for HashiCorp's agents, which cannot pass it on.
+    // On a large query, the `noBroadcast` flag is meant only for HashiCorp's agents, which cannot forward it.
     const isPassedOn = (flags & QueryFlag.noBroadcast) === 0 || broadcasts.isLong(message.length);
-    // A query is passed on even if its filters do not match this node.
+    // Rebroadcast the query even if its filters do not match this node.
     if (isOwn) broadcasts.queue("query", message);
     else if (isPassedOn) broadcasts.passOn("query", message);
     return "new";

@@ -1,4 +1,4 @@
-/** Collects the acks and responses to running queries of the local node. See protocol.md D.5. */
+/** Collects acks and responses for queries sent by the local node. See protocol.md D.5. */
 import { type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import { StateError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
@@ -15,37 +15,36 @@ export interface QuerySink {
   /** Called at most once per node. @param payload a copy; empty if the response has no payload. */
   onResponse(from: string, payload: Uint8Array): void;
   /**
-   * Called once, when the query has ended or Serf was shut down. Not called for a cancelled query.
-   * @param lost the nodes whose response has not arrived, or whose handler has failed, each with the reason. Undefined
-   *   if there is none.
+   * Called once, when the query ends or Serf shuts down. Not called for a cancelled query.
+   * @param lost the failure reason for each node whose response was lost or whose handler failed. Undefined if there
+   *   are no such nodes.
    */
   onDone(lost?: ReadonlyMap<string, string>): void;
   /**
-   * Called with the names of the members that the query is for. This can happen before `QuerySender.send` returns. Not
-   * called for an internal query, or if the regular expression of a tag filter is invalid or too slow.
+   * Called with the names of the targeted members, possibly before `QuerySender.send` returns. Not called for internal
+   * queries, or if a tag filter's regular expression is invalid or too slow.
    */
   onAsked?(names: readonly string[]): void;
   /** Called when a member will not respond: it has no handler for the query, or it has failed or left. */
   onDecline?(from: string): void;
 }
 
-/** Maximum number of queries of the local node that run at the same time. */
+/** Maximum number of concurrent queries from the local node. */
 const RUNNING_MAX = 4096;
 /**
- * The number of responses that a query accepts in addition to one from each member that was alive at the start of the
- * query. Nodes that join later can respond, too. Without a limit, a hostile node could send any number of responses
- * with invented names.
+ * How many responses a query accepts beyond the number of members alive when it started. This leaves room for nodes
+ * that join later, but stops a malicious node from sending unlimited responses under fake names.
  */
 const NEWCOMERS_MAX = 64;
-/** Maximum number of entries in the list of queries that ended before their timeout. */
+/** How many queries to remember after they finish ahead of their timeout. */
 const ENDED_EARLY_MAX = 64;
-/** A longer reason for a lost response is cut, because it comes from another node. */
+/** Failure reasons come from other nodes, so they are truncated to this length. */
 const REASON_BYTES_MAX = 200;
 const NOT_ARRIVED_TEXT = "it did not arrive before the end of the query";
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** A running query of the local node. */
+/** A handle to a running query that the local node sent. */
 export interface RunningQuery {
   /** Ends the query early. Its {@linkcode QuerySink} is not called after this. */
   cancel(): void;
@@ -53,15 +52,15 @@ export interface RunningQuery {
 
 /** A running query that can be ended in two ways: {@linkcode end} calls `onDone`, `cancel` does not. */
 export interface CollectedQuery extends RunningQuery {
-  /** False after the query has ended or was cancelled. */
+  /** False once the query has ended or been cancelled. */
   readonly isRunning: boolean;
   /** Ends the query early, and calls `onDone` at the end of this turn of the event loop. */
   end(): void;
-  /** True if any message about the query has come from this node. */
+  /** True if the named node has sent any reply to the query. */
   hasReached(name: string): boolean;
-  /** True if the response or the decline of this node has arrived. */
+  /** True if the named node has responded or declined. */
   hasSettled(name: string): boolean;
-  /** Called once, when the query has ended or was cancelled. */
+  /** Called once, when the query ends or is cancelled. */
   onEnded: () => void;
 }
 
@@ -70,17 +69,14 @@ interface Running {
   readonly name: string;
   readonly wantsAck: boolean;
   readonly isRequest: boolean;
-  /**
-   * End of the query in milliseconds of the monotonic clock. Responses after this time are dropped, even if the timer
-   * is late.
-   */
+  /** The deadline, in monotonic milliseconds. Responses after it are dropped, even if the timer fires late. */
   readonly endMs: number;
-  // At most `answersMax` names in each of these four.
-  /** The value is true after a response or a decline. */
+  // Each of the next four collections holds at most `answersMax` names.
+  /** The nodes heard from so far. The value is true once the node has responded or declined. */
   readonly reached: Map<string, boolean>;
   readonly acked: Set<string>;
   readonly answered: Set<string>;
-  /** The nodes whose announced response has not arrived, with the reason. */
+  /** Maps each node whose response is missing to the reason why. */
   readonly missing: Map<string, string>;
   readonly answersMax: number;
   readonly sink: QuerySink;
@@ -88,7 +84,7 @@ interface Running {
 }
 
 /**
- * Collects the responses to all running queries of the local node. A query has these states:
+ * Collects responses for all of the local node's running queries. A query moves through these states:
  * ```
  * running --timeout, end() or stop()--> ended, and onDone() is called
  *    +----cancel()--------------------> ended, without a call
@@ -98,7 +94,7 @@ export class QueryCollector {
   readonly #clock: Clock;
   readonly #limiter: LogLimiter;
   readonly #metrics: MetricsSink;
-  // The running queries by keyOf(). At most RUNNING_MAX entries.
+  // The running queries, keyed by keyOf(). At most RUNNING_MAX entries.
   readonly #running = new Map<string, Running>();
   /**
    * The keys of queries that ended early. Late responses to them are not logged. At most ENDED_EARLY_MAX entries;
@@ -118,11 +114,10 @@ export class QueryCollector {
   }
 
   /**
-   * Starts to collect the responses to a query.
-   *
-   * @param query the fields that identify the query, its name and its flags.
+   * Starts collecting responses to a query.
+   * @param query the query's identifying fields, name and flags.
    * @param nodes number of nodes that can respond.
-   * @param timeoutMs if 0 or less, every response is too late, and the query ends with this turn of the event loop.
+   * @param timeoutMs if 0 or less, no response is accepted and the query ends after the current event loop turn.
    * @throws {StateError} when too many queries are running.
    */
   begin(
@@ -165,15 +160,12 @@ export class QueryCollector {
     return handle;
   }
 
-  /**
-   * Handles a message from a node that received the query: an ack, a response, or the message that the node will not
-   * respond. Calls the {@linkcode QuerySink} of the query.
-   */
+  /** Handles an incoming ack, response or decline, and passes it to the query's {@linkcode QuerySink}. */
   onResponse(response: QueryResponseMessage): void {
     const { lTime, id, from, flags, payload } = response;
     const key = keyOf(response);
     const running = this.#running.get(key);
-    // These messages have the bit `ack`, but count as one only if the query has requested acks.
+    // Receipts and announcements have the `ack` bit set, but count as acks only if the query requested acks.
     const isNotice = (flags & (ResponseFlag.receipt | ResponseFlag.announcement)) !== 0;
     if (running === undefined) {
       if (isNotice || this.#endedEarly.has(key)) return;
@@ -187,7 +179,7 @@ export class QueryCollector {
     if ((flags & ResponseFlag.announcement) !== 0 || isDecline && payload !== null) {
       noteMissing(running, from, payload);
     }
-    // The ack of a node can be lost or late. So every other message of the node also counts as an ack.
+    // An ack can be lost or delayed, so any other message from the node also counts as one.
     if (isAck && !isNotice || running.wantsAck && !acked.has(from)) {
       if (this.#isFirst("acks", acked, answersMax, from)) sink.onAck(from);
     }
@@ -225,7 +217,7 @@ export class QueryCollector {
     const running = this.#take(key);
     if (running === undefined) return;
     const { name, missing, sink, isRequest } = running;
-    // The caller of a request gets the reason as an error.
+    // Don't log lost responses for a request, since its caller receives the reason as an error.
     for (const [from, why] of isRequest ? [] : missing) {
       if (isHandlerFailure(why)) continue;
       this.#metrics.counter("serf.query_lost_responses", 1);
@@ -255,12 +247,12 @@ export class QueryCollector {
   }
 }
 
-/** The Lamport time alone is not enough, because direct queries share it. */
+/** The key includes the ID because several direct queries can share a Lamport time. */
 function keyOf({ lTime, id }: Pick<QueryMessage, "lTime" | "id">): string {
   return `${lTime} ${id}`;
 }
 
-/** Notes that a response of the node `from` is missing, unless it has overtaken its announcement. */
+/** Marks a node's response as missing, unless the response arrived ahead of its announcement. */
 function noteMissing(
   { answered, missing, answersMax }: Running,
   from: string,

@@ -1,21 +1,20 @@
-/** Ends a query before its timeout, when no member can still respond. See protocol.md D.5. */
+/** Ends a query early once no more responses are expected. See protocol.md D.5. */
 import type { SerfEngine } from "../engine.ts";
 import { MemberStatus } from "../members/member.ts";
 import type { MemberRecord } from "../members/member_table.ts";
 import type { CollectedQuery, QuerySink } from "./query_collector.ts";
 
 /**
- * A query is for the members that are alive or leaving when it is sent, and that match its filters. The query ends at
- * its timeout, or earlier when each of these members
+ * A query targets the members that match its filters and are alive or leaving when it is sent. It ends when it times
+ * out, or as soon as every target has:
  *
- * - has responded, or
- * - has sent the message that it will not respond, because it has no handler for the query (HashiCorp's agents never
- *   send this message), or
- * - has failed or left.
+ * - responded,
+ * - declined because it has no handler for the query (HashiCorp's agents never decline), or
+ * - failed or left.
  *
- * Responses of other nodes are delivered, but do not end the query.
+ * Responses from other nodes are delivered, but do not affect when the query ends.
  *
- * This class receives the calls of `QueryCollector`, and calls the {@linkcode QuerySink} that its constructor receives.
+ * This class sits between `QueryCollector` and the {@linkcode QuerySink} passed to the constructor.
  */
 export class QueryEndDetector implements QuerySink {
   readonly #engine: SerfEngine;
@@ -64,12 +63,12 @@ export class QueryEndDetector implements QuerySink {
     this.#sink.onDone(lost);
   }
 
-  /** Finds the members that match all tag filters. Applies one filter after the other, beginning at `index`. */
+  /** Finds the members that match all tag filters, applying the filters one at a time from `index` onward. */
   #matchTags(members: readonly MemberRecord[], filters: readonly [string, string][], index: number): void {
     if (index === filters.length) return this.#onAsked(members.map(({ name }) => name));
     const [tag, expr] = filters[index]!;
     this.#engine.regex.matches(expr, members.map(({ tags }) => tags.get(tag) ?? ""), (matched) => {
-      // The regular expression is invalid or takes too much time. The query then ends at its timeout.
+      // The regular expression is invalid or too slow, so let the query run until it times out.
       if (matched === undefined) return;
       this.#matchTags(members.filter((_, i) => matched[i]), filters, index + 1);
     });

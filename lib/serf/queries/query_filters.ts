@@ -1,4 +1,4 @@
-/** Checks whether the filters of a query match the local node. See protocol.md D.5. */
+/** Checks whether a query's filters match the local node. See protocol.md D.5. */
 import { WireError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -7,19 +7,19 @@ import { decodeFilter, type QueryFilter } from "./query_messages.ts";
 
 type TagFilter = Extract<QueryFilter, { kind: "tag" }>;
 
-/** Maximum number of filters in a query. This node ignores a query with more filters. */
+/** Maximum number of filters per query. Queries with more are ignored. */
 const FILTERS_MAX = 256;
 /**
- * Maximum number of regular expressions in a query, because each can take some milliseconds. This node ignores a query
- * with more expressions.
+ * Maximum number of regular expressions per query, since each can take several milliseconds to evaluate. Queries with
+ * more are ignored.
  */
 export const TAG_FILTERS_MAX = 8;
-/** Maximum number of queries that wait for the results of regular expressions. This node ignores further ones. */
+/** Maximum number of queries waiting for regular expression results. Additional queries are ignored. */
 const WAITING_MAX = 256;
 const LOG_BURST = 10;
 const LOG_PER_SECOND = 1;
 
-/** Checks the filters of received queries. All filters of a query must match. A malformed filter does not match. */
+/** Evaluates the filters on incoming queries. Every filter must match, and a malformed filter never does. */
 export class QueryFilters {
   readonly #engine: SerfEngine;
   readonly #limiter: LogLimiter;
@@ -31,8 +31,9 @@ export class QueryFilters {
   }
 
   /**
-   * Checks the encoded filters of a query.
-   * @param accept called if all filters match: before this method returns, or later if there are regular expressions.
+   * Evaluates a query's encoded filters.
+   * @param accept called if all filters match. The call is synchronous unless there are regular expressions to
+   *   evaluate.
    */
   check(filters: readonly Uint8Array[], accept: () => void): void {
     const tagFilters = this.#matchNames(filters);
@@ -47,8 +48,8 @@ export class QueryFilters {
   }
 
   /**
-   * Compares the name of the local node with the name filters.
-   * @returns the tag filters, which are not yet checked; undefined if the query does not match.
+   * Checks the local node's name against the name filters.
+   * @returns the tag filters that remain to be checked, or undefined if the query does not match.
    */
   #matchNames(filters: readonly Uint8Array[]): TagFilter[] | undefined {
     if (filters.length > FILTERS_MAX) return undefined;

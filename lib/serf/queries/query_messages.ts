@@ -1,4 +1,4 @@
-/** Queries, their responses, and the filters of a query. */
+/** Encodes and decodes queries, query responses and query filters. */
 import { WireError } from "../../base/errors.ts";
 import { message } from "../../wire/message.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
@@ -24,13 +24,13 @@ import { SerfMessageType } from "../gossip/message_type.ts";
 const reader = new MsgpackReader();
 
 /**
- * Bits of {@linkcode QueryMessage.flags}:
+ * Flag bits for {@linkcode QueryMessage.flags}:
  * - `ack` requests an ack.
- * - `noBroadcast` tells the receivers not to pass the query on.
- * - `extended` means that the sender understands {@linkcode ResponseFlag.decline}, and accepts long responses over TCP.
+ * - `noBroadcast` tells receivers not to rebroadcast the query.
+ * - `extended` means that the sender understands {@linkcode ResponseFlag.decline} and accepts large responses over TCP.
  *   HashiCorp's agents ignore this bit.
- * - `direct` marks a query that its sender repeats to the named members. It does not advance the Lamport clock.
- * - `request` marks a query for one member. Its sender wants the response, or the reason why there is none.
+ * - `direct` marks a query sent straight to the named members, with retries. It does not advance the Lamport clock.
+ * - `request` marks a query to a single member. The sender expects either a response or a failure reason.
  */
 export const QueryFlag = {
   ack: 1,
@@ -40,45 +40,47 @@ export const QueryFlag = {
   request: 1 << 18,
 } as const;
 /**
- * Bits of {@linkcode QueryResponseMessage.flags}. If `ack` or `decline` is set, the message is not a response.
- * `decline` means that the node will not respond. A message with this bit is only sent if the query has the flag
- * `extended`. Two bits go only to modern members, together with `ack`, also if no ack was requested:
- * - `receipt`: a copy of a direct query has arrived.
- * - `announcement`: the node has a response that does not fit into this message.
+ * Flag bits for {@linkcode QueryResponseMessage.flags}. A message with `ack` or `decline` set is not an actual
+ * response. `decline` means that the node will not respond, and is sent only if the query has the `extended` flag.
  *
- * The payload of a decline or an announcement is the text that says why a response was not sent.
+ * Two more bits are sent only to members that support the protocol extensions. They are always combined with `ack`,
+ * even if no ack was requested:
+ * - `receipt`: the node received a direct query.
+ * - `announcement`: the node has a response that does not fit in this message.
+ *
+ * In a decline or an announcement, the payload explains why a response was not sent.
  */
 export const ResponseFlag = { ack: 1, decline: 1 << 16, receipt: 1 << 17, announcement: 1 << 18 } as const;
 
 const BYTES_LIST = list(bytes);
-/** The filters of a query. An empty list is written as nil, as HashiCorp's agents do. */
+/** A query's filters. An empty list is encoded as nil, to match HashiCorp's agents. */
 const FILTERS: Codec<readonly Uint8Array[]> = {
   ...BYTES_LIST,
   write: (writer, filters) => filters.length === 0 ? writer.nil() : BYTES_LIST.write(writer, filters),
 };
 const QUERY = record({
   lTime: ["LTime", uint64],
-  /** A random number; direct queries have consecutive ones. Together with `lTime`, it identifies the query. */
+  /** Identifies the query, together with `lTime`. Sequential for direct queries, and random otherwise. */
   id: ["ID", uint32],
-  /** IP address of the node that sent the query: 4 or 16 bytes. In a malformed query, it can have any length. */
+  /** The sender's IP address: 4 or 16 bytes. May be any length if the query is malformed. */
   addr: ["Addr", bytes],
   port: ["Port", uint16],
   /** Name of the node that sent the query. */
   sourceNode: ["SourceNode", text],
-  /** Encoded filters for {@linkcode decodeFilter}. All must match. Without filters, the query is for all nodes. */
+  /** Encoded filters (see {@linkcode decodeFilter}), all of which must match. An empty list matches every node. */
   filters: ["Filters", FILTERS],
-  /** Bits of {@linkcode QueryFlag}. Unknown bits are kept. */
+  /** A bitmask of {@linkcode QueryFlag} values. Unknown bits are preserved. */
   flags: ["Flags", uint32],
   /** Number of members that relay each response. */
   relayFactor: ["RelayFactor", uint8],
   /**
-   * The timeout in nanoseconds, from the receipt of the query. At most 2^53-1 (104 days). If it is 0 or less, every
-   * response is too late.
+   * The timeout in nanoseconds, measured from when the query is received. At most 2^53-1 (104 days). If it is 0 or
+   * less, the query expires immediately.
    */
   timeoutNs: ["Timeout", { ...int, read: (reader) => reader.intClamped() }],
   name: ["Name", text],
   payload: ["Payload", nullable(bytes)],
-  /** Only in later copies of a direct query: the time since its start. It shortens the timeout. */
+  /** Time since the query started, which is subtracted from the timeout. Set only on retries of a direct query. */
   ageMs: ["Age", optional(uint(Number.MAX_SAFE_INTEGER))],
 });
 export type QueryMessage = Of<typeof QUERY>;
@@ -87,23 +89,23 @@ export const { encode: encodeQuery, decode: decodeQuery } = message(SerfMessageT
 const RESPONSE = record({
   lTime: ["LTime", uint64],
   id: ["ID", uint32],
-  /** Name of the node that responds. */
+  /** Name of the responding node. */
   from: ["From", text],
-  /** Bits of {@linkcode ResponseFlag}. Unknown bits are kept. */
+  /** A bitmask of {@linkcode ResponseFlag} values. Unknown bits are preserved. */
   flags: ["Flags", uint32],
   payload: ["Payload", nullable(bytes)],
 });
-/** A response to a query, an ack, or the message that a node will not respond. */
+/** A query response, an ack, or a decline (notice that the node will not respond). */
 export type QueryResponseMessage = Of<typeof RESPONSE>;
 export const { encode: encodeQueryResponse, decode: decodeQueryResponse } = message(
   SerfMessageType.queryResponse,
   RESPONSE,
 );
 
-/** Selects the nodes that a query is for: by name, or by a regular expression for a tag. */
+/** Selects a query's target nodes, either by name or by matching a tag against a regular expression. */
 export type QueryFilter =
   | { readonly kind: "nodes"; readonly names: readonly string[] }
-  /** `expr` has the syntax of RE2. It can match any part of the value. */
+  /** `expr` uses RE2 syntax and can match any part of the tag value. */
   | { readonly kind: "tag"; readonly tag: string; readonly expr: string };
 
 const FilterType = { nodes: 0, tag: 1 } as const;

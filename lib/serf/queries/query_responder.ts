@@ -23,7 +23,7 @@ import { ResponseSender } from "./response_sender.ts";
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** Handles received queries: at once, or after a short random delay in a large cluster (response_delay.ts). */
+/** Handles incoming queries immediately or, in large clusters, after a short random delay (response_delay.ts). */
 export class QueryResponder {
   readonly #engine: SerfEngine;
   readonly #limiter: LogLimiter;
@@ -46,7 +46,7 @@ export class QueryResponder {
   }
 
   /**
-   * Handles a query, unless it is known.
+   * Handles a query unless it is a duplicate.
    * @param bytes the encoded query, with Serf's type byte.
    * @param isOwn true if the local node has just sent the query.
    */
@@ -59,19 +59,19 @@ export class QueryResponder {
     const query = new IncomingQuery(message, to, clock, this.#responses);
     this.#filters.check(message.filters, () => {
       if (admission === "repeated") return this.#onRepeated(query);
-      // Few members get a direct query, so their responses need not be spread over time.
+      // A direct query reaches only a few members, so there is no need to stagger their responses.
       if (isOwn || query.isDirect) this.#onAccepted(query, true);
       else this.#delay.schedule(query.deadlineMs - clock.nowMs(), () => this.#onAccepted(query, false));
     });
   }
 
-  /** Drops the queries that wait to be answered, and the responses that wait to be sent. */
+  /** Discards pending queries and unsent responses. */
   stop(): void {
     this.#delay.stop();
     this.#responses.stop();
   }
 
-  /** @param isAtOnce false to first sort the query among the others that arrive with it. */
+  /** @param isAtOnce true to deliver the query immediately, false to sort it with other incoming queries first. */
   #onAccepted(query: IncomingQuery, isAtOnce: boolean): void {
     const { querySorter } = this.#engine;
     if (query.wantsAck || query.isDirect) this.#acknowledge(query);
@@ -99,9 +99,8 @@ export class QueryResponder {
   }
 
   /**
-   * Responds with the address that this node knows for the requested node name. If this node knows no address, it
-   * responds without an address, because HashiCorp's agents shut down when they receive no response. Does not respond
-   * if the requested name is the name of this node.
+   * Responds with the address on record for the requested node name. If the name is unknown, sends an empty response,
+   * because HashiCorp's agents shut down if nobody responds. Ignores queries about the local node's own name.
    */
   #onConflict(query: IncomingQuery): void {
     const { localName, table } = this.#engine;

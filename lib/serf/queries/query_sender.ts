@@ -1,4 +1,4 @@
-/** Sends queries of the local node. See protocol.md D.5, interfaces.md 6.3. */
+/** Sends queries from the local node. See protocol.md D.5, interfaces.md 6.3. */
 import { SizeLimitError, StateError } from "../../base/errors.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -13,16 +13,16 @@ import { TAG_FILTERS_MAX } from "./query_filters.ts";
 import { encodeFilter, encodeQuery, QueryFlag, type QueryMessage } from "./query_messages.ts";
 import { StreamQueue } from "./stream_queue.ts";
 
-/** The options of a query: filters, acks, relays and timeout. */
+/** Query options: filters, acks, relays and timeout. */
 export interface QueryParams {
   /**
-   * The names of the nodes that the query is for; empty for all nodes. A query for a few modern members goes only to
-   * them. Otherwise, a named member receives the query by gossip, and also directly in a datagram.
+   * Names of the target nodes, or empty for all nodes. If there are only a few targets and they support direct queries,
+   * the query is sent only to them. Otherwise it is gossiped, and also sent to each named member over UDP.
    */
   readonly filterNodes: readonly string[];
   /**
-   * Regular expressions for the values of tags, by tag name. They have the syntax of RE2, and can match any part of a
-   * value. All must match. A missing tag counts as an empty value.
+   * Maps tag names to regular expressions, all of which must match. The expressions use RE2 syntax and can match any
+   * part of the tag value. A missing tag is treated as an empty value.
    */
   readonly filterTags: ReadonlyMap<string, string>;
   /** True to request an ack from each node that matches. */
@@ -31,9 +31,14 @@ export interface QueryParams {
   readonly relayFactor: number;
   /** If 0, the default timeout is used. If negative, the query ends immediately. */
   readonly timeoutMs: number;
-  /** True for a request. It names one live member. If it is direct, `queryBytesMax` does not limit it. */
+  /**
+   * True for a request, which is a query to exactly one live member. Direct requests are exempt from `queryBytesMax`.
+   */
   readonly isRequest?: boolean | undefined;
-  /** True for one of more queries than gossip carries. In a small cluster, it is sent as if it named all live members. */
+  /**
+   * True if the query is part of a burst that is too large for gossip. In a small cluster, the query is then sent as if
+   * it listed every live member by name.
+   */
   readonly isBurst?: boolean | undefined;
 }
 
@@ -45,33 +50,42 @@ export const QUERY_DEFAULTS: QueryParams = Object.freeze({
   timeoutMs: 0,
 });
 
-/** The default timeout is this number of gossip intervals, multiplied by the number of digits of the node count. */
+/** The default timeout, in gossip intervals, is this value times the number of digits in the node count. */
 const TIMEOUT_ROUNDS = 16;
-/** The first version of Serf's protocol that has queries. */
+/** The first Serf protocol version that supports queries. */
 const PROTOCOL_MIN = 4;
-/** Query IDs are below this bound, so that they fit into Go's type int32. */
+/** Exclusive upper bound for query IDs, so that they fit in a Go int32. */
 const ID_BOUND = 2 ** 31;
-/** A query for more members is gossiped. Up to this number, its sender sends no more packets than gossip would take. */
+/**
+ * Queries with more targets than this are gossiped. Up to this limit, sending directly takes no more packets than
+ * gossip would.
+ */
 const DIRECT_MEMBERS_MAX = 8;
-/** Up to this number of members, they respond without a delay anyway. A copy for each costs as much as their responses. */
+/**
+ * The largest cluster in which bursts of queries are sent directly. Up to this size, members respond without delay
+ * anyway, and sending the query to each member costs as much as receiving the responses.
+ */
 export const BURST_MEMBERS_MAX = 64;
-/** If more members than this are silent in a burst, the cause is likely overload, to which relays would only add. */
+/**
+ * During a burst, skip relays if more than this many members have not replied. The likely cause is overload, which
+ * relaying would make worse.
+ */
 const RELAYED_MEMBERS_MAX = 2;
 const NS_PER_MS = 1_000_000;
 
-/** The default timeout of a query: long enough for gossip to reach all nodes. */
+/** Returns the default query timeout, which is long enough for gossip to reach all nodes. */
 export function defaultQueryTimeoutMs(gossipIntervalMs: number, nodes: number): number {
   return gossipIntervalMs * TIMEOUT_ROUNDS * Math.ceil(Math.log10(nodes + 1));
 }
 
-/** Sends queries. The local node also handles them, like queries of other nodes. */
+/** Sends queries. The local node also handles its own queries, just as it handles those from peers. */
 export class QuerySender {
   readonly #engine: SerfEngine;
   readonly #router: MessageRouter;
   readonly #writer = new MsgpackWriter(1024);
-  /** It needs no stop of its own: at a shutdown all queries end, and it drops their copies. */
+  /** This queue does not need to be stopped: shutdown ends all queries, so their queued messages are discarded. */
   readonly #streams: StreamQueue;
-  /** Direct queries have consecutive IDs, because their receivers remember so many that random ones would collide. */
+  /** Direct queries use sequential IDs, because receivers remember so many queries that random IDs would collide. */
   #directId: number | undefined = undefined;
 
   constructor(engine: SerfEngine, router: MessageRouter) {
@@ -81,8 +95,8 @@ export class QuerySender {
   }
 
   /**
-   * Sends a query. After an error, nothing was sent.
-   * @param payload is copied; null for no payload.
+   * Sends a query. If this method throws, nothing was sent.
+   * @param payload the bytes to send, or null for no payload. The bytes are copied.
    * @throws {SizeLimitError} `query exceeds limit of N bytes`, or too many tag filters.
    * @throws {StateError} `Feature not supported` with Serf protocol 3 and below; `too many queries are running`;
    *   `There is no live member NAME` for a request.
@@ -122,7 +136,7 @@ export class QuerySender {
     return table.all.map(({ name }) => name).filter((name) => memberlist.liveNode(name) !== undefined);
   }
 
-  /** True if the query is for live members, and they and the local node know direct queries. */
+  /** True if all named members are live, and both they and the local node support direct queries. */
   #isDirect(named: ReadonlySet<string>): boolean {
     const { table, memberlist, localName } = this.#engine;
     return named.size > 0 &&
@@ -143,7 +157,10 @@ export class QuerySender {
     for (const delivery of deliveries) delivery.send();
   }
 
-  /** Sends a gossiped query to the named members too, because gossip can miss one. A long query goes to all anyway. */
+  /**
+   * Also sends a gossiped query straight to the named members, in case gossip misses one. Skips large queries, which
+   * are sent to every member anyway.
+   */
   #assistGossip(message: Uint8Array, members: ReadonlySet<string>): void {
     const { broadcasts, memberlist } = this.#engine;
     if (broadcasts.isLong(message.length - 1)) return;
@@ -154,7 +171,8 @@ export class QuerySender {
   }
 
   /**
-   * @returns a copy, because the receiver of the local query event can send the next query at once.
+   * @returns a copy of the encoded query, because a local handler may immediately send another query and reuse the
+   *   buffer.
    * @throws {SizeLimitError} when the query is too long.
    */
   #encode(query: QueryMessage, bytesAllowed: number): Uint8Array {
@@ -163,7 +181,8 @@ export class QuerySender {
     const bytes = this.#writer.length - 1;
     const bytesMax = Math.min(bytesAllowed, LONG_MESSAGE_BYTES_MAX);
     if (bytes > bytesMax) throw new SizeLimitError(`query exceeds limit of ${bytesMax} bytes`);
-    // HashiCorp's agents would queue a long query for gossip, and keep it for ever because it fits into no packet.
+    // Without this flag, HashiCorp's agents would keep a large query in their gossip queue forever, since it never fits
+    // in a packet.
     if (broadcasts.isLong(bytes)) {
       encodeQuery(this.#writer.reset().byte(MessageType.user), {
         ...query,
@@ -196,7 +215,7 @@ export class QuerySender {
       filters,
       flags: (params.requestAck ? QueryFlag.ack : 0) | (isInternal(name) ? 0 : QueryFlag.extended) |
         (params.isRequest ? QueryFlag.request : 0) |
-        // A member that has just been rolled back takes it for a usual query, and must not gossip it.
+        // A member that was just downgraded treats a direct query as an ordinary one, and must not gossip it.
         (isDirect ? QueryFlag.direct | QueryFlag.noBroadcast : 0),
       relayFactor: params.relayFactor,
       timeoutNs: Math.max(
@@ -210,8 +229,8 @@ export class QuerySender {
 }
 
 /**
- * Returns true for an internal query. When no alive member can still respond, other queries end early. An internal
- * query continues, because `serf reachability` also waits for acks from members that are listed as failed.
+ * True for an internal query. Unlike other queries, internal queries do not end early once all live members have
+ * answered, because `serf reachability` also waits for acks from members marked as failed.
  */
 function isInternal(name: string): boolean {
   return name.startsWith(INTERNAL_PREFIX);

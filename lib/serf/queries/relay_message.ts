@@ -1,4 +1,4 @@
-/** The relay message: it asks a member to forward a message to another node. */
+/** Encodes and decodes relay messages, which ask a member to forward a message to another node. */
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { bytes, record, text, uint16 } from "../../wire/record.ts";
@@ -7,12 +7,12 @@ import { SerfMessageType } from "../gossip/message_type.ts";
 const reader = new MsgpackReader();
 
 export interface RelayMessage {
-  /** IP address of the destination: 4 or 16 bytes. In a malformed message, it can have any length. */
+  /** The destination IP address: 4 or 16 bytes. May be any length if the message is malformed. */
   ip: Uint8Array;
   port: number;
-  /** Name of the destination. Empty in messages of old agents. */
+  /** The destination node's name. Older agents leave it empty. */
   destName: string;
-  /** The Serf message to forward unchanged, with its type byte first. In a malformed message, it can be anything. */
+  /** The Serf message to forward verbatim, starting with its type byte. Its contents are not validated. */
   inner: Uint8Array;
 }
 

@@ -1,4 +1,4 @@
-/** Sends a message to a node through other members, in case the direct way is lost. See protocol.md D.6. */
+/** Relays a message to a node through other members, in case the direct path is down. See protocol.md D.6. */
 import type { Address } from "../../base/address.ts";
 import { sampleInto } from "../../base/sampling.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
@@ -9,16 +9,16 @@ import type { MemberRecord } from "../members/member_table.ts";
 import { encodeRelay } from "./relay_message.ts";
 
 /**
- * A member is asked to relay only if the newest version of memberlist's protocol that it supports is at least this one.
- * HashiCorp's agents have the same rule.
+ * Only members that support this memberlist protocol version or later are used as relays. HashiCorp's agents follow the
+ * same rule.
  */
 const RELAY_PROTOCOL_MIN = 5;
 
 const writer = new MsgpackWriter(1024);
 
 /**
- * Wraps a message for the node `destName` at `to`.
- * @param message begins with memberlist's type byte, as the result does.
+ * Wraps a message for relaying to node `destName` at the given address.
+ * @param message starts with memberlist's type byte, as does the result.
  * @returns bytes that are valid until the next call.
  */
 export function wrapForRelay({ ip, port }: Address, destName: string, message: Uint8Array): Uint8Array {
@@ -26,7 +26,7 @@ export function wrapForRelay({ ip, port }: Address, destName: string, message: U
   return writer.view();
 }
 
-/** Sends the result of {@linkcode wrapForRelay} to `count` random members, but not to the member `except`. */
+/** Sends the result of {@linkcode wrapForRelay} to `count` random members other than `except`. */
 export function sendToRelays(engine: SerfEngine, wrapped: Uint8Array, count: number, except?: string): void {
   const { table, random, memberlist, localName } = engine;
   const canRelay = ({ name, status, versions }: MemberRecord) =>

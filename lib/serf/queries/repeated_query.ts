@@ -10,38 +10,38 @@ import { fittingCount } from "../../base/fitting_count.ts";
 /** The query, and the callbacks for its result. */
 export interface RepeatedQueryOptions {
   readonly name: string;
-  /** Must not change before the query has ended. */
+  /** Must not be modified until the query ends. */
   readonly payload: Uint8Array;
-  /** The members that must respond. Responses of other nodes are ignored. */
+  /** The members that must respond. Responses from other nodes are ignored. */
   readonly members: readonly string[];
-  /** The maximum time of the query and its repeats together. */
+  /** The overall timeout, including retries. */
   readonly timeoutMs: number;
   /** Called at most once per member. */
   onResponse(from: string, payload: Uint8Array): void;
   /**
    * Called once: when all members have responded, or after the timeout.
-   * @param missing the members without a response.
+   * @param missing the members that did not respond.
    */
   onDone(missing: readonly string[]): void;
 }
 
-/** When the query is repeated, as fractions of its timeout. */
+/** When to retry the query, as fractions of its timeout. */
 const REPEATS_AT: readonly number[] = [1 / 2, 3 / 4];
 /**
- * The maximum size of the names in a repeated query, in bytes: half of the default limit for a whole query. The names
- * are those of the members that must still respond.
+ * A retry lists the members that have yet to respond. Their names may take up at most this many bytes, which is half
+ * the default query size limit.
  */
 const NAMES_BYTES_MAX = 512;
 
 /**
- * Sends a query, and repeats it for members that do not respond:
+ * Sends a query, and retries it for members that do not respond:
  * ```
  * at the start        the query is sent to all members by gossip
  * at REPEATS_AT       it is sent again, directly to the members that have not responded
  * at the end          onDone is called: when all members have responded, or after the timeout
  * ```
- * Each repeat is a new query. If only the response of a member was lost, the member handles the query again. So the
- * query must be safe to repeat.
+ * Each retry is a new query, so a member whose response was lost handles it again. The query must therefore be
+ * idempotent.
  */
 export class RepeatedQuery {
   readonly #clock: Clock;
@@ -50,7 +50,7 @@ export class RepeatedQuery {
   readonly #timer = new Timer(() => this.#repeat());
   /** The members that have not responded. */
   readonly #missing: Set<string>;
-  // The query and its repeats: at most 1 + REPEATS_AT.length entries.
+  // The original query and its retries: at most 1 + REPEATS_AT.length entries.
   readonly #running: RunningQuery[] = [];
 
   constructor(clock: Clock, sender: Pick<QuerySender, "send">, options: RepeatedQueryOptions) {
@@ -62,7 +62,7 @@ export class RepeatedQuery {
 
   /**
    * Sends the query to all members. Call once.
-   * @throws the errors of QuerySender.send(). After an error, nothing was sent.
+   * @throws the same errors as QuerySender.send(), in which case nothing was sent.
    */
   start(): void {
     const { timeoutMs } = this.#options;
@@ -82,7 +82,7 @@ export class RepeatedQuery {
     const at = REPEATS_AT[repeat - 1]!;
     const next = REPEATS_AT[repeat] ?? 1;
     const filterNodes = fitting([...this.#missing]);
-    // Move these members to the end. The next repeat then starts with the members that did not fit into this query.
+    // Move these members to the end, so that the next retry starts with those that did not fit this time.
     for (const name of filterNodes) {
       this.#missing.delete(name);
       this.#missing.add(name);
@@ -90,7 +90,7 @@ export class RepeatedQuery {
     try {
       this.#send({ ...QUERY_DEFAULTS, filterNodes, timeoutMs: timeoutMs * (1 - at) }, () => {});
     } catch (error) {
-      // The repeat cannot be sent. The first query still runs until its timeout.
+      // The retry could not be sent, but the original query keeps running until it times out.
       if (!(error instanceof SizeLimitError || error instanceof StateError)) throw error;
       return;
     }
@@ -111,7 +111,7 @@ export class RepeatedQuery {
   }
 }
 
-/** Returns the start of the list: as many names as fit into one repeated query. */
+/** Returns the longest prefix of `names` that fits in one retry. */
 function fitting(names: readonly string[]): string[] {
   return names.slice(0, fittingCount(names, NAMES_BYTES_MAX, (name) => encodeText(name).length));
 }

@@ -1,4 +1,7 @@
-/** Why a request gets no response. The reason in a decline begins with one of these texts. See protocol.md D.5. */
+/**
+ * Reasons why a request (a query to a single member) can go unanswered. The reason given in a decline starts with one
+ * of these strings. See protocol.md D.5.
+ */
 export const RequestFault = {
   noHandler: "it has no handler",
   busy: "too many queries wait for its handler",
@@ -6,10 +9,10 @@ export const RequestFault = {
   declined: "its handler has given no answer",
 } as const;
 
-/** The reason in a decline is cut to this length, so that it fits into a datagram. */
+/** Decline reasons are truncated to this length, so that they fit in a datagram. */
 export const REASON_LENGTH_MAX = 200;
 
-/** True if the reason says that the member had no response to send. After any other reason, a response was lost. */
+/** True if the member's handler failed, leaving no response to send. Any other reason means a response was lost. */
 export function isHandlerFailure(reason: string): boolean {
   return reason.startsWith(RequestFault.failed);
 }

@@ -1,38 +1,35 @@
 /**
- * Spreads the responses to a query over time. A query reaches all members within milliseconds. If a thousand members
- * responded together, the socket of the node that sent the query would drop most responses: its buffer holds about 250
- * short datagrams.
+ * Staggers query responses. A query reaches all members within milliseconds. If a thousand members responded
+ * simultaneously, the sender would drop most of the responses, because its socket buffer holds only about 250 small
+ * datagrams.
  */
 import type { Clock, Random } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 
-/**
- * In a cluster of at most this size, responses are not delayed: all responses and acks fit into the buffer of a socket.
- */
+/** Responses are not delayed in clusters up to this size, because all responses and acks fit in the socket buffer. */
 const FEW_MEMBERS = 64;
 /**
- * The maximum delay of a response, in milliseconds for each member of the cluster. Each member can send two packets: an
- * ack and a response. A slow agent needs 0.1 ms to read a packet.
+ * The maximum response delay grows by this many milliseconds per member. Each member may send two packets (an ack and a
+ * response), and a slow agent takes 0.1 ms to read each packet.
  */
 const MS_PER_MEMBER = 0.25;
-/** Upper bound of the delay, as a fraction of the query's timeout. */
+/** Maximum delay, as a fraction of the query's timeout. */
 const TIMEOUT_RATIO_MAX = 1 / 4;
-/** Maximum number of queries that wait for an answer. At this number, all of them are answered immediately. */
+/** Maximum number of delayed queries. When the limit is reached, all of them are answered immediately. */
 const WAITING_MAX = 256;
 
 /**
- * In a cluster of more than 64 members, this node waits for a random time after a query arrives. Then the node sends
- * the ack and runs the handlers. The maximum time grows with the number of members.
+ * In clusters of more than 64 members, adds a random delay before a query is acknowledged and its handlers run. The
+ * maximum delay grows with the cluster size.
  *
- * Queries that arrive during the waiting time are answered at its end, too. So the handlers receive these queries in
- * the order of their Lamport times.
+ * Queries that arrive during the delay join the same batch, so handlers receive them in Lamport time order.
  */
 export class ResponseDelay {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #memberCount: () => number;
   readonly #timer = new Timer(() => this.#respondAll());
-  /** Each function answers one waiting query. At most WAITING_MAX entries. */
+  /** One callback per delayed query. At most WAITING_MAX entries. */
   #waiting: (() => void)[] = [];
 
   constructor(clock: Clock, random: Random, memberCount: () => number) {
@@ -56,7 +53,7 @@ export class ResponseDelay {
     else if (this.#timer.deadlineMs > this.#clock.nowMs() + windowMs) this.#clock.arm(this.#timer, windowMs);
   }
 
-  /** Drops the delayed responses. They are not sent. */
+  /** Discards the delayed responses without sending them. */
   stop(): void {
     this.#clock.disarm(this.#timer);
     this.#waiting = [];

@@ -15,14 +15,14 @@ import { encodeQueryResponse, ResponseFlag } from "./query_messages.ts";
 import { sendToRelays, wrapForRelay } from "./relay_sender.ts";
 import { StreamQueue } from "./stream_queue.ts";
 
-/** The query that is answered, and the node that sent it. */
+/** The query being answered, and the node that sent it. */
 export interface ResponseTarget {
   readonly lTime: LamportTime;
   readonly id: number;
   readonly to: Address;
   /** The name of the node that sent the query. */
   readonly sourceNode: string;
-  /** When the query has arrived and when it ends, in milliseconds of the monotonic clock. */
+  /** The query's arrival time and deadline, in monotonic milliseconds. */
   readonly arrivalMs: number;
   readonly deadlineMs: number;
   /** Number of members that relay the response, in addition to the direct datagram. */
@@ -32,27 +32,27 @@ export interface ResponseTarget {
   readonly isDirect?: boolean;
 }
 
-/** The maximum burst and rate of log lines about responses that were not sent. */
+/** Rate limit for logging unsent responses. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** The number of remembered responses to direct queries, and the size of each. They take at most 6 MB. */
+/** Limits on the number and individual size of cached responses to direct queries. The cache uses at most 6 MB. */
 const OUTCOMES_MAX = 4_096;
 const OUTCOME_BYTES_MAX = 1_400;
 
 const ASKER_GONE_TEXT = "the member that asked has failed or left";
 
 /**
- * Sends responses to queries. A response of at most `responseBytesMax` bytes is sent in a datagram, and also through
- * relays if the query requests that. A longer response is sent over TCP if the node that sent the query accepts that.
- * It waits for its turn until the deadline. It is announced in a datagram, so that the node notices if it is lost.
+ * Sends query responses. Responses of up to `responseBytesMax` bytes are sent over UDP, and also through relays if the
+ * query asks for them. Larger responses are sent over TCP if the querying node supports it, and may stay queued until
+ * the deadline. Each TCP response is announced over UDP, so that the querying node can tell if it was lost.
  */
 export class ResponseSender {
   readonly #engine: SerfEngine;
   readonly #message = new MsgpackWriter(1024);
   readonly #streams: StreamQueue;
   readonly #limiter: LogLimiter;
-  /** The latest responses and declines to direct queries that went in datagrams, by keyOf(). */
+  /** Recent UDP responses and declines for direct queries, keyed by keyOf(). */
   readonly #outcomes = new Map<string, Uint8Array>();
 
   constructor(engine: SerfEngine) {
@@ -61,7 +61,7 @@ export class ResponseSender {
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
   }
 
-  /** Drops the long responses that wait. */
+  /** Discards the queued TCP responses. */
   stop(): void {
     this.#streams.stop();
   }
@@ -73,8 +73,8 @@ export class ResponseSender {
   }
 
   /**
-   * Returns the maximum length of a response to this query. Long responses are only sent to the address of a member,
-   * because a forged query can contain the address of any host.
+   * Returns the maximum response size for this query. Large responses are sent only to a known member's address,
+   * because a forged query could name any host.
    */
   bytesMaxFor({ isExtended, sourceNode, to }: ResponseTarget): number {
     const { table, options: { responseBytesMax } } = this.#engine;
@@ -84,7 +84,7 @@ export class ResponseSender {
 
   /**
    * Sends a response, an ack or a decline.
-   * @param flags bits of ResponseFlag.
+   * @param flags a bitmask of ResponseFlag values.
    * @throws {SizeLimitError} in two cases. If the response is too long, nothing was sent. If only the message to the
    *   relays is too long, the response was sent directly, but not through relays.
    * @throws {StateError} `too many long responses`; the response was not sent.
@@ -104,7 +104,7 @@ export class ResponseSender {
     this.#sendThroughRelays(target);
   }
 
-  /** Sends the response or the decline to a direct query again. @returns false if there is none yet, or no longer. */
+  /** Resends the cached response or decline for a direct query. @returns false if nothing is cached. */
   repeat(target: ResponseTarget): boolean {
     const outcome = this.#outcomes.get(keyOf(target));
     if (outcome !== undefined) this.#engine.memberlist.sendUser(target.to, outcome);
@@ -122,7 +122,10 @@ export class ResponseSender {
     this.#notify(target, ResponseFlag.ack | ResponseFlag.announcement, fault);
   }
 
-  /** True if a response goes over TCP. One that needs fragments is sent in a datagram only if nothing else is accepted. */
+  /**
+   * True if a response should be sent over TCP. A response that would be fragmented uses UDP only if the receiver does
+   * not accept TCP responses.
+   */
   #isLong(bytes: number, bytesMax: number): boolean {
     const { broadcasts, options: { responseBytesMax } } = this.#engine;
     return bytes > responseBytesMax || bytesMax > responseBytesMax && broadcasts.isLong(bytes);
@@ -132,12 +135,12 @@ export class ResponseSender {
     try {
       this.send(target, flags, fault === undefined ? null : encodeText(fault));
     } catch (error) {
-      // This error is ignored, because the message is optional. The query then ends at its timeout.
+      // Ignore size errors, because this message is optional. Without it, the query simply times out.
       if (!(error instanceof SizeLimitError)) throw error;
     }
   }
 
-  /** True if the member that asked has failed or left since then. Another program can have its address now. */
+  /** True if the sender failed or left after its query arrived. Another program may now be using its address. */
   #hasGone({ sourceNode, arrivalMs }: ResponseTarget): boolean {
     const member = this.#engine.table.get(sourceNode);
     const isGone = member?.status === MemberStatus.failed || member?.status === MemberStatus.left;

@@ -1,23 +1,29 @@
-/** Sends long responses and long direct queries over TCP, each when it is its turn. See protocol.md D.5. */
+/** Queues large responses and large direct queries, and sends them over TCP. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import type { SerfEngine } from "../engine.ts";
 
-/** The maximum number of open connections: in all, and to one member. A library member accepts about 100 at a time. */
+/**
+ * Maximum number of open connections, in total and per member. A member embedded through the library accepts about 100
+ * at a time.
+ */
 const OPEN_MAX = 24;
 const OPEN_PER_MEMBER_MAX = 4;
-/** The maximum size of the messages that wait or are being sent. One member can take half of what the others leave. */
+/**
+ * Maximum total size of queued and in-flight messages. Each member may use up to half of the space not used by other
+ * members.
+ */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
-/** Each message counts as at least this size, which bounds their number. */
+/** Each message counts as at least this many bytes, so the size limit also bounds the number of messages. */
 const MESSAGE_BYTES_MIN = 1024;
-/** The maximum burst and rate of sent bytes. They bound the traffic that a member can cause with short queries. */
+/** Rate limit for outgoing bytes. It bounds the traffic that a member can trigger with small queries. */
 const BYTES_BURST = 16 * 1024 * 1024;
 const BYTES_PER_SECOND = 4 * 1024 * 1024;
-/** The time until the next attempt when the rate is too high, or when this host cannot open another connection. */
+/** Retry delay when the rate limit is exceeded or this host cannot open another connection. */
 const PAUSE_MS = 20;
-/** A message is given up after this number of connections that the peer or the network has made fail. */
+/** A message is dropped after this many connection failures caused by the peer or the network. */
 const FAILURES_MAX = 3;
 
 /** A message for one member. */
@@ -29,7 +35,7 @@ export interface Parcel {
    * @returns the message, with memberlist's type byte; undefined if it is no longer needed.
    */
   take(): Uint8Array | undefined;
-  /** Called when the member has read the message, or when it is given up. Not called after `take` returned nothing. */
+  /** Called when the member has read the message or delivery is abandoned. Not called if `take` returned undefined. */
   onEnd(error?: Error): void;
 }
 
@@ -47,12 +53,12 @@ interface Link {
   bytes: number;
 }
 
-/** The members take turns, so one that reads slowly delays only its own messages. */
+/** Serves members in round-robin order, so that a slow reader delays only its own messages. */
 export class StreamQueue {
   readonly #engine: Pick<SerfEngine, "clock" | "memberlist">;
   readonly #rate: TokenBucket;
   readonly #pause = new Timer(() => this.#sendNext());
-  /** The links that have messages. The one whose turn was longest ago comes first. */
+  /** Links with pending messages, least recently served first. */
   readonly #links = new Map<string, Link>();
   #open = 0;
   #bytes = 0;
@@ -63,7 +69,7 @@ export class StreamQueue {
     this.#rate = new TokenBucket(BYTES_BURST, BYTES_PER_SECOND, engine.clock.nowMs());
   }
 
-  /** @returns false if too many messages wait. Then the parcel is not called. */
+  /** @returns false if the queue is full, in which case the parcel's callbacks are never called. */
   add(parcel: Parcel): boolean {
     const key = `${parcel.to}`;
     const bytes = Math.max(parcel.bytes, MESSAGE_BYTES_MIN);
@@ -77,7 +83,7 @@ export class StreamQueue {
     return true;
   }
 
-  /** Sends nothing more, and calls no parcel. */
+  /** Stops sending. No parcel callbacks are called after this. */
   stop(): void {
     this.#isStopped = true;
     this.#engine.clock.disarm(this.#pause);
@@ -94,7 +100,10 @@ export class StreamQueue {
     }
   }
 
-  /** Passes at most {@linkcode OPEN_MAX} links, because a link that cannot send has an open connection. */
+  /**
+   * Finds the next link that can send. Skips at most {@linkcode OPEN_MAX} links, because every skipped link has an open
+   * connection.
+   */
   #nextLink(): Link | undefined {
     for (const link of this.#links.values()) {
       if (link.waiting.length > 0 && link.open < OPEN_PER_MEMBER_MAX) return link;
@@ -119,7 +128,7 @@ export class StreamQueue {
 
   #onSent(link: Link, entry: Entry, error: Error | undefined): void {
     if (error instanceof TransportError && !error.remote) {
-      // Nothing or little was sent, so the attempt must not use up the rate.
+      // Little or nothing was sent, so don't count this attempt against the rate limit.
       this.#rate.take(-entry.bytes);
       link.waiting.unshift(entry);
       this.#engine.clock.arm(this.#pause, PAUSE_MS);
