@@ -6,11 +6,11 @@ import type { Intents } from "./intents.ts";
 import { MemberStatus } from "../members/member.ts";
 
 /**
- * Sends a leave message about the member `name`.
- * @param prune true to also erase the member. If it is listed as alive, it is pinged first, and the request is refused if
- *   it answers. A host that has just crashed is still listed as alive, but does not answer.
- * @param done called once, but not after a shutdown. It receives an error if the member answered the ping, or if the
- *   message was not sent in time. If there is no other alive member, no message is sent, and this is not an error.
+ * Broadcasts a leave message on behalf of the named member.
+ * @param prune true to also erase the member. A member listed as alive may have just crashed, so it is pinged first,
+ *   and the request is rejected only if it answers.
+ * @param done called once, but never after shutdown. Receives an error if the member answered the ping or the broadcast
+ *   timed out. If no other member is alive, the call succeeds without sending anything.
  */
 export function forceLeave(
   { localName, memberlist, options, table }: SerfEngine,

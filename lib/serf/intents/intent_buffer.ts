@@ -1,22 +1,22 @@
 /**
- * Stores the time of the newest join or leave message ("intent") about each node that is not a member. Such a message
- * can arrive before memberlist knows the node. See protocol.md D.3.
+ * Buffers join and leave messages ("intents") about unknown nodes, since an intent can arrive before memberlist learns
+ * of the node. Only the newest Lamport time is kept for each node. See protocol.md D.3.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { NAME_BYTES_MAX } from "../../memberlist/state/node_state.ts";
 import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 
-/** The minimum capacity of a generation. In a larger cluster, it is the number of members. */
+/** Minimum capacity of a generation. In larger clusters, the capacity equals the member count. */
 const GENERATION_MIN = 2_048;
 
 /**
- * Has two generations of messages. When the newer one is full or has reached the timeout, it replaces the older one. So
- * a message stays at least for the timeout, unless many others arrive, and no timer is needed.
+ * Expires messages without a timer by keeping two generations. When the newer generation fills up or times out, it
+ * replaces the older one. A message is therefore kept for at least the timeout, unless many others push it out.
  */
 export class IntentBuffer {
   #newer = new Map<string, LamportTime>();
   #older = new Map<string, LamportTime>();
-  /** When the newer generation began, in milliseconds of the monotonic clock. */
+  /** When the newer generation started, in monotonic milliseconds. */
   #beganMs = -Infinity;
   readonly #memberClock: LamportClock;
   readonly #memberCount: () => number;
@@ -33,7 +33,7 @@ export class IntentBuffer {
     return this.#newer.size + this.#older.size;
   }
 
-  /** @returns false if the stored message about the node is not earlier, or if no member can have such a long name. */
+  /** @returns false if the message is no newer than the stored one, or if the node name is too long to be valid. */
   upsert(node: string, lTime: LamportTime, nowMs: number): boolean {
     this.#age(nowMs);
     const known = this.#newer.get(node) ?? this.#older.get(node);
@@ -44,7 +44,10 @@ export class IntentBuffer {
     return true;
   }
 
-  /** Removes the message about a node that becomes a member, so that it is applied only once. @returns its time. */
+  /**
+   * Removes a node's buffered message when the node joins, so that the message is applied only once.
+   * @returns the message's Lamport time.
+   */
   take(node: string, nowMs: number): LamportTime | undefined {
     this.#age(nowMs);
     const lTime = this.#newer.get(node) ?? this.#older.get(node);

@@ -11,7 +11,7 @@ import { MemberStatus } from "../members/member.ts";
 import type { NodeEvents } from "../members/node_events.ts";
 import { applyNews } from "../members/transitions.ts";
 
-/** The maximum burst and rate of log lines that join and leave messages can cause. */
+/** Rate limit for log lines triggered by join and leave messages. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
@@ -20,8 +20,8 @@ const LEAVE_MESSAGE: StatusReason = { kind: "leaveMessage" };
 const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
 
 /**
- * Passes the messages about other members to transitions.ts, stores those about unknown nodes, and refutes those about
- * the local node. If an alive member is erased, it sends a newer join message, and becomes a member again.
+ * Applies intents about other members (see transitions.ts), buffers intents about unknown nodes, and refutes leave
+ * intents about the local node. A member that is erased while still alive rejoins by sending a newer join message.
  */
 export class Intents {
   readonly #engine: SerfEngine;
@@ -43,7 +43,7 @@ export class Intents {
     this.#pendingLeaves.stop();
   }
 
-  /** Handles a join message about `node`. @returns true if the message is new and must be passed on. */
+  /** Handles a join message about `node`. @returns true if the message is new and should be rebroadcast. */
   onJoin(lTime: LamportTime, node: string): boolean {
     const { memberClock, table } = this.#engine;
     if (!memberClock.witness(lTime)) return false;
@@ -54,9 +54,8 @@ export class Intents {
 
   /**
    * Handles a leave message about `node`.
-   *
    * @param prune true to erase the member immediately.
-   * @returns true if the message is new and must be passed on.
+   * @returns true if the message is new and should be rebroadcast.
    */
   onLeave(lTime: LamportTime, node: string, prune: boolean, reason: StatusReason = LEAVE_MESSAGE): boolean {
     const { memberClock, table, localName, state } = this.#engine;
@@ -64,8 +63,8 @@ export class Intents {
     const member = table.get(node);
     if (member === undefined) return this.#remember(lTime, node);
     if (node === localName && state === "alive") {
-      // A leave message with the same Lamport time as the latest join message is refuted, too. Some members can have
-      // received the leave message first.
+      // Refute the leave even if its Lamport time equals that of the latest join, because some members may have
+      // received the leave first.
       if (!memberClock.isLater(member.statusTime, lTime)) this.#refute();
       return false;
     }
@@ -82,23 +81,24 @@ export class Intents {
   }
 
   /**
-   * Handles a push/pull that lists `node` as left. If the member has failed here, a partition has probably kept the
-   * leave message from the others on this side too, so it is gossiped again.
+   * Handles a push/pull that lists `node` as left. If the member is marked failed locally, a partition probably kept
+   * the leave message from reaching this side of the cluster, so the message is gossiped again.
    *
-   * HashiCorp's agents can list an old leave with a time after the member's return (protocol.md D.8). Beside them, the
-   * leave is not gossiped, and does not count for a member that has returned and is not known to have left again.
+   * HashiCorp's agents can report an old leave with a Lamport time later than the member's rejoin (protocol.md D.8). If
+   * the cluster contains such agents, the leave is not gossiped. It is also ignored if the member has rejoined and is
+   * not known to have left again.
    */
   onListedLeft(lTime: LamportTime, node: string): void {
     const { table } = this.#engine;
     const member = table.get(node);
-    // The sender can be listed as failed, if this push/pull ends a partition.
+    // Count failed members too: just after a partition heals, the sender may still be marked failed.
     const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;
     if (member === undefined || member.returnIncarnation > 0 && !isExact) return;
     const isMissed = member.status === MemberStatus.failed && isExact;
     if (this.onLeave(lTime, node, false, LISTED_LEFT) && isMissed) this.#gossipLeave(lTime, node);
   }
 
-  /** Gossips the leave message of a member again, because another member has missed it. */
+  /** Rebroadcasts a member's leave message for a peer that missed it. */
   repeatLeave(name: string): void {
     const member = this.#engine.table.get(name);
     if (member?.lastIntent === "leave") this.#gossipLeave(member.statusTime, name);
@@ -110,8 +110,9 @@ export class Intents {
   }
 
   /**
-   * Handles a push/pull in which another member lists the local node as alive, with the status time `lTime`. If this
-   * node has not sent this time since its start, it refutes it: HashiCorp's agents list leaving members in this way.
+   * Handles a push/pull that lists the local node as alive with status time `lTime`. If `lTime` is newer than any
+   * intent this node has sent since startup, the node refutes it, because that is how HashiCorp's agents list a leaving
+   * member.
    */
   onOwnStatusTime(lTime: LamportTime): void {
     const { memberClock, table, localName, state } = this.#engine;
@@ -119,10 +120,7 @@ export class Intents {
     if (memberClock.isLater(lTime, table.get(localName)!.statusTime)) this.#refute();
   }
 
-  /**
-   * Applies and gossips a join message of the local node. Its Lamport time is later than all times that this node has
-   * seen.
-   */
+  /** Applies and gossips a join message for the local node, using a Lamport time later than any seen so far. */
   announceJoin(): void {
     const { localName, memberClock, broadcasts } = this.#engine;
     const lTime = memberClock.time;
@@ -133,21 +131,19 @@ export class Intents {
 
   /**
    * Applies a leave message about `node`, and gossips it if another member is alive.
-   *
    * @param prune true if the members must also erase `node`.
-   * @param done called once. It receives false if the message could not be sent within `timeoutMs`. The message is
-   *   still applied on this node.
+   * @param done called once. Receives false if the message could not be sent within `timeoutMs`, in which case it still
+   *   takes effect locally.
    */
   announceLeave(node: string, prune: boolean, timeoutMs: number, done: (sent: boolean) => void): void {
     const { memberClock, broadcasts, localName } = this.#engine;
-    // Look for receivers before the call of onLeave(). It marks `node` as leaving, and leaving members do not count as
-    // receivers. But even if `node` is the only other member, `node` must receive the message to refute the leave.
+    // Check for receivers first, because onLeave() marks `node` as leaving, and leaving members do not count. Even if
+    // `node` is the only other member, it must receive the message so that it can refute the leave.
     const hasReceivers = this.#hasReceivers();
-    // The leave message of the local node skips one Lamport time. Other members store the time of the latest message
-    // about this node, and a push/pull between them can raise the stored time by 1. They would ignore a leave message
-    // with the same time, and report the leave as a failure.
+    // Skip one Lamport time when the local node leaves. A push/pull between two peers can increase the time they store
+    // for this node by 1. They would then ignore a leave message with that time, and report a failure instead.
     const lTime = node === localName && hasReceivers ? memberClock.increment() : memberClock.time;
-    // onLeave() returns false if the local node has refuted the leave. Then there is nothing to send.
+    // onLeave() returns false if the local node refuted the leave, in which case there is nothing to send.
     if (!this.onLeave(lTime, node, prune, { kind: "requested", by: localName }) || !hasReceivers) {
       return done(true);
     }
@@ -167,8 +163,8 @@ export class Intents {
   }
 
   /**
-   * Refutes a leave message about the local node. The message comes from an operator, or from this node before its
-   * restart. Without the refutation, the other members would report the next failure of this node as a leave.
+   * Refutes a leave message about the local node, sent either by an operator or by this node before it restarted.
+   * Otherwise, other members would report this node's next failure as a leave.
    */
   #refute(): void {
     this.#limiter.log(LogLevel.debug, "serf: Refuting an older leave intent");

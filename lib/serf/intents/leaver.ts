@@ -1,4 +1,4 @@
-/** The steps of a graceful leave. See protocol.md D.13, C.14. */
+/** Takes the local node through a graceful leave. See protocol.md D.13, C.14. */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -7,11 +7,11 @@ import type { NameConflicts } from "../members/name_conflict.ts";
 import type { Intents } from "./intents.ts";
 
 /**
- * Sends Serf's leave message first, and then memberlist's. One of HashiCorp's agents that receives only the second
- * reports this node as failed. If a step takes too long, the next step starts anyway. After a pause in which the messages
- * spread, the user events that only this node may have are handed over.
+ * Sends Serf's leave message, followed by memberlist's. A HashiCorp agent that receives only the latter reports this
+ * node as failed. After waiting for the messages to propagate, the node hands over any user events that its peers may
+ * be missing. If a step times out, the next one starts anyway.
  *
- * Both messages have only a name. So a node whose name may belong to another one, such as a clone, sends neither.
+ * Both messages identify the node only by name, so neither is sent if another node, such as a clone, may own that name.
  */
 export class Leaver {
   readonly #engine: SerfEngine;
@@ -54,7 +54,7 @@ export class Leaver {
     });
   }
 
-  /** Call this method when the node shuts down. Then the parts below end no further step. */
+  /** Call this on shutdown. Only the timer needs cancelling, because the lower layers stop calling back. */
   stop(): void {
     this.#engine.clock.disarm(this.#timer);
   }

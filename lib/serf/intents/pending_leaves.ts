@@ -1,18 +1,18 @@
 /**
- * Gives a failed member time to refute a leave message. The member may be running: just after a partition, a node still
- * lists the other side as failed, and can hear an old leave before the return that followed it.
+ * Gives a failed member time to refute a leave message, since the member may in fact be running. Just after a partition
+ * heals, a node still lists the other side as failed, and may hear about an old leave before it hears about the rejoin.
  */
 import type { StatusReason } from "../../base/status_reason.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
 import { applyNews } from "../members/transitions.ts";
 
-/** The time for a refutation, in probe intervals. A node that was cut off pings a failed member once in each. */
+/** Time allowed for a refutation, in probe intervals. An isolated node pings one failed member per interval. */
 const REFUTE_INTERVALS = 3;
 
 export class PendingLeaves {
   readonly #engine: SerfEngine;
-  /** By the name of a member. So there are at most as many as members have been listed in that time. */
+  /** Keyed by member name, so its size is bounded by the number of members known during the refutation period. */
   readonly #timers = new Map<string, Timer>();
 
   constructor(engine: SerfEngine) {

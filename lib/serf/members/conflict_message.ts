@@ -1,4 +1,4 @@
-/** The response to `_serf_conflict`. This query asks which address a member name has. */
+/** Encodes and decodes responses to `_serf_conflict`, the query that looks up a member's address by name. */
 import type { NodeVersions } from "../../memberlist/state/node_state.ts";
 import { message } from "../../wire/message.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -8,16 +8,16 @@ import { SerfMessageType } from "../gossip/message_type.ts";
 /** The member in a response to `_serf_conflict`. */
 export interface ConflictMember {
   readonly name: string;
-  /** The IP address. In a malformed response, it can have any length. */
+  /** The IP address. May be any length if the response is malformed. */
   readonly ip: Uint8Array;
   readonly port: number;
   readonly tags: ReadonlyMap<string, string>;
-  /** A MemberStatus. In a malformed response, it can be any integer. */
+  /** A MemberStatus. May be any integer if the response is malformed. */
   readonly status: number;
   readonly versions: Readonly<NodeVersions>;
 }
 
-/** nil if the sender knows no member with the requested name. */
+/** The response is nil if the responder does not know the requested member. */
 const RESPONSE = message(
   SerfMessageType.conflictResponse,
   nullable(record({
@@ -42,7 +42,7 @@ export function encodeConflictResponse(writer: MsgpackWriter, member: ConflictMe
   RESPONSE.encode(writer, { name, ip, port, tags, status, ...versions });
 }
 
-/** @returns null when the sender knows no member with the name. @throws {WireError} when the message is malformed. */
+/** @returns null if the responder does not know the member. @throws {WireError} if the message is malformed. */
 export function decodeConflictResponse(bytes: Uint8Array, start: number, end: number): ConflictMember | null {
   const member = RESPONSE.decode(bytes, start, end);
   if (member === null) return null;

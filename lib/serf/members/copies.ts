@@ -1,15 +1,13 @@
 /**
- * Encodes the copies of a member's services. They follow the extension level in its metadata, as one flat array with three values for
- * each copy. See protocol.md D.9.
- *
+ * Encodes and decodes a member's service copies (a copy is one instance of a service). They follow the extension level
+ * in the member's metadata, as a flat array with three values per copy. See protocol.md D.9.
  * ```
  * service   its name, or the index of its tag among the member's tags
  * value     a string, or nil for the value of that tag
  * number    state + 8 * weight; the default weight is 0
  * ```
- *
- * A second array follows if it is not empty. It has the index of each copy at which a deployment is at work, and then the
- * retained names whose last run has failed. Versions before 1.5.0 stop reading before it.
+ * An optional second array lists the indexes of the copies that are being deployed, followed by the names of the
+ * retained deployments whose last run failed. It is omitted when empty, and versions before 1.5.0 ignore it.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
@@ -26,14 +24,15 @@ import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 type TagList = readonly (readonly [key: string, value: string])[];
 
 const STATES_MAX = 8;
-/** MessagePack has the integers below this one in one byte. */
+/** MessagePack encodes integers below this limit in a single byte. */
 const INDEX_LIMIT = 0x80;
 
 const reader = new MsgpackReader();
 
 /**
- * Leaves out what does not fit: first the names of the failed runs, then the second array, and then everything.
- * @param tags in the order in which they are encoded.
+ * Encodes service state in at most `bytesMax` bytes. To make it fit, drops the names of failed runs first, then the
+ * whole second array, and finally everything.
+ * @param tags the member's tags, in encoding order.
  */
 export function encodeNews({ copies, failedRuns }: ServiceNews, tags: TagList, bytesMax: number): Uint8Array {
   const first = encodeCopies(copies, tags);
@@ -52,7 +51,7 @@ export function decodeNews(bytes: Uint8Array, tags: TagList): ServiceNews | unde
   const all = bytes.length === 0 ? undefined : unlessMalformed(() => readCopies(bytes, tags));
   if (all === undefined) return undefined;
   const runs = reader.position < bytes.length ? unlessMalformed(() => readRuns(bytes)) ?? [] : [];
-  // Three bytes can repeat a long value.
+  // Remove duplicates, since it takes only three bytes of input to repeat a long tag value.
   const copies = all.map((copy, i) => runs.includes(i) ? { ...copy, isAtWork: true } : copy).filter((
     copy,
     i,

@@ -1,26 +1,26 @@
-/** Creates all member events. */
+/** Creates, logs and emits member events: join, leave, failure, update and reap. */
 import { type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import type { MemberEvent, MemberEventType } from "./member.ts";
 import type { MemberLog } from "./member_log.ts";
 import type { MemberRecord } from "./member_table.ts";
 
 /**
- * Logs each member event like HashiCorp's agents (interfaces.md 7), and emits it. Also counts the events, except reaps
- * and forced leaves.
+ * Emits member events and logs them in HashiCorp's format (interfaces.md 7). All events except reaps and forced leaves
+ * are also counted in the metrics.
  */
 export class MemberEventSource {
   readonly #log: MemberLog;
   readonly #onEvent: (event: MemberEvent) => void;
   readonly #metrics: MetricsSink;
 
-  /** @param onEvent called synchronously. It must not change anything in Serf before it returns. */
+  /** @param onEvent called synchronously. It must not modify Serf's state during the call. */
   constructor(log: MemberLog, onEvent: (event: MemberEvent) => void, metrics: MetricsSink = NO_METRICS) {
     this.#metrics = metrics;
     this.#log = log;
     this.#onEvent = onEvent;
   }
 
-  /** Reports a member that is new, or alive again. @param hasFlapped true if it had failed a short time before. */
+  /** Reports that a member joined or came back. @param hasFlapped true if the member had failed shortly before. */
   joined(member: MemberRecord, hasFlapped: boolean): void {
     if (hasFlapped) this.#metrics.counter("serf.member.flap", 1);
     this.#metrics.counter("serf.member.join", 1);
@@ -39,7 +39,7 @@ export class MemberEventSource {
     this.#emit("member-failed", member, "EventMemberFailed", member.address.host);
   }
 
-  /** Reports that the tags of a member have changed. Its address and versions can have changed, too. */
+  /** Reports that a member's tags changed. Its address and versions may have changed too. */
   updated(member: MemberRecord): void {
     this.#metrics.counter("serf.member.update", 1);
     this.#emit("member-update", member, "EventMemberUpdate");

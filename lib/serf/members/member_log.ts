@@ -1,8 +1,6 @@
 /**
- * Log lines about member events. Normally each event has its own line. In a burst, all events of one kind within a
- * second share one line. This line has the name of each member once. So the log has all names even if 10,000 members
- * join at the same time.
- *
+ * Logs member events, normally one per line. During a burst, events of the same kind within one second are merged into
+ * a single line that names each member once. This way every name is logged, even if 10,000 members join simultaneously.
  * ```
  * serf: EventMemberJoin: web-1 10.0.0.1
  * serf: EventMemberJoin: 3 members: web-2, web-3 (12 times), web-4
@@ -13,27 +11,27 @@ import { LogLimiter, tokensOf } from "../../base/log_limiter.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 
-/** The maximum burst and rate of log lines that contain a single event. */
+/** Rate limit for single-event log lines. */
 const SINGLE_BURST = 1_000;
 const SINGLE_PER_SECOND = 2;
 
-/** Time for which events are collected for one log line. */
+/** How long to collect events for a grouped log line. */
 const GROUP_MS = 1_000;
-/** The length at which a log line with several events is written early, in characters. */
+/** A grouped log line is written early once it reaches this many characters. */
 const GROUP_CHARS_MAX = 4_096;
 const SEPARATOR = ", ";
 /** Length of a suffix like ` (1000 times)`. */
 const COUNT_CHARS = 13;
 /**
- * The maximum burst and rate of log lines with several events. The unit is 256 characters: a line of 1,000 characters
- * counts as 4. The burst is enough for 10,000 joins and 10,000 failures.
+ * Rate limit for grouped log lines, in units of 256 characters (a 1,000-character line counts as 4). The burst
+ * allowance covers 10,000 joins and 10,000 failures.
  */
 const GROUP_BURST = 6_000;
 const GROUP_PER_SECOND = 2;
 
-/** Events of one kind that are being collected. */
+/** Events of the same kind that are waiting to be logged together. */
 interface Group {
-  /** The number of events of each member, by name. All names together have at most GROUP_CHARS_MAX characters. */
+  /** Event counts by member name. The combined length of the names is bounded by GROUP_CHARS_MAX. */
   readonly counts: Map<string, number>;
   chars: number;
 }
@@ -55,13 +53,13 @@ export class MemberLog {
   }
 
   /**
-   * Logs an event, or collects it for a line with several events.
+   * Logs an event immediately, or saves it for a grouped line.
    * @param kind the kind of event, such as `EventMemberJoin`.
-   * @param host the IP address of the member, if the log line has one. Lines with collected events omit it.
+   * @param host the member's IP address, if it should be logged. Grouped lines omit it.
    */
   log(kind: string, name: string, host?: string): void {
     if (!this.#logger.enabled(LogLevel.info)) return;
-    // If other events are already being collected, collect this event too. So the log stays nearly in order.
+    // Once grouping has started, group this event too, so that the log stays roughly in order.
     if (this.#groups.size > 0 || !this.#singles.has(this.#clock.nowMs())) return this.#group(kind, name);
     const line = `serf: ${kind}: ${name}${host === undefined ? "" : ` ${host}`}`;
     this.#singles.take(tokensOf(line));

@@ -1,8 +1,8 @@
 /**
- * Reports requests about failed and leaving members to the repair scheduler. See protocol.md D.3 and D.11.
+ * Submits repair requests for failed and leaving members to the repair scheduler. See protocol.md D.3 and D.11.
  *
- * Each timer picks one random member, so the work of a node stays the same however many members fail or leave. No timer
- * runs while there is nobody to pick.
+ * Each timer picks one member at random, so a node's workload stays constant no matter how many members fail or leave.
+ * The timers run only while there are members to pick.
  */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -12,20 +12,27 @@ import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
 /**
- * The members together ping each failed member about once per probe interval, like an alive member. If more than this
- * number have failed, each of them is pinged less often. One answer is enough to merge both sides of a partition.
+ * The cluster as a whole pings each failed member about once per probe interval, the same rate as for live members. If
+ * more than this many have failed, each is pinged less often. A single reply is enough to heal a partition.
  */
 const PINGED_PER_INTERVAL_MAX = 10;
 /**
- * An agent logs each ping to another name, so an address of another cluster gets only one in this number of pings. It
- * still gets some, because a proxy that closes connections looks the same as such an agent.
+ * If an agent from another cluster has taken over a failed member's address, send only 1 in this many pings, because
+ * that agent logs every misaddressed ping. Pings don't stop entirely, because a proxy that closes connections looks
+ * just like such an agent.
  */
 const REPLACED_ONE_IN = 10;
-/** A member is normally leaving for a shorter time: until its leave message has reached the transmit limit. */
+/**
+ * Initial delay before checking on a leaving member. A normal leave finishes sooner, once the leave message reaches its
+ * transmit limit.
+ */
 const LEAVING_MS = 2_000;
-/** The pause between two requests about leaving members doubles up to this time, because some cannot refute a leave. */
+/**
+ * Maximum delay between repair requests for leaving members. The requests use exponential backoff, because some members
+ * cannot refute a leave.
+ */
 const LEAVING_PAUSE_MS_MAX = 60_000;
-/** The requests of all members about a leaving one are spread out to this rate. */
+/** Target cluster-wide rate of repair requests for a leaving member. */
 const LEAVING_REQUESTS_PER_SECOND = 50;
 
 export class MemberRepairs {
@@ -33,7 +40,10 @@ export class MemberRepairs {
   readonly #failedTimer = new Timer(() => this.#repairFailed());
   readonly #reconnectTimer = new Timer(() => this.#reconnect());
   readonly #leavingTimer = new Timer(() => this.#repairLeaving());
-  /** Failed members. Another agent has answered at the address of each. A member that returns gets a new record. */
+  /**
+   * Failed members whose address is now used by another agent. A member that comes back gets a new record, and so drops
+   * out of this set.
+   */
   readonly #replaced = new WeakSet<MemberRecord>();
   #leavingPauseMs = LEAVING_MS;
 
@@ -41,7 +51,7 @@ export class MemberRepairs {
     this.#engine = engine;
   }
 
-  /** Call this after a member has failed. The first reconnect waits a random time, so that nodes take turns. */
+  /** Call this when a member fails. The first reconnect is delayed by a random amount to stagger the nodes. */
   onFailed(): void {
     const { clock, random, options, state, table } = this.#engine;
     if (state !== "alive" || table.failed.length === 0) return;
@@ -50,7 +60,7 @@ export class MemberRepairs {
     clock.arm(this.#reconnectTimer, random.uniform() * options.reconnectIntervalMs);
   }
 
-  /** Call this after a member became leaving. */
+  /** Call this when a member starts leaving. */
   onLeaving(): void {
     const { clock, random, state, table } = this.#engine;
     if (state !== "alive" || this.#leavingTimer.armed) return;
@@ -58,7 +68,7 @@ export class MemberRepairs {
     clock.arm(this.#leavingTimer, this.#leavingPauseMs + spreadMs);
   }
 
-  /** Call this after a change of the options. */
+  /** Call this after the options change. */
   rearm(): void {
     this.#engine.clock.disarm(this.#reconnectTimer);
     this.onFailed();
@@ -70,15 +80,15 @@ export class MemberRepairs {
     for (const timer of [this.#failedTimer, this.#reconnectTimer, this.#leavingTimer]) clock.disarm(timer);
   }
 
-  /** The number of members that share the work. */
+  /** The number of members that share the work of contacting failed members. */
   get #others(): number {
     const { failed, left, size } = this.#engine.table;
     return Math.max(1, size - failed.length - left.length);
   }
 
   /**
-   * The pauses have an exponential distribution. So a new pause can begin at any time without a change of the rate, and
-   * in a large cluster, a member seldom wakes up for a single failed member.
+   * Schedules the next ping to a failed member. The delay is exponentially distributed, so the timer can be reset at
+   * any time without affecting the rate. In a large cluster with a single failed member, the timer rarely fires.
    */
   #armFailed(): void {
     const { clock, random, options, table } = this.#engine;
@@ -124,7 +134,10 @@ export class MemberRepairs {
     logger.log(LogLevel.warn, `serf: Not reconnecting to ${address}: ${error.message}`);
   }
 
-  /** @returns undefined if an alive member has the address of the picked one: its host has returned with another name. */
+  /**
+   * Picks a random failed member.
+   * @returns undefined if a live member now uses the same address, meaning that the host came back under a new name.
+   */
   #pickFailed(): MemberRecord | undefined {
     const { random, table: { all, failed } } = this.#engine;
     const member = failed[random.below(failed.length)]!;
@@ -135,8 +148,9 @@ export class MemberRepairs {
   }
 
   /**
-   * A running member refutes the leave in the push/pull. Otherwise its next failure would be reported as a leave. A member
-   * whose process has ended is suspected, so that its leave ends soon.
+   * Checks on a random leaving member. If it is still running, the push/pull lets it refute the leave, so that its next
+   * failure is not misreported as a leave. If its process has exited, it is marked suspect so that the leave completes
+   * soon.
    */
   #repairLeaving(): void {
     const { memberlist, random, table } = this.#engine;
@@ -152,7 +166,7 @@ export class MemberRepairs {
     memberlist.repair({ reason: "leaving", about, persists: () => this.#isStill(about), onPinged });
   }
 
-  /** True if the member has kept its status, and the local node still takes part in the cluster. */
+  /** True if the member's status is unchanged and the local node is still in the cluster. */
   #isStill({ name, status }: MemberRecord): boolean {
     const { state, table } = this.#engine;
     return state === "alive" && table.get(name)?.status === status;

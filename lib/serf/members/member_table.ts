@@ -1,4 +1,4 @@
-/** The table of all members. See protocol.md D.2. */
+/** The member table: this node's view of every member of the cluster. See protocol.md D.2. */
 import type { Address } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import type { MemberObserver } from "../../base/member_observer.ts";
@@ -10,12 +10,12 @@ import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, MemberStatus } from "./member.ts";
 import { announcesExtensions, decodeTags, readCopies, readNews } from "./tags.ts";
 
-/** The kind of a join or leave message. */
+/** Whether a message announces a join or a leave. */
 export type Intent = "join" | "leave";
 
 /**
- * A member, with additional fields. A record never changes: the member table replaces it by a changed copy. So after a
- * change, read the record again.
+ * A member plus its internal bookkeeping fields. Records are immutable: the member table replaces a record on every
+ * change, so look the member up again after changing it.
  */
 export class MemberRecord implements ListedMember {
   readonly name: string;
@@ -24,26 +24,28 @@ export class MemberRecord implements ListedMember {
   /** The encoded tags. */
   readonly meta: Uint8Array;
   /**
-   * True if the member knows the extensions of the protocol, such as direct queries. Other members log an error for
-   * each message of an unknown type. After a restart of the member, the value is old until its alive message arrives.
+   * True if the member supports the protocol extensions, such as direct queries. Members that don't will log an error
+   * for every unknown message type. After the member restarts, this value is stale until its alive message arrives.
    */
   readonly isModern: boolean = false;
   readonly status: MemberStatus = MemberStatus.alive;
   readonly reason: StatusReason = ANNOUNCED;
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
   readonly statusTime: LamportTime = 0n;
-  /** The kind of that message. A return counts as a join, even if its message has not arrived. */
+  /**
+   * Whether the member's newest intent was a join or a leave. A member that comes back counts as joined, even before
+   * its join message arrives.
+   */
   readonly lastIntent: Intent = "join";
-  /** The incarnation with which the member has returned from its last leave; 0 if it has not. */
+  /** The member's incarnation when it rejoined after its last leave, or 0 if it has not rejoined. */
   readonly returnIncarnation: number = 0;
   /**
-   * When the member last left or failed, in milliseconds of the monotonic clock; 0 for never. The value stays when the
-   * member returns.
+   * When the member last left or failed, in monotonic milliseconds, or 0 if it never has. Not reset when it rejoins.
    */
   readonly goneMs: number = 0;
   readonly revision: number = 0;
 
-  /** The record shares these objects with memberlist's node. */
+  /** The address, versions and metadata are shared with the memberlist node, not copied. */
   constructor({ name, address, versions, meta }: Pick<NodeState, "name" | "address" | "versions" | "meta">) {
     this.name = name;
     this.address = address;
@@ -59,37 +61,40 @@ export class MemberRecord implements ListedMember {
     return this.address.port;
   }
 
-  /** Decodes the tags at each access. A stored map would double the memory of a member, and tags are rarely read. */
+  /** Decoded on every access. Tags are rarely read, and caching them would double the memory used per member. */
   get tags(): ReadonlyMap<string, string> {
     return decodeTags(this.meta);
   }
 
-  /** The copies of its services; undefined if it cannot report them. Decoded at each access. */
+  /** The member's service instances, or undefined if it cannot report them. Decoded on every access. */
   get copies(): readonly ServiceCopy[] | undefined {
     return readCopies(this.meta);
   }
 
-  /** Its copies, and the retained names whose last run has failed on it. Decoded at each access. */
+  /**
+   * The member's service instances, and the names of retained deployments whose last run failed on that member. Decoded
+   * on every access.
+   */
   get news(): ServiceNews | undefined {
     return readNews(this.meta);
   }
 }
 
-/** The fields of a record that RPC clients do not receive. */
+/** Record fields that are not exposed to RPC clients. */
 type Notes = Partial<Pick<MemberRecord, "statusTime" | "lastIntent" | "returnIncarnation">>;
 
-/** Keeps the members in the order in which they became known. transitions.ts decides their status. */
+/** Stores members in the order they were discovered. Their status is determined by transitions.ts. */
 export class MemberTable {
   // At most MEMBERS_MAX entries (node_events.ts).
   readonly #byName: RecordMap<MemberRecord>;
-  // In any order. Each member is in at most one of these two lists.
+  // Both lists are unordered. A member appears in at most one of them.
   readonly #failed: MemberRecord[] = [];
   readonly #left: MemberRecord[] = [];
-  /** For each member in one of these two lists: its index in the list. */
+  /** Maps a member's name to its index in `#failed` or `#left`. */
   readonly #places = new Map<string, number>();
   /** Number of members, by status. */
   readonly #counts: number[] = [0, 0, 0, 0, 0];
-  /** Number of members that are not modern, by status. */
+  /** Number of members that do not support the protocol extensions, by status. */
   readonly #olderCounts: number[] = [0, 0, 0, 0, 0];
   readonly #clock: Clock;
   readonly #observer: MemberObserver | undefined;
@@ -104,30 +109,27 @@ export class MemberTable {
     this.#observer = observer;
   }
 
-  /** Increases when a member is added, changed or erased, but not by {@linkcode note}. */
+  /** Increases when a member is added, changed or erased. {@linkcode note} does not affect it. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Number of members with any status. */
+  /** Total number of members, regardless of status. */
   get size(): number {
     return this.#byName.size;
   }
 
-  /** A new list of all members, in the order in which they became known. */
+  /** A new array of all members, in the order they were discovered. */
   get all(): readonly MemberRecord[] {
     return [...this.#byName.values()];
   }
 
-  /**
-   * The failed members. When a member is erased, the last member of the list takes its place. So a loop that erases
-   * members must go backwards.
-   */
+  /** The failed members. Erasing a member moves the last entry into its position, so iterate backwards when erasing. */
   get failed(): readonly MemberRecord[] {
     return this.#failed;
   }
 
-  /** The members that left. A loop that erases members must go backwards, as for {@linkcode failed}. */
+  /** The members that left. As with {@linkcode failed}, iterate backwards when erasing. */
   get left(): readonly MemberRecord[] {
     return this.#left;
   }
@@ -136,12 +138,12 @@ export class MemberTable {
     return this.#counts[status]!;
   }
 
-  /** Number of members with this status that are not {@linkcode MemberRecord.isModern}. */
+  /** Number of members with this status that lack the protocol extensions ({@linkcode MemberRecord.isModern}). */
   countOlder(status: MemberStatus): number {
     return this.#olderCounts[status]!;
   }
 
-  /** True if all alive and leaving members, the local one included, are {@linkcode MemberRecord.isModern}. */
+  /** True if {@linkcode MemberRecord.isModern} is set for every alive or leaving member, including the local node. */
   get isAllModern(): boolean {
     return this.countOlder(MemberStatus.alive) + this.countOlder(MemberStatus.leaving) === 0;
   }
@@ -151,11 +153,10 @@ export class MemberTable {
   }
 
   /**
-   * Adds a member that is not in the table.
-   *
+   * Adds a new member.
    * @param node the source of the address, versions and metadata.
    * @param statusTime Lamport time of the newest join or leave message about the member; 0 for none.
-   * @throws {AssertionError} when the table has a member with this name.
+   * @throws {AssertionError} if the table already contains a member with this name.
    */
   add(node: NodeState, status: MemberStatus, statusTime: LamportTime): MemberRecord {
     assert(this.#byName.get(node.name) === undefined, "a member is added once");
@@ -167,7 +168,7 @@ export class MemberTable {
     return entry;
   }
 
-  /** Copies address, versions and metadata from memberlist's node to the member. @returns the new record. */
+  /** Updates a member's address, versions and metadata from its memberlist node. @returns the new record. */
   refresh(member: MemberRecord, node: NodeState): MemberRecord {
     const { address, versions, meta } = node;
     const changes = {
@@ -201,7 +202,7 @@ export class MemberTable {
     return changed;
   }
 
-  /** Changes fields that RPC clients do not receive. So the member's `revision` stays the same. */
+  /** Updates internal fields. RPC clients cannot see them, so the member's `revision` does not change. */
   note(member: MemberRecord, notes: Notes): void {
     this.#change(this.#entryOf(member), notes);
   }
@@ -217,7 +218,7 @@ export class MemberTable {
     return entry;
   }
 
-  /** @param member any record of the member, even one that was replaced. @returns the newest record. */
+  /** @param member any record for the member, even a stale one. @returns the current record. */
   #entryOf({ name }: MemberRecord): MemberRecord {
     const entry = this.#byName.get(name);
     assert(entry !== undefined, "the member is in the table");
@@ -250,7 +251,7 @@ export class MemberTable {
     if (list === undefined) return;
     const place = this.#places.get(entry.name)!;
     const last = list.pop()!;
-    // Compare the names, because the record in the list can be an equal copy.
+    // Compare by name, because the list may hold a different object for the same member.
     if (last.name !== entry.name) {
       list[place] = last;
       this.#places.set(last.name, place);

@@ -1,6 +1,6 @@
 /**
- * Name conflicts: two agents have the same name. The members vote, and the agent that loses shuts down. See protocol.md
- * D.10 and interfaces.md 2.15.
+ * Resolves conflicts between two agents with the same name. The members vote, and the loser shuts down. See
+ * protocol.md D.10 and interfaces.md 2.15.
  */
 import { Address, sameIp } from "../../base/address.ts";
 import { SizeLimitError, StateError, WireError } from "../../base/errors.ts";
@@ -17,20 +17,17 @@ import { SerfMessageType } from "../gossip/message_type.ts";
 import { CONFLICT_QUERY } from "../queries/internal_queries.ts";
 import { QUERY_DEFAULTS, type QuerySender } from "../queries/query_sender.ts";
 
-/**
- * The maximum burst and rate of log lines about conflicts. Without this limit, every message of a node with the same
- * name would be logged.
- */
+/** Rate limit for logging conflicts. Without it, every message from the conflicting node would produce a log line. */
 const LOG_BURST = 3;
 const LOG_PER_SECOND = 0.1;
 /**
- * Minimum time between the end of a vote and the start of the next vote. Each vote is a query to all members. Without
- * this pause, forged conflicts could cause one query after the other.
+ * Minimum time from the end of one vote to the start of the next. Each vote queries all members, so forged conflicts
+ * could otherwise trigger a constant stream of queries.
  */
 const VOTE_PAUSE_MS = 30_000;
 
 /**
- * Lets the members vote when another node has the name of the local node:
+ * Holds a vote when another node uses the local node's name:
  * ```
  * quiet --conflict about the local name--> waiting --VOTE_PAUSE_MS after the previous vote--> voting
  *
@@ -38,26 +35,26 @@ const VOTE_PAUSE_MS = 30_000;
  *   +------no majority--> asking the other node --no answer----> quiet
  *                               +-----------------answer-------> onVoteLost
  * ```
- * The other node can have ended during the vote: then it was the previous process of this member, at an old address.
- * If no member responds, this node keeps running, because an attacker can start a vote with a forged message. A
- * response counts only if it comes from another alive member and contains an address.
+ * If the other node exits during the vote, it is assumed to be this member's previous process at an old address. If no
+ * member responds, this node keeps running, because an attacker can trigger a vote with a forged message. A response
+ * counts only if it comes from another live member and contains an address.
  */
 export class NameConflicts {
   readonly #engine: SerfEngine;
   readonly #querySender: QuerySender;
   readonly #onVoteLost: () => void;
   readonly #limiter: LogLimiter;
-  /** Starts the vote later, because {@linkcode onConflict} is called while memberlist still handles a message. */
+  /** Defers the vote, because {@linkcode onConflict} is called while memberlist is still handling a message. */
   readonly #timer = new Timer(() => this.#vote());
-  /** True from the report of a conflict to the end of the vote. */
+  /** True from when a conflict is reported until the vote ends. */
   #isPending = false;
   #nextVoteMs = 0;
   /** The address of the node that has the same name as this node. */
   #other: Address | undefined;
-  /** True if most of the responses in the last vote, as far as they have arrived, have the address of this node. */
+  /** True if most of the responses received so far in the latest vote name this node's address. */
   #hasMajority = false;
 
-  /** @param onVoteLost called when this node has lost the vote. This node must then shut down. */
+  /** @param onVoteLost called if this node loses the vote and must shut down. */
   constructor(engine: SerfEngine, querySender: QuerySender, onVoteLost: () => void) {
     this.#engine = engine;
     this.#querySender = querySender;
@@ -82,8 +79,8 @@ export class NameConflicts {
   }
 
   /**
-   * Finds out whether the name may belong to another node that runs.
-   * @param done called once, at once if there was no conflict. Not called after a shutdown.
+   * Checks whether another running node may own this node's name.
+   * @param done called once, but never after shutdown. Called immediately if there has been no conflict.
    */
   findRival(done: (rival: Address | undefined) => void): void {
     const other = this.#other;
@@ -93,7 +90,7 @@ export class NameConflicts {
     });
   }
 
-  /** Cancels the next vote, if one is planned. */
+  /** Cancels any scheduled vote. */
   stop(): void {
     this.#engine.clock.disarm(this.#timer);
   }
@@ -120,7 +117,7 @@ export class NameConflicts {
     }
   }
 
-  /** Ends the vote, because its query could not be sent. Unexpected errors are thrown again. */
+  /** Abandons a vote whose query could not be sent. Rethrows unexpected errors. */
   #onNoVote(error: unknown): void {
     if (!(error instanceof SizeLimitError || error instanceof StateError)) throw error;
     this.#endVote();
@@ -163,8 +160,8 @@ export class NameConflicts {
 
   /**
    * Reads a member's response in a vote about the local node's name.
-   * @returns true if the response has the address of the local node, false if it has another address. Undefined if it
-   *   has no address or is malformed.
+   * @returns whether the address in the response is the local node's, or undefined if the response is malformed or
+   *   contains no address.
    */
   #readAnswer(payload: Uint8Array): boolean | undefined {
     if (payload[0] !== SerfMessageType.conflictResponse) {

@@ -1,4 +1,4 @@
-/** Adds, updates and erases members when memberlist reports a change of a node. See protocol.md D.2. */
+/** Adds, updates and erases members in response to memberlist's node events. See protocol.md D.2. */
 import { bytesEqual } from "../../base/bytes.ts";
 import { type NodeState, NodeStatus } from "../../memberlist/state/node_state.ts";
 import { NODES_MAX } from "../../memberlist/state/node_table.ts";
@@ -17,7 +17,7 @@ export class NodeEvents {
     this.#engine = engine;
   }
 
-  /** Handles a node that became alive. It is a new member, or one that returns. */
+  /** Handles a node that is now alive: either a new member or a returning one. */
   onJoin(node: NodeState): void {
     const { clock, table, intentBuffer, memberEvents } = this.#engine;
     const known = table.get(node.name);
@@ -31,14 +31,17 @@ export class NodeEvents {
     memberEvents.joined(table.add(node, MemberStatus.alive, statusTime), false);
   }
 
-  /** Handles a node that became dead or left. */
+  /** Handles a node that died or left. */
   onLeave({ name, status, reason }: NodeState): void {
     const member = this.#engine.table.get(name);
     if (member === undefined) return;
     applyNews(this.#engine, member, status === NodeStatus.left ? "nodeLeft" : "nodeDead", reason);
   }
 
-  /** A push/pull has a node that left with this incarnation. If that was after its return, it has left again. */
+  /**
+   * Handles a push/pull that lists a node as left. If `incarnation` is at least the one the member rejoined with, the
+   * member has left again.
+   */
   onListedLeft(name: string, incarnation: number): void {
     const { table } = this.#engine;
     const member = table.get(name);
@@ -46,30 +49,28 @@ export class NodeEvents {
     if (incarnation >= member.returnIncarnation) table.note(member, { returnIncarnation: 0 });
   }
 
-  /** Updates the tags, the address and the versions of a member. */
+  /** Updates a member's tags, address and versions. */
   onUpdate(node: NodeState): void {
     const { table, memberEvents } = this.#engine;
     const member = table.get(node.name);
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
-    // An upgrade, a rollback and the state of a service change nothing that an event shows.
+    // Emit no event for an upgrade, a rollback or a service state change, since the event would show no difference.
     const hasChangedRest = updated.isModern !== member.isModern || !bytesEqual(member.meta, updated.meta);
     const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&
       member.address.equals(updated.address);
     if (!isHidden) memberEvents.updated(updated);
   }
 
-  /**
-   * Erases a member. Memberlist has removed its node, because the node never answered and memberlist's table was full.
-   */
+  /** Erases a member that never answered and was evicted when memberlist's node table filled up. */
   onEvicted(node: NodeState): void {
     const member = this.#engine.table.get(node.name);
     if (member !== undefined) eraseMember(this.#engine, member, false);
   }
 
   /**
-   * Makes room for a new member: erases a member that failed or left recently. An attacker can fill the table with
-   * invented members. Then the members that failed or left earlier are more probably real.
+   * Makes room for a new member by erasing one that recently failed or left. If an attacker has flooded the table with
+   * fake members, the older entries are more likely to be real.
    */
   #eraseGone(): void {
     const { failed, left } = this.#engine.table;

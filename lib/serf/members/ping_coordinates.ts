@@ -1,6 +1,6 @@
 /**
- * Sends the network coordinate of this node in acks, and reads the coordinates of peers from their acks. The distance
- * between two coordinates is an estimate of the round-trip time. See protocol.md D.12.
+ * Exchanges network coordinates with peers through ping acks. The distance between two coordinates is an estimate of
+ * the round-trip time. See protocol.md D.12.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
@@ -25,7 +25,7 @@ import { resolveCoordinateOptions } from "../../coordinate/options.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 
-/** The maximum burst and rate of log lines about invalid coordinates. */
+/** Rate limit for logging invalid coordinates. */
 const LOG_BURST = 10;
 const LOG_PER_SECOND = 1;
 
@@ -39,13 +39,13 @@ const before = emptyCoordinate();
 const OPTIONS = resolveCoordinateOptions();
 const ORIGIN = freshCoordinate(OPTIONS);
 
-/** The bytes after the coordinate in an ack: the summary of the log of user events. Older agents ignore them. */
+/** Extra bytes that follow the coordinate in an ack and summarize the user event log. Older agents ignore them. */
 export interface AckTrailer {
   summary(): Uint8Array;
   onSummary(node: string, bytes: Uint8Array): void;
 }
 
-/** Keeps the network coordinates of the local node and of the other members. */
+/** Tracks the network coordinates of the local node and its peers. */
 export class PingCoordinates {
   trailer: AckTrailer = { summary: () => NO_BYTES, onSummary: () => {} };
   readonly #client: CoordinateClient;
@@ -54,14 +54,11 @@ export class PingCoordinates {
   readonly #isMember: (name: string) => boolean;
   readonly #metrics: MetricsSink;
   #payload: Uint8Array = new Uint8Array(0);
-  /** True if `#payload` contains the current coordinate. The coordinate is only encoded again after it has changed. */
+  /** True if `#payload` holds the current coordinate. Avoids re-encoding a coordinate that has not changed. */
   #encoded = false;
   #trailerBytes = 0;
 
-  /**
-   * Keeps only the coordinates of nodes for which `isMember` returns true. Call {@linkcode forget} when a member is
-   * erased.
-   */
+  /** Coordinates are stored only for nodes that pass `isMember`. Call {@linkcode forget} when a member is erased. */
   constructor(
     clock: Clock,
     random: Random,
@@ -77,7 +74,7 @@ export class PingCoordinates {
     this.#isMember = isMember;
   }
 
-  /** How often the local coordinate became invalid and was reset. */
+  /** Number of times the local coordinate became invalid and was reset. */
   get resets(): number {
     return this.#client.resets;
   }
@@ -97,7 +94,7 @@ export class PingCoordinates {
     return this.#payload;
   }
 
-  /** Updates the coordinates after a node has answered a ping. @param payload the payload of the ack; can be empty. */
+  /** Updates the coordinates when a node answers a ping. @param payload the ack payload, which may be empty. */
   onPing(node: string, rttMs: number, payload: Uint8Array): void {
     if (payload.length === 0) return;
     // A node with a known coordinate is always a member, because forget() is called when a member is erased.
@@ -132,7 +129,7 @@ export class PingCoordinates {
     this.#limiter.log(LogLevel.trace, `serf: Rejected coordinate from ${node}: ${fault}`);
   }
 
-  /** Returns the last known coordinate of the local node or of another node; undefined if there is none. */
+  /** Returns the last known coordinate of the local node or a peer, if any. */
   coordinateOf(node: string): Coordinate | undefined {
     return node === this.#localName
       ? copyCoordinate(this.#client.coordinate)

@@ -5,7 +5,7 @@ import type { SerfOptions } from "../options.ts";
 import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
-/** The timer is only armed if a member can expire. */
+/** Erases expired members. The timer runs only while there are members that can expire. */
 export class Reaper {
   readonly #engine: SerfEngine;
   readonly #timer = new Timer(() => this.onTimer());
@@ -25,7 +25,7 @@ export class Reaper {
     this.#engine.clock.disarm(this.#timer);
   }
 
-  /** Arms the timer for the removal of a member that has failed or left. */
+  /** Schedules the removal of a member that failed or left. */
   onGone(member: MemberRecord): void {
     this.#armBy(this.#expiryMs(member));
   }
@@ -39,14 +39,14 @@ export class Reaper {
 
   #reap(members: readonly MemberRecord[]): void {
     const nowMs = this.#engine.clock.nowMs();
-    // The loop goes backwards, because the last member in the list takes the place of an erased member.
+    // Iterate backwards, because erasing a member moves the last entry into its position.
     for (let i = members.length - 1; i >= 0; i--) {
       const member = members[i]!;
       if (this.#expiryMs(member) <= nowMs) eraseMember(this.#engine, member, false);
     }
   }
 
-  /** Arms the timer for the next member that expires. Must also be called after a change of the options. */
+  /** Arms the timer for the next expiry. Must also be called after the options change. */
   rearm(): void {
     const { table } = this.#engine;
     for (const member of table.failed) this.#armBy(this.#expiryMs(member));
@@ -66,7 +66,7 @@ export class Reaper {
     clock.arm(this.#timer, delayMs);
   }
 
-  /** When a member that has failed or left is erased. */
+  /** Returns the time at which a failed or departed member should be erased. */
   #expiryMs(member: MemberRecord): number {
     const { options } = this.#engine;
     const hasFailed = member.status === MemberStatus.failed;
@@ -80,7 +80,7 @@ function reconnectTimeoutMs(
   { reconnectTimeoutMs, reconnectTimeoutByTag }: SerfOptions,
 ): number {
   if (reconnectTimeoutByTag.length === 0) return reconnectTimeoutMs;
-  const { tags } = member; // Each access decodes them.
+  const { tags } = member; // Each access decodes the tags.
   return reconnectTimeoutByTag.find(({ tag, value }) => tags.get(tag) === value)?.timeoutMs ??
     reconnectTimeoutMs;
 }

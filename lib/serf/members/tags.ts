@@ -1,7 +1,5 @@
 /**
- * Encodes the metadata of a member: its tags, its level of the extensions of the protocol, and the
- * copies of its services.
- *
+ * Encodes and decodes member metadata: tags, protocol extension level and service instances ("copies").
  * ```
  * Serf protocol 3 and later   ff | MessagePack map {key: value}, both strings | level | copies, each if there is room
  * Serf protocol 2             the value of the tag "role"
@@ -20,18 +18,20 @@ import { decodeText, encodeText } from "../../wire/text.ts";
 import { decodeNews, encodeNews } from "./copies.ts";
 
 const TAGS_MAGIC = 0xff;
-/** The first Serf protocol with tags other than "role". */
+/** The first Serf protocol version that supports tags other than "role". */
 const TAGS_PROTOCOL_MIN = 3;
 
-/** Other agents stop reading after the map, and pass the rest on. Each level includes the extensions of the lower ones. */
+/**
+ * Protocol extension levels. Each level includes all lower levels. Agents without the extensions stop reading after the
+ * tag map, but still forward the remaining bytes.
+ */
 export const ExtensionLevel = { eventLog: 1, services: 2 } as const;
 
 const reader = new MsgpackReader();
 
 /**
- * Encodes the tags in the order of their keys, so that equal tags have equal bytes.
- *
- * @param protocol Serf's protocol version in use, 2..5.
+ * Encodes the tags sorted by key, so that the same tags always produce the same bytes.
+ * @param protocol the Serf protocol version in use, 2..5.
  * @returns a new array, which can be longer than {@linkcode META_BYTES_MAX}.
  */
 export function encodeTags(tags: ReadonlyMap<string, string>, protocol: number): Uint8Array {
@@ -41,7 +41,10 @@ export function encodeTags(tags: ReadonlyMap<string, string>, protocol: number):
   return writer.copy();
 }
 
-/** Encodes the metadata of the local node: the result of {@linkcode encodeTags}, and what else has room. */
+/**
+ * Encodes the local node's metadata: the tags ({@linkcode encodeTags}), followed by the extension level and service
+ * state if they fit.
+ */
 export function encodeMeta(
   tags: ReadonlyMap<string, string>,
   protocol: number,
@@ -59,12 +62,12 @@ export function extensionLevelOf(meta: Uint8Array): number {
   return meta[tagsEnd(meta)] ?? 0;
 }
 
-/** The copies of the member's services. Undefined if it cannot report them. Never throws. */
+/** Returns the member's service instances, or undefined if it cannot report them. Never throws. */
 export function readCopies(meta: Uint8Array): readonly ServiceCopy[] | undefined {
   return readNews(meta)?.copies;
 }
 
-/** The copies and the failed runs of the member. Undefined if it cannot report them. Never throws. */
+/** Returns the member's service instances and failed runs, or undefined if it cannot report them. Never throws. */
 export function readNews(meta: Uint8Array): ServiceNews | undefined {
   const end = tagsEnd(meta);
   return (meta[end] ?? 0) < ExtensionLevel.services
@@ -72,14 +75,17 @@ export function readNews(meta: Uint8Array): ServiceNews | undefined {
     : decodeNews(meta.subarray(end + 1), [...decodeTags(meta)]);
 }
 
-/** True if the node announces that it knows the extensions: by its level, or by its versions if the level has no room. */
+/**
+ * True if the node advertises support for the protocol extensions. It normally does so with the extension level, but
+ * uses its protocol versions instead if the tags fill the metadata.
+ */
 export function announcesExtensions({ meta, versions }: Pick<NodeState, "meta" | "versions">): boolean {
   if (meta[0] !== TAGS_MAGIC) return false;
   if (meta.length === META_BYTES_MAX && versions.pMin === FULL_META_PROTOCOL_MIN) return true;
   return extensionLevelOf(meta) >= ExtensionLevel.eventLog;
 }
 
-/** True if both have the same bytes, apart from what follows the tags. */
+/** True if the encoded tags are identical. Ignores any metadata after the tags. */
 export function hasSameTags(a: Uint8Array, b: Uint8Array): boolean {
   return bytesEqual(a.subarray(0, tagsEnd(a)), b.subarray(0, tagsEnd(b)));
 }
@@ -88,7 +94,7 @@ function sorted(tags: ReadonlyMap<string, string>): [string, string][] {
   return [...tags].sort(([a], [b]) => compareBytewise(a, b));
 }
 
-/** @returns the index after the map of tags. Without a valid map, all of `meta` counts as tags. */
+/** @returns the offset just past the tag map, or the length of `meta` if there is no valid map. */
 function tagsEnd(meta: Uint8Array): number {
   if (meta[0] !== TAGS_MAGIC) return meta.length;
   try {
@@ -101,7 +107,7 @@ function tagsEnd(meta: Uint8Array): number {
   }
 }
 
-/** Decodes the tags in the order of `meta`. If `meta` is malformed, returns the tags before the error. Never throws. */
+/** Decodes the tags, preserving their order. Never throws: if `meta` is malformed, returns the tags read so far. */
 export function decodeTags(meta: Uint8Array): Map<string, string> {
   const tags = new Map<string, string>();
   if (meta[0] !== TAGS_MAGIC) return tags.set("role", decodeText(meta, 0, meta.length));

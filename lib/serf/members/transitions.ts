@@ -1,17 +1,17 @@
 /**
- * The only place that changes the status of a member. protocol.md D.2 has the reasons.
+ * The state machine for member status. All status changes go through this file. See protocol.md D.2 for the rationale.
  *
- * Two clocks order what a node hears about a member. The incarnation decides whether the member is live: memberlist
- * does that (precedence.ts), and reports each change. The Lamport time decides which join or leave message ("intent")
- * is the last one. The status follows from both:
+ * Updates about a member are ordered by two clocks. Memberlist uses the incarnation to decide whether the member is
+ * live (precedence.ts), and reports each change. Serf uses the Lamport time to decide which join or leave message
+ * ("intent") is the latest. Together they determine the status:
  * ```
  *          last intent: join    last intent: leave
  * live     alive                leaving
  * gone     failed               left
  * ```
- * A member that is gone does not change its column at once, because it may be about to return. After a join message,
- * it stays left until it is live, or another member lists it as failed. After a leave message, it stays failed until
- * that message stands.
+ * A member that is gone does not switch columns immediately, because it may be about to come back. After a join
+ * message, it stays `left` until it is live or another member lists it as failed. After a leave message, it stays
+ * `failed` until the leave is final (`leaveStands`).
  */
 import type { StatusReason } from "../../base/status_reason.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -21,7 +21,10 @@ import type { Intent, MemberRecord } from "./member_table.ts";
 
 const { alive, leaving, left, failed } = MemberStatus;
 
-/** The new last intent, or undefined if it stays. Then the new status, by the old {@linkcode MemberStatus}. */
+/**
+ * A row of the transition table: the new `lastIntent` (undefined if unchanged), followed by the new status for each
+ * previous {@linkcode MemberStatus}.
+ */
 type Row = readonly [Intent | undefined, MemberStatus, MemberStatus, MemberStatus, MemberStatus];
 
 // deno-fmt-ignore
@@ -29,28 +32,27 @@ const TRANSITIONS = {
   //             last intent  was alive  was leaving  was left  was failed
   nodeAlive:    ["join",      alive,     alive,       alive,    alive ],
   nodeDead:     [undefined,   failed,    left,        left,     failed],
-  // The node has declared itself dead. This stands for its leave message too, which can be lost.
+  // The node declared itself dead. This implies a leave, even if the leave message was lost.
   nodeLeft:     ["leave",     left,      left,        left,     left  ],
   joinIntent:   ["join",      alive,     alive,       left,     failed],
   leaveIntent:  ["leave",     leaving,   leaving,     left,     failed],
-  // The member cannot refute its leave message, or has not done so in time (pending_leaves.ts).
+  // The leave is final: the member cannot refute it, or did not do so in time (pending_leaves.ts).
   leaveStands:  ["leave",     leaving,   leaving,     left,     left  ],
-  // Another member lists it as failed. So that member has seen a join, and then the end.
+  // A peer lists the member as failed, which means that the peer saw it join and then die.
   listedFailed: ["join",      alive,     alive,       failed,   failed],
 } as const satisfies Record<string, Row>;
 
-/** What a node can hear about a member. */
+/** The kinds of update that a node can receive about a member. */
 export type News = keyof typeof TRANSITIONS;
 
-/** The time after a failure in which the return of the member counts as "flapping" in the metrics. */
+/** A member that comes back within this time after failing is counted as "flapping" in the metrics. */
 const FLAP_MS = 60_000;
 
 /**
- * Applies news to a member, and emits the event of the change.
- *
- * @param reason is kept if the status changes.
- * @param lTime the Lamport time of news from Serf, which the clock must have witnessed. Memberlist's news has none.
- * @returns false if the news is older than the last intent. Then nothing has changed.
+ * Applies an update to a member and emits the resulting event, if any.
+ * @param reason recorded if the status changes.
+ * @param lTime the update's Lamport time, which the clock must have witnessed. Omitted for updates from memberlist.
+ * @returns false if the update was ignored because it is no newer than the member's last intent.
  */
 export function applyNews(
   engine: SerfEngine,
@@ -61,11 +63,11 @@ export function applyNews(
 ): boolean {
   const { memberClock, table } = engine;
   if (lTime !== undefined && !memberClock.isLater(lTime, member.statusTime)) {
-    // A node that has seen a return, but no join message, lists the member with the time of the leave.
+    // A peer that saw the member come back but missed its join message still reports the Lamport time of the leave.
     if (news !== "listedFailed" || lTime !== member.statusTime) return false;
   }
   const [lastIntent = member.lastIntent] = TRANSITIONS[news];
-  // A lost leave message gets the earliest time that it can have, so that push/pulls pass it on.
+  // If the leave message was lost, assume the earliest possible Lamport time, so that push/pulls propagate the leave.
   const isAssumed = lastIntent === "leave" && member.lastIntent === "join";
   const statusTime = lTime ?? (isAssumed ? nextTime(member.statusTime) : member.statusTime);
   if (isAssumed) memberClock.witness(statusTime);
@@ -77,7 +79,7 @@ export function applyNews(
   return true;
 }
 
-/** Changes between alive and leaving have no event. */
+/** Emits the event for a status change. Transitions between alive and leaving emit nothing. */
 function emit({ clock, memberEvents }: SerfEngine, before: MemberRecord, after: MemberRecord): void {
   const hadFailed = before.status === failed;
   if (after.status === failed) memberEvents.failed(after);

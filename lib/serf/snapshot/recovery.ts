@@ -1,6 +1,6 @@
 /**
- * Restores the Lamport clocks from the snapshot of an earlier run, and rejoins the cluster of that run. See
- * interfaces.md 5 and protocol.md D.11.
+ * Uses the snapshot to restore the Lamport clocks and rejoin the cluster after a restart. See interfaces.md 5 and
+ * protocol.md D.11.
  */
 import { LogLevel, type Storage } from "../../base/ports.ts";
 import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
@@ -14,20 +14,20 @@ const LEFT_BEFORE_TEXT =
   "serf: The snapshot records that this node left the cluster: it does not rejoin. To rejoin also after a leave, " +
   "use -rejoin (rejoin_after_leave)";
 
-/** What the snapshot says about the earlier run. */
+/** How the previous run ended, according to the snapshot. */
 export interface SnapshotEnd {
-  /** `none` if the snapshot is new, or from the image of another host. */
+  /** `none` if the snapshot is new or came from another host's image. */
   readonly ending: "none" | "left" | "stopped";
   readonly eventTime: LamportTime;
 }
 
-/** Uses the snapshot after a restart, and then keeps it up to date. */
+/** Restores state from the snapshot after a restart, then keeps the snapshot up to date. */
 export class Recovery {
   readonly #engine: SerfEngine;
   readonly #snapshot: Snapshot;
   readonly #rejoiner: Rejoiner;
 
-  /** Reads the snapshot of an earlier run. */
+  /** Reads the snapshot left by the previous run. */
   constructor(engine: SerfEngine, storage: Storage, join: JoinMember) {
     this.#engine = engine;
     this.#snapshot = new Snapshot(engine, storage);
@@ -37,8 +37,8 @@ export class Recovery {
   }
 
   /**
-   * Advances the Lamport clocks past the times in the snapshot, and starts to write the snapshot. Call this after the
-   * first increment of the clocks, and before memberlist starts.
+   * Advances the Lamport clocks past the saved times and starts writing the snapshot. Call this after the clocks are
+   * first incremented, and before memberlist starts.
    */
   restore(): void {
     const { memberClock, eventClock, queryClock, queryBuffer } = this.#engine;
@@ -51,8 +51,8 @@ export class Recovery {
   }
 
   /**
-   * Rejoins the cluster through a member in the snapshot. If this node left the cluster before its restart, it does not
-   * rejoin, unless the option `rejoinAfterLeave` is on.
+   * Rejoins the cluster through a member listed in the snapshot. A node that left the cluster before restarting rejoins
+   * only if `rejoinAfterLeave` is set.
    * @param onSettled see {@linkcode Rejoiner.start}.
    */
   rejoin(onSettled: () => void): void {
@@ -60,29 +60,29 @@ export class Recovery {
     if (!isTrying && this.#snapshot.earlierRunLeft) this.#engine.logger.log(LogLevel.info, LEFT_BEFORE_TEXT);
   }
 
-  /** The other members of the earlier run. */
+  /** The peers known from the previous run. */
   get remembered(): readonly PingTarget[] {
     return this.#rejoiner.remembered;
   }
 
-  /** How the earlier run ended, and its last Lamport time for events. Read it before memberlist starts. */
+  /** How the previous run ended, and the Lamport time of its last event. Read this before memberlist starts. */
   get earlier(): SnapshotEnd {
     const { state: { alive, eventClock }, earlierRunLeft } = this.#snapshot;
     if (this.#engine.isFromImage) return { ending: "none", eventTime: eventClock };
     return { ending: earlierRunLeft ? "left" : alive.size > 0 ? "stopped" : "none", eventTime: eventClock };
   }
 
-  /** False if the file is not a snapshot. The node then runs as if it had none. */
+  /** False if the file is not a snapshot, in which case the node runs without one. */
   get isUsable(): boolean {
     return this.#snapshot.isUsable;
   }
 
-  /** Why the snapshot is not written. Undefined if the most recent write succeeded. */
+  /** Why the snapshot could not be written. Undefined if the last write succeeded. */
   get fault(): SnapshotFault | undefined {
     return this.#snapshot.fault;
   }
 
-  /** Records a change of members in the snapshot. */
+  /** Records a membership change in the snapshot. */
   onEvent(event: SerfEvent): void {
     if (event.type !== "user" && event.type !== "query") this.#snapshot.onMemberEvent(event);
   }
@@ -92,7 +92,7 @@ export class Recovery {
     this.#snapshot.onUserEvent(lTime);
   }
 
-  /** Records in the snapshot that the local node leaves, and ends the rejoin. */
+  /** Records in the snapshot that the local node is leaving, and stops trying to rejoin. */
   leave(): void {
     this.#rejoiner.stop();
     this.#snapshot.leave();

@@ -7,28 +7,28 @@ import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import { MemberStatus } from "../members/member.ts";
 
-/** Maximum number of members that are contacted after the first successful join. */
+/** Maximum number of additional members to contact after the first successful join. */
 const FURTHER_ATTEMPTS_MAX = 3;
-/** If no attempt to join ends within this time, the next attempt starts in parallel. */
+/** If no join attempt finishes within this time, the next one starts in parallel. */
 const NEXT_ATTEMPT_MS = 1_000;
-/** Maximum number of attempts at the same time. A host that does not answer blocks an attempt for up to 30 s. */
+/** Maximum number of concurrent attempts. An unresponsive host can block an attempt for up to 30 s. */
 const PARALLEL_MAX = 10;
 
 type Previous = [name: string, address: Address];
-/** Joins the cluster of `member` if it answers under its name, and calls `done` once. */
+/** Joins the cluster through `member`, provided that the node at its address still has that name. Calls `done` once. */
 export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void) => void;
 
 /**
- * Contacts the members in the snapshot, until one answers under its name:
+ * Contacts the members in the snapshot until one answers with the expected name:
  * ```
  * idle --start--> trying --(one answers)--> merging --(no attempt left, or all members known)--> done
  *                 trying --(no more members)--> done                                     any --stop--> done
  * ```
- * The order is random, so that nodes that restart at the same time do not all contact the same member. One member of
- * each host comes first. So hundreds of forged members on one host do not delay the contact with the other hosts.
+ * The order is random, so that nodes restarting together do not all contact the same member. One member per host is
+ * tried first, so that hundreds of forged members on a single host cannot delay attempts to reach other hosts.
  *
- * When all nodes of a cluster restart at the same time, their first joins can form several separate clusters. So after
- * its first successful join, the node also contacts some members of the snapshot that are still unknown.
+ * If the whole cluster restarts simultaneously, the first joins can form several separate clusters. To merge them, the
+ * node goes on to contact a few snapshot members that it has not yet rediscovered.
  */
 export class Rejoiner {
   readonly #engine: SerfEngine;
@@ -40,7 +40,7 @@ export class Rejoiner {
   #onSettled: () => void = () => {};
   #remembered: readonly PingTarget[] = [];
   #attemptsLeft = Infinity;
-  /** The number of attempts that have not ended. At most {@linkcode PARALLEL_MAX}. */
+  /** Number of attempts in progress. At most {@linkcode PARALLEL_MAX}. */
   #running = 0;
   readonly #timer = new Timer(() => {
     if (this.#running < PARALLEL_MAX) this.#tryNext();
@@ -59,9 +59,9 @@ export class Rejoiner {
   }
 
   /**
-   * Starts to contact the members in the snapshot.
-   * @param onSettled called after a join, and when no attempt is left. Can be called several times.
-   * @returns false if the snapshot has no member except the local node.
+   * Starts contacting the members in the snapshot.
+   * @param onSettled called after each successful join, and when no attempts remain.
+   * @returns false if the snapshot lists no members other than the local node.
    */
   start(onSettled: () => void = () => {}): boolean {
     if (this.#previous.length === 0) {
@@ -71,7 +71,7 @@ export class Rejoiner {
     this.#onSettled = onSettled;
     const { localName, table } = this.#engine;
     const self = table.get(localName);
-    // After a change of its name, the local node is also in the snapshot under its old name.
+    // If the local node was renamed, the snapshot also lists it under its old name.
     const isSelf = ([name, { ip, port }]: Previous) =>
       name === localName || self !== undefined && port === self.port && sameIp(ip, self.ip);
     this.#previous = latestOfEachAddress(this.#previous.filter((previous) => !isSelf(previous)));
@@ -83,7 +83,7 @@ export class Rejoiner {
     return hasOthers;
   }
 
-  /** Stops the attempts. Nothing is logged after this. */
+  /** Stops trying to rejoin. Nothing is logged after this. */
   stop(): void {
     this.#isStopped = true;
     this.#engine.clock.disarm(this.#timer);
@@ -134,7 +134,7 @@ function latestOfEachAddress(members: readonly Previous[]): Previous[] {
   return [...new Map(members.map((member) => [`${member[1]}`, member])).values()];
 }
 
-/** Moves one member of each host to the end of the list. The node contacts the members from the end to the start. */
+/** Moves one member per host to the end of the list. Members are contacted in reverse order, so these go first. */
 function oneOfEachHostLast(members: readonly Previous[]): Previous[] {
   const byHost = new Map(members.map((member) => [member[1].host, member]));
   const first = new Set(byHost.values());

@@ -1,6 +1,6 @@
 /**
- * The snapshot: a file of alive members and Lamport times, for the rejoin after a restart. See interfaces.md 5 and
- * protocol.md D.11.
+ * The snapshot file records live members and Lamport times, so that the node can rejoin after a restart. See
+ * interfaces.md 5 and protocol.md D.11.
  */
 import { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
@@ -26,22 +26,19 @@ import {
   type SnapshotState,
 } from "./snapshot_lines.ts";
 
-/**
- * The maximum time for which lines are collected before they are written. If the process is killed, these lines are
- * lost.
- */
+/** Maximum time to buffer lines before writing them. Buffered lines are lost if the process is killed. */
 const FLUSH_INTERVAL_MS = 500;
 /**
- * The size that a file must exceed before it is compacted, in bytes. It must also exceed {@linkcode BYTES_PER_NODE} for
- * each alive node, and twice its size after the previous compaction. A damaged file is compacted at any size.
+ * The file is compacted once it exceeds all three thresholds: this many bytes, {@linkcode BYTES_PER_NODE} per live
+ * node, and twice its size after the last compaction. A damaged file is compacted regardless of size.
  */
 const COMPACT_BYTES_MIN = 131_072;
 const BYTES_PER_NODE = 256;
-/** The maximum burst and rate of warnings about malformed lines. */
+/** Rate limit for warnings about malformed lines. */
 const WARN_BURST = 20;
 const WARN_PER_SECOND = 2;
 
-/** The error of the most recent write of a snapshot, or {@linkcode NOT_A_SNAPSHOT}. */
+/** The error from the last snapshot write, or {@linkcode NOT_A_SNAPSHOT}. */
 export interface SnapshotFault {
   readonly text: string;
   /** The time of the error, in milliseconds since the Unix epoch. */
@@ -54,15 +51,16 @@ export function isUsableSnapshot(storage: Storage, content: Uint8Array): boolean
 }
 
 /**
- * Records alive members and Lamport times in a file, with these states:
+ * Records live members and Lamport times in a file. It moves through these states:
  * ```
  * recording --leave--> left        any --stop--> stopped
  * ```
- * After a leave, only the Lamport times of user events, which arrive until the end, and of the leave are recorded.
+ * After a leave, it records only the Lamport times of the leave itself and of user events, which keep arriving until
+ * shutdown.
  *
- * If a compaction fails, the next attempt starts after 30 seconds, or earlier at a leave or a stop.
+ * A failed compaction is retried after 30 seconds, or sooner if the node leaves or stops.
  *
- * If the file is not a snapshot, the first state is `stopped`. So a wrong path does not destroy a file of the user.
+ * If the file is not a snapshot, the initial state is `stopped`, so that a wrong path cannot destroy an unrelated file.
  */
 export class Snapshot {
   /** False if the file is not a snapshot. */
@@ -71,14 +69,14 @@ export class Snapshot {
   readonly #file: StateFile;
   // The content of the file. `alive` has at most one entry for each node.
   readonly #state: SnapshotState;
-  /** Fires after the clock of the members has advanced, which it also does without an event. */
+  /** Fires after the member clock advances, which can happen without a member event. */
   readonly #clockTimer = new Timer(() => this.#onClockTimer());
   #hasLeft = false;
   readonly #earlierRunLeft: boolean;
   #isStopped = false;
   #fault: SnapshotFault | undefined = undefined;
 
-  /** Reads the snapshot of an earlier run. Writes nothing before {@linkcode start}. */
+  /** Reads the snapshot left by the previous run. Writes nothing until {@linkcode start} is called. */
   constructor(engine: SerfEngine, storage: Storage) {
     const { clock, logger, options: { rejoinAfterLeave } } = engine;
     this.#engine = engine;
@@ -104,25 +102,25 @@ export class Snapshot {
     if (!this.isUsable) this.#refuse(storage);
   }
 
-  /** The recorded state: at first the state of the earlier run. Every new record changes this object. */
+  /** The recorded state. It is loaded from the previous run, then updated in place with each new record. */
   get state(): Readonly<SnapshotState> {
     return this.#state;
   }
 
   /**
-   * True if this node left the cluster in an earlier run and has not joined again since. It has joined again when its
-   * member list has another member. Always false with the option `rejoinAfterLeave`.
+   * True if this node left the cluster in an earlier run and has not rejoined, meaning that it has not seen another
+   * member since. Always false if `rejoinAfterLeave` is set.
    */
   get earlierRunLeft(): boolean {
     return this.#earlierRunLeft;
   }
 
-  /** Why the file is not written. Undefined if the most recent write succeeded. */
+  /** Why the file could not be written. Undefined if the last write succeeded. */
   get fault(): SnapshotFault | undefined {
     return this.#fault;
   }
 
-  /** Starts to write. If a crash has damaged the file, replaces the file first. */
+  /** Starts recording. If a crash damaged the file, it is rewritten first. */
   start(): void {
     if (this.#isStopped) return;
     this.#engine.memberClock.onAdvanced = () => {
@@ -152,7 +150,7 @@ export class Snapshot {
       }
     }
     this.#recordClock();
-    // If a power failure left the snapshot empty, the next start would not know its cluster.
+    // Sync now: if a power failure left the snapshot empty, the node could not find its cluster after restarting.
     if (isNew && alive.size > 0) this.#file.sync();
   }
 
@@ -170,7 +168,7 @@ export class Snapshot {
     this.#append(clockLine("query-clock", lTime));
   }
 
-  /** Records that the local node leaves, so that the next run does not rejoin. After this, no members are recorded. */
+  /** Records that the local node is leaving, so that the next run does not rejoin. Later member events are ignored. */
   leave(): void {
     if (this.#hasLeft || this.#isStopped) return;
     this.#hasLeft = true;
@@ -179,7 +177,7 @@ export class Snapshot {
     this.#file.sync();
   }
 
-  /** Begins to write the collected lines, and to close the file. Idempotent. */
+  /** Flushes the buffered lines and closes the file, without waiting for either to finish. Idempotent. */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -193,7 +191,7 @@ export class Snapshot {
     if (!this.#hasLeft) this.#recordClock();
   }
 
-  /** Closes the file and reports it. Does not throw: a corrupt snapshot must not prevent the start. */
+  /** Closes an unusable file and logs an error. Does not throw, because a corrupt snapshot must not prevent startup. */
   #refuse(storage: Storage): void {
     const { clock, logger } = this.#engine;
     this.#isStopped = true;

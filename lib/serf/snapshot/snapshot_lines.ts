@@ -1,6 +1,5 @@
 /**
- * The lines of the snapshot file, in HashiCorp's format. See interfaces.md 5 and protocol.md D.11.
- *
+ * Parses and formats snapshot file lines, using HashiCorp's format. See interfaces.md 5 and protocol.md D.11.
  * ```
  * alive: NAME IP:PORT     the name can have spaces; IPv6 in brackets
  * not-alive: NAME
@@ -8,7 +7,7 @@
  * leave
  * coordinate: ...         # ...               (ignored)
  * ```
- * Each line ends with a newline. A last line without a newline is incomplete because of a crash, and is ignored.
+ * Every line ends with a newline. A final line without one was truncated by a crash, and is ignored.
  */
 import { Address, parseIp } from "../../base/address.ts";
 import { splitHostPort } from "../../base/host_port.ts";
@@ -17,20 +16,20 @@ import type { LamportTime } from "../lamport/lamport_clock.ts";
 
 /** The state that a snapshot records. */
 export interface SnapshotState {
-  /** The alive members by name, in the order of their lines in the file. */
+  /** Live members by name, in the order they appear in the file. */
   readonly alive: Map<string, Address>;
-  /** The latest Lamport time of a join or leave message that this node has seen; 0 for none. */
+  /** The highest Lamport time seen in a join or leave message, or 0 if none. */
   clock: LamportTime;
-  /** The latest Lamport time of a user event that this node has seen; 0 for none. */
+  /** The highest Lamport time seen in a user event, or 0 if none. */
   eventClock: LamportTime;
-  /** The latest Lamport time of a query that this node has seen; 0 for none. */
+  /** The highest Lamport time seen in a query, or 0 if none. */
   queryClock: LamportTime;
 }
 
 /** The result of {@linkcode replaySnapshot}. */
 export interface ReplayedSnapshot {
   readonly state: SnapshotState;
-  /** True if lines can be appended. False if a crash has left an incomplete last line or NUL bytes in the file. */
+  /** True if it is safe to append. False if a crash left an incomplete last line or NUL bytes in the file. */
   readonly isClean: boolean;
   /** True if the node has left the cluster and has not joined again. Always false with `rejoinAfterLeave`. */
   readonly hasLeft: boolean;
@@ -41,8 +40,8 @@ export interface ReplayOptions {
   /** True to ignore `leave` lines. */
   readonly rejoinAfterLeave: boolean;
   /**
-   * Called for each malformed line, with the text that HashiCorp's agents log. Not called for a line that has NUL
-   * bytes after other bytes.
+   * Called for each malformed line, with the same message that HashiCorp's agents log. Not called for lines with
+   * embedded NUL bytes.
    */
   warn(text: string): void;
   /** Called for each `leave` line, even if the line is ignored. */
@@ -50,9 +49,9 @@ export interface ReplayOptions {
 }
 
 const NEWLINE = 0x0a;
-/** A well-formed entry. Other files can have a line such as `clock: utc`, too. */
+/** Matches a well-formed entry. Checking the prefix is not enough: an unrelated file might contain `clock: utc`. */
 const ENTRY = /^(?:alive: .*:\d+|not-alive: .*|(?:event-|query-)?clock: \d+|coordinate: \{.*|leave)$/s;
-/** Each entry begins with one of these texts. */
+/** Every entry starts with one of these prefixes. */
 const BEGINNINGS = [
   "alive: ",
   "not-alive: ",
@@ -97,8 +96,8 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
 }
 
 /**
- * Returns true if the file is a snapshot. A snapshot has a well-formed entry, or has only comments, empty lines, and
- * entries that a crash has truncated.
+ * True if the file looks like a snapshot: either it contains a well-formed entry, or it contains nothing but comments,
+ * blank lines and entries truncated by a crash.
  */
 export function isSnapshot(bytes: Uint8Array): boolean {
   let hasOtherText = false;
@@ -137,7 +136,7 @@ export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): Repla
   return { state, isClean: start === bytes.length && !bytes.includes(0), hasLeft };
 }
 
-/** The address that a snapshot has for a member, even after a leave. */
+/** Returns the address recorded for a member in a snapshot, ignoring any `leave` lines. */
 export function addressIn(snapshot: Uint8Array, name: string): Address | undefined {
   const ignore = () => {};
   return replaySnapshot(snapshot, { rejoinAfterLeave: true, warn: ignore, onLeave: ignore }).state.alive.get(
@@ -145,17 +144,14 @@ export function addressIn(snapshot: Uint8Array, name: string): Address | undefin
   );
 }
 
-/**
- * Decodes a line, without NUL bytes at its start. After a power failure, such bytes can replace a lost part of the
- * file.
- */
+/** Decodes a line, skipping leading NUL bytes. A power failure can leave NUL bytes in place of lost data. */
 function lineAt(bytes: Uint8Array, start: number, end: number): string {
   while (start < end && bytes[start] === 0) start++;
   return decodeText(bytes, start, end);
 }
 
 function replayLine(line: string, state: SnapshotState, options: ReplayOptions): void {
-  // Skip the line. The NUL bytes replace a part that was lost in a power failure.
+  // Skip lines containing NUL bytes, which indicate data lost in a power failure.
   if (line.includes("\0")) return;
   if (line === "leave") return replayLeave(state, options);
   if (line.startsWith("#") || line.startsWith("coordinate: ")) return;
@@ -219,7 +215,7 @@ function parseTime(text: string, what: string, options: ReplayOptions): LamportT
   return undefined;
 }
 
-/** Returns true if the number fits into 64 bits. `BigInt` is slow for long texts, so their length is checked first. */
+/** True if the number fits in 64 bits. Checks the length first, because `BigInt` is slow on long strings. */
 function isUint64(digits: string): boolean {
   const significant = digits.replace(/^0+/, "");
   return significant.length <= 20 && BigInt(significant) < 2n ** 64n;
