@@ -1,4 +1,4 @@
-/** The objects that the classes of the Serf layer share. serf.ts creates one {@linkcode SerfEngine} for each node. */
+/** State and services shared across the Serf layer. serf.ts creates one {@linkcode SerfEngine} per node. */
 import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
@@ -24,7 +24,7 @@ import { EventBuffer } from "./events/event_buffer.ts";
 /** The state of the local node. */
 export type SerfState = "alive" | "leaving" | "left" | "shutdown";
 
-/** The properties and methods of memberlist that the Serf layer uses. Only serf.ts also uses others. */
+/** The part of the memberlist API that the Serf layer uses. Only serf.ts needs more than this. */
 export type MemberlistCalls = Pick<
   Memberlist,
   | "aliveCount"
@@ -45,7 +45,7 @@ export type MemberlistCalls = Pick<
   | "sendUser"
 >;
 
-/** The options, the interfaces to the operating system, and the objects that the classes of the Serf layer share. */
+/** The options, operating system interfaces and state shared by all classes in the Serf layer. */
 export interface SerfEngine extends SerfPorts {
   readonly options: SerfOptions;
   readonly localName: string;
@@ -75,16 +75,13 @@ export interface SerfEngine extends SerfPorts {
   readonly broadcasts: Broadcasts;
 }
 
-/** The engine as its owner, serf.ts, sees it. Nobody else changes the state and the tags. */
+/** The writable view of the engine. Only its owner, serf.ts, may change the state and the tags. */
 export interface OwnedEngine extends SerfEngine {
   state: SerfState;
   tags: ReadonlyMap<string, string>;
 }
 
-/**
- * The number of bytes that memberlist reserves in a gossip packet with one message: for the packet's type, the number
- * of messages, and the message's length.
- */
+/** Memberlist's overhead in a single-message gossip packet: packet type, message count and message length. */
 const COMPOUND_OVERHEAD_BYTES = 4;
 
 /** @param onEvent called for each event. Events are not coalesced. */

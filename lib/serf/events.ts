@@ -3,56 +3,62 @@ import type { EventNumber } from "./events/event_messages.ts";
 import type { LamportTime } from "./lamport/lamport_clock.ts";
 import type { MemberEvent } from "./members/member.ts";
 
-/** A user event that the local node or another node sent. See protocol.md D.4. */
+/** A user event sent by the local node or by a peer. See protocol.md D.4. */
 export interface UserEvent {
   readonly type: "user";
   readonly lTime: LamportTime;
   readonly name: string;
-  /** null if there is no payload. The receiver can keep the bytes, but must not change them. */
+  /** null if there is no payload. The receiver may keep the bytes, but must not modify them. */
   readonly payload: Uint8Array | null;
   /** True if the receiver may skip this event when a newer event has the same name. */
   readonly coalesce: boolean;
-  /** The place in the sender's log. Missing if an older agent has sent the event, or has had it in a push/pull. */
+  /** The event's position in its sender's log. Absent if an older agent sent it or forwarded it in a push/pull. */
   readonly id?: EventNumber;
-  /** True if its sender has asked for coalescing, and a newer one with its name was delivered before it. */
+  /** True if the sender requested coalescing and a newer event with the same name was already delivered. */
   readonly isOutdated?: boolean;
 }
 
-/** A query with filters that match this node. See protocol.md D.5. */
+/** A query whose filters match this node. See protocol.md D.5. */
 export interface QueryEvent {
   readonly type: "query";
   readonly lTime: LamportTime;
   /** An unsigned 32-bit integer. Together with `lTime`, it identifies the query. */
   readonly id: number;
   readonly name: string;
-  /** null if there is no payload. The receiver can keep the bytes, but must not change them. */
+  /** null if there is no payload. The receiver may keep the bytes, but must not modify them. */
   readonly payload: Uint8Array | null;
   /** The name of the node that sent the query. */
   readonly sourceNode: string;
-  /** True if the sender wants to know why it gets no response. See {@linkcode reportUnsent} and request_faults.ts. */
+  /**
+   * True if the sender expects either a response or a failure reason. See {@linkcode reportUnsent} and
+   * request_faults.ts.
+   */
   readonly isRequest?: boolean;
-  /** The end of the query, in milliseconds of the monotonic clock. Later responses are refused. */
+  /** When the query expires, in monotonic milliseconds. Late responses are rejected. */
   readonly deadlineMs: number;
   /**
-   * Tells Serf that a response will follow. Call this method before the callback that received the event returns. If
-   * no receiver calls it, the node that sent the query does not wait for this node.
+   * Tells Serf that a response will follow. Must be called before the event callback returns. If no receiver claims the
+   * query, its sender does not wait for this node.
    */
   claim(): void;
   /**
-   * Undoes one call of {@linkcode claim}. Call this method if no response will follow. Has no effect after a response.
+   * Undoes one {@linkcode claim} call when there will be no response after all. Does nothing once a response has been
+   * sent.
    */
   release(): void;
   /**
-   * Sends the response. Only one response is possible, and only before the deadline. A response can be lost, because it
-   * is normally sent in a datagram.
-   *
-   * @param payload is copied.
+   * Sends the response. A query can be answered only once, and only before the deadline. Delivery is not guaranteed,
+   * because responses normally travel over UDP.
+   * @param payload copied, so the caller can reuse the buffer.
    * @throws {StateError} `response already sent`, `response is past the deadline`, `too many long responses`.
    * @throws {SizeLimitError} `response exceeds limit of N bytes`: a shorter response is still possible.
    *   `relayed response exceeds limit of N bytes`: the response was sent directly, but not through relays.
    */
   respond(payload: Uint8Array): void;
-  /** Tells the node that sent the query why it gets no response. Unless it is a request: only if there was one. */
+  /**
+   * Tells the query's sender why it will not get a response. For an ordinary query (`isRequest` not set), call this
+   * only if the handler failed or its response could not be sent.
+   */
   reportUnsent?(why: string): void;
 }
 

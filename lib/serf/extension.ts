@@ -1,6 +1,6 @@
 /**
- * Lets a layer above Serf exchange requests with other members, and compare a state with them by a digest in acks. Serf
- * does not know what either means. See protocol.md D.15.
+ * Lets a higher layer exchange requests with other members, and detect state differences through a digest piggybacked
+ * on acks. Both the requests and the digest are opaque to Serf. See protocol.md D.15.
  */
 import { concatBytes, readU32, writeU32 } from "../base/bytes.ts";
 import type { SerfEngine } from "./engine.ts";
@@ -12,23 +12,26 @@ import { ExtensionLevel, extensionLevelOf } from "./members/tags.ts";
 const TYPE = Uint8Array.of(SerfMessageType.extension);
 const DIGEST_BYTES = 4;
 
-/** True if the member accepts these requests. Others would log an error. */
+/** True if the member supports extension requests. Members that don't would log an error on receiving one. */
 export function hasExtension({ meta }: Pick<MemberRecord, "meta">): boolean {
   return extensionLevelOf(meta) >= ExtensionLevel.services;
 }
 
 export class Extension implements AckTrailer {
-  /** An unsigned integer of 32 bits. Acks leave out 0. */
+  /** An unsigned 32-bit integer. Omitted from acks when it is 0. */
   digest = 0;
-  /** Called for each ack of a member that has the extension. */
+  /** Called for each ack from a member that supports the extension. */
   onDigest: (member: string, digest: number) => void = () => {};
-  /** @param request hostile, and valid only during the call. @returns the reply; null for none. */
+  /** @param request untrusted input, valid only during the call. @returns the reply, or null to send none. */
   onRequest: (request: Uint8Array) => Uint8Array | null = () => null;
   readonly #engine: SerfEngine;
   readonly #before: AckTrailer;
   readonly #beforeBytes: number;
 
-  /** @param before what precedes the digest in an ack, and `beforeBytes` its length. */
+  /**
+   * @param before supplies the bytes that precede the digest in an ack.
+   * @param beforeBytes the number of bytes that precede the digest.
+   */
   constructor(engine: SerfEngine, before: AckTrailer, beforeBytes: number) {
     this.#engine = engine;
     this.#before = before;
@@ -37,7 +40,8 @@ export class Extension implements AckTrailer {
 
   /**
    * Sends a request of at most 60 KiB over TCP.
-   * @param done gets the reply, which is valid only during the call, or undefined. Not called after a shutdown.
+   * @param done receives the reply (valid only during the call), or undefined if there was none. Not called after
+   *   shutdown.
    */
   ask({ address }: MemberRecord, request: Uint8Array, done: (reply?: Uint8Array) => void): void {
     this.#engine.memberlist.askUser(address, concatBytes([TYPE, request]), (reply) => {
@@ -45,7 +49,7 @@ export class Extension implements AckTrailer {
     });
   }
 
-  /** @param message with Serf's type byte, like the result. */
+  /** @param message the request. Both the request and the returned reply start with Serf's type byte. */
   answer(message: Uint8Array): Uint8Array | null {
     const reply = this.onRequest(message.subarray(1));
     return reply && concatBytes([TYPE, reply]);

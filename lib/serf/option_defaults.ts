@@ -1,6 +1,6 @@
 /**
- * The defaults of Serf's options. The agent's table of options shows some of them. This file loads no other, because
- * `serf agent -h` needs only that table.
+ * Default values for Serf's options. This file has no imports, because the agent's option table shows some of these
+ * defaults and `serf agent -h` should only need to load that table.
  */
 
 const DAY_MS = 24 * 60 * 60 * 1_000;

@@ -1,4 +1,4 @@
-/** The options of Serf, with defaults and checks. See protocol.md D and interfaces.md 6.1. */
+/** Defines and validates Serf's options, and applies their defaults. See protocol.md D and interfaces.md 6.1. */
 import { OptionError } from "../base/errors.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { type MemberlistOptions, type ProfileName, resolveMemberlistOptions } from "../memberlist/options.ts";
@@ -14,80 +14,78 @@ export interface TagTimeout {
   readonly timeoutMs: number;
 }
 
-/** All options of Serf. Times are in milliseconds. */
+/** Serf's options. All durations are in milliseconds. */
 export interface SerfOptions {
-  /** The options of memberlist: name, protocol version, timings. */
+  /** Memberlist options: node name, protocol version and timings. */
   readonly memberlist: MemberlistOptions;
   /** The local node's tags; at most 512 bytes when encoded. @default {an empty map} */
   readonly tags: ReadonlyMap<string, string>;
-  /** The copies of the local node's services. @default {none} */
+  /** The service instances on the local node. @default {none} */
   readonly copies?: readonly ServiceCopy[];
   /**
-   * The maximum time that a leave, a force-leave or a change of tags waits until its message has been sent.
+   * How long a leave, force-leave or tag update waits for its broadcast to be sent.
    * @default {5000}
    */
   readonly broadcastTimeoutMs: number;
   /**
-   * After a node has sent its leave message, it still gossips for this time, so that all members receive the message.
+   * How long a node keeps gossiping after sending its leave message, so that the message reaches all members.
    * @default {1000}
    */
   readonly leavePropagateDelayMs: number;
-  /** Minimum time between two searches for members that must be erased. @default {15000} */
+  /** Minimum interval between scans for expired members. @default {15000} */
   readonly reapIntervalMs: number;
-  /** Time between two attempts to contact a failed member. @default {30000} */
+  /** Interval between attempts to contact a failed member. @default {30000} */
   readonly reconnectIntervalMs: number;
   /**
-   * Time after which a failed member is erased. Until then, this node tries to contact the member.
+   * How long to keep trying to reach a failed member before erasing it.
    * @default {86400000}
    */
   readonly reconnectTimeoutMs: number;
-  /** Replaces `reconnectTimeoutMs` for members with a tag. The first entry that matches counts. @default {[]} */
+  /** Per-tag overrides for `reconnectTimeoutMs`. The first matching entry wins. @default {[]} */
   readonly reconnectTimeoutByTag: readonly TagTimeout[];
-  /** Time after which a member that left is erased. @default {86400000} */
+  /** How long to keep a member that left before erasing it. @default {86400000} */
   readonly tombstoneTimeoutMs: number;
-  /** A join or leave message about a node that is not a member is kept at least this long. @default {300000} */
+  /** Minimum time to keep a join or leave message about an unknown node. @default {300000} */
   readonly recentIntentTimeoutMs: number;
   /**
-   * At regular checks, each of Serf's queues is shortened to this number of messages. Between two checks, a queue can
-   * have up to twice as many.
+   * A periodic check trims each broadcast queue to this many messages. Between checks, a queue can grow to twice this
+   * size.
    * @default {4096}
    */
   readonly maxQueueDepth: number;
-  /** Time between two checks for queues that are too long. @default {30000} */
+  /** Interval between queue depth checks. @default {30000} */
   readonly queueCheckIntervalMs: number;
   /**
-   * Number of Lamport times for which the node remembers user events, to detect duplicates. Events with an older time
-   * are ignored.
+   * How many Lamport times the deduplication buffer for user events covers. Older events are ignored.
    * @default {512}
    */
   readonly eventBuffer: number;
   /**
-   * Up to this number of live members, a sender gives each of them its user events, in place of gossip. Each event costs
-   * the sender a datagram for each member.
+   * In clusters with at most this many live members, user events are sent directly instead of being gossiped. Each
+   * event then costs the sender one datagram per member.
    * @default {32}
    */
   readonly directMembersMax: number;
   /**
-   * Number of Lamport times for which the node remembers queries, to detect duplicates. Queries with an older time are
-   * ignored.
+   * How many Lamport times the deduplication buffer for queries covers. Older queries are ignored.
    * @default {512}
    */
   readonly queryBuffer: number;
   /**
-   * Maximum size of an outgoing user event, in bytes. The limit applies to name and payload together, and also to the
-   * encoded event. The value can be at most 9216. With a negative value, no event can be sent.
+   * Maximum size of an outgoing user event, in bytes. Applies both to the combined name and payload and to the encoded
+   * event. Must not exceed 9216. If negative, no events can be sent.
    * @default {512}
    */
   readonly userEventBytesMax: number;
   /**
-   * Maximum size of an encoded outgoing query, in bytes. Values above {@linkcode LONG_MESSAGE_BYTES_MAX} have the same
-   * effect as this number. If negative, no query can be sent.
+   * Maximum size of an encoded outgoing query, in bytes, capped at {@linkcode LONG_MESSAGE_BYTES_MAX}. If negative, no
+   * queries can be sent.
    * @default {1024}
    */
   readonly queryBytesMax: number;
   /**
-   * Maximum size of an encoded response in a datagram, in bytes. The limit also applies to the relay message that
-   * contains the response. A longer response is sent over TCP if the receiver accepts that.
+   * Maximum size of an encoded UDP response, in bytes. Also applies to a relay message that wraps the response. Larger
+   * responses are sent over TCP if the receiver supports it.
    * @default {1024}
    */
   readonly responseBytesMax: number;
@@ -103,13 +101,14 @@ export interface SerfOptions {
    */
   readonly rejoinAfterLeave: boolean;
   /**
-   * False to skip earlier user events if the membership of this node begins without a join of its own: when it is called.
+   * Whether to replay earlier user events when this node enters a cluster without an explicit join, for example because
+   * another member contacted it.
    * @default {true}
    */
   readonly replayOnReturn: boolean;
 }
 
-/** The options of Serf that can change while a node runs. */
+/** The options that can be changed at runtime. */
 export const LIVE_SERF_OPTIONS = [
   "broadcastTimeoutMs",
   "reconnectIntervalMs",
@@ -122,7 +121,7 @@ export const LIVE_SERF_OPTIONS = [
   "resolveNameConflicts",
 ] as const satisfies readonly (keyof SerfOptions)[];
 
-/** The input of {@linkcode resolveSerfOptions}: the node name, and all options that differ from the defaults. */
+/** The input to {@linkcode resolveSerfOptions}: the node name, plus any options that differ from the defaults. */
 export type SerfOptionOverrides = Partial<Omit<SerfOptions, "memberlist">> & {
   memberlist: Partial<MemberlistOptions> & { name: string; profile?: ProfileName };
 };
@@ -130,10 +129,10 @@ export type SerfOptionOverrides = Partial<Omit<SerfOptions, "memberlist">> & {
 /** Maximum size of a query or a response over TCP, in bytes. Receivers accept messages of at most 64 KiB. */
 export const LONG_MESSAGE_BYTES_MAX: number = 60 * 1024;
 
-/** Upper bound of {@linkcode SerfOptions.userEventBytesMax}. */
+/** The largest allowed value of {@linkcode SerfOptions.userEventBytesMax}. */
 export const USER_EVENT_BYTES_LIMIT = 9_216;
 
-/** The error message for tags that are too long, with the same words as in HashiCorp's agents. */
+/** The error message for oversized tags. The wording matches HashiCorp's Serf. */
 export const TAGS_TOO_LONG_TEXT = `Encoded length of tags exceeds limit of ${META_BYTES_MAX} bytes`;
 
 const MAY_BE_ZERO = ["leavePropagateDelayMs", "reconnectTimeoutMs", "tombstoneTimeoutMs"] as const;
@@ -149,8 +148,7 @@ const POSITIVE = [
 ] as const;
 
 /**
- * Adds the defaults to `overrides`, and checks the result.
- *
+ * Merges `overrides` with the defaults and validates the result.
  * @throws {OptionError} when a value is out of range. The error names the option.
  */
 export function resolveSerfOptions(overrides: SerfOptionOverrides): SerfOptions {

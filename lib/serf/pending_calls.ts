@@ -1,10 +1,13 @@
-/** The joins, leaves, force-leaves and changes of tags that have no result yet. */
+/** Tracks the joins, leaves, force-leaves and tag updates that are still in progress. */
 
-/** A shutdown gives these calls an error, because the parts below Serf report no results after they have stopped. */
+/** Fails pending calls on shutdown, because the lower layers never call back once they have stopped. */
 export class PendingCalls {
   readonly #calls = new Set<() => void>();
 
-  /** @returns a callback that passes the result to `done`, unless a shutdown has passed `atShutdown()` before. */
+  /**
+   * Wraps `done` so that it is called with the result of `atShutdown()` if Serf shuts down first.
+   * @returns the callback to use in place of `done`.
+   */
   guard<Result>(done: (result: Result) => void, atShutdown: () => NoInfer<Result>): (result: Result) => void {
     const giveUp = () => done(atShutdown());
     this.#calls.add(giveUp);
@@ -13,7 +16,7 @@ export class PendingCalls {
     };
   }
 
-  /** Ends all calls that still wait for a result. */
+  /** Fails all pending calls. */
   stop(): void {
     const calls = [...this.#calls];
     this.#calls.clear();

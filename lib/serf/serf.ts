@@ -1,4 +1,4 @@
-/** The class `Serf`: the local member of a cluster. Its methods only call other classes. See protocol.md D. */
+/** The `Serf` class, which represents the local cluster member and delegates to other classes. See protocol.md D. */
 import type { Address } from "../base/address.ts";
 import { SizeLimitError, StateError } from "../base/errors.ts";
 import { LogLevel } from "../base/ports.ts";
@@ -41,18 +41,18 @@ export interface SerfSizes {
 }
 
 /**
- * The local member of a cluster. It has these states:
+ * The local member of a cluster. It moves through these states:
  * ```
  * alive --leave--> leaving --> left        any --shutdown--> shutdown
  * ```
- * An invalid call throws an error, and changes nothing. All other results go to the callback `done`, which is called
- * once. This can happen before the method returns. Exception: a shutdown can end {@linkcode ask} and
- * {@linkcode testLink} without a call of `done`.
+ * Invalid calls throw and have no effect. All other results are passed to the `done` callback, which is called once,
+ * possibly before the method returns. As an exception, a shutdown can abort {@linkcode ask} and {@linkcode testLink}
+ * without calling `done`.
  *
- * The callback `onEvent` must not change anything in Serf before it returns.
+ * The `onEvent` callback must not modify Serf's state synchronously.
  */
 export class Serf {
-  /** The layer below Serf. The transport delivers the received packets to it. */
+  /** The layer below Serf, which receives incoming packets from the transport. */
   readonly memberlist: Memberlist;
   readonly #engine: OwnedEngine;
   readonly #parts: SerfParts;
@@ -96,9 +96,9 @@ export class Serf {
   }
 
   /**
-   * Starts the node as a cluster with one member. From now on, the node answers other nodes. Call once.
-   * @param onRejoined called when the node has joined a member in its snapshot, or has none left to try. Can be called
-   *   several times, and is not called after a shutdown.
+   * Starts the node as a single-member cluster and begins answering other nodes. Call once.
+   * @param onRejoined called when the node joins a member from its snapshot, or runs out of members to try. May be
+   *   called more than once, but never after shutdown.
    */
   start(onRejoined: () => void = () => {}): void {
     const { memberClock, eventClock, queryClock, broadcasts, coordinates, options, tags } = this.#engine;
@@ -118,13 +118,13 @@ export class Serf {
     else this.#recovery.rejoin(onRejoined);
   }
 
-  /** The other members that the snapshot had at the start. */
+  /** The peers that were listed in the snapshot at startup. */
   get remembered(): readonly Partner[] {
     return this.#recovery?.remembered ?? [];
   }
 
   /**
-   * Stops the node, without a leave. Joins, leaves, force-leaves and changes of tags that are still running end with an
+   * Stops the node without leaving the cluster. Any pending joins, leaves, force-leaves and tag updates fail with an
    * error. Idempotent.
    */
   shutdown(): void {
@@ -151,14 +151,14 @@ export class Serf {
   }
 
   /**
-   * All members, the local node included, in the order in which they became known. After a change of the members, an
-   * earlier result can be outdated.
+   * Returns all members, including the local node, in the order they were discovered. The result does not reflect later
+   * changes.
    */
   members(): readonly MemberRecord[] {
     return this.#engine.table.all;
   }
 
-  /** The member with this name. The object does not show later changes of the member. */
+  /** Looks up a member by name. The returned record does not reflect later changes. */
   member(name: string): MemberRecord | undefined {
     return this.#engine.table.get(name);
   }
@@ -168,7 +168,7 @@ export class Serf {
     return this.#engine.table.get(this.#engine.localName)!;
   }
 
-  /** All tags of the local node. With Serf protocol 2, {@linkcode localMember} has only the tag "role". */
+  /** All of the local node's tags. With Serf protocol 2, {@linkcode localMember} exposes only the "role" tag. */
   get tags(): ReadonlyMap<string, string> {
     return this.#engine.tags;
   }
@@ -179,13 +179,12 @@ export class Serf {
   }
 
   /**
-   * Joins the cluster of the nodes at `addresses`. At least one of them must answer.
-   *
+   * Joins a cluster through the nodes at `addresses`. At least one of them must answer.
    * @param ignoreOld true to ignore the user events that were sent before the join.
    * @throws {StateError} after leave or shutdown.
    */
   join(addresses: readonly Partner[], ignoreOld: boolean, done: (result: JoinResult) => void): void {
-    // After a restart with a snapshot, the events that this node has missed are not old.
+    // After a restart from a snapshot, `ignoreOld` does not apply to events that this node missed while it was down.
     const isReturn = this.remembered.length > 0 && this.memberlist.isNew;
     this.#join(addresses, !ignoreOld ? "replays" : isReturn ? "returns" : "skips", done);
   }
@@ -202,7 +201,7 @@ export class Serf {
     });
   }
 
-  /** Joins a node that lists this one as a member. A periodic push/pull would come much later. */
+  /** Joins a peer that already lists this node as a member, rather than waiting for the next periodic push/pull. */
   #joinCaller(address: Address, done: () => void): void {
     const { logger, state } = this.#engine;
     if (state !== "alive") return done();
@@ -213,9 +212,8 @@ export class Serf {
   /**
    * Leaves the cluster. This takes at most twice `broadcastTimeoutMs`, plus `leavePropagateDelayMs`. The local node
    * still answers peers until {@linkcode shutdown}.
-   *
-   * @param done receives an error only if Serf is shut down before the leave has ended.
-   * @throws {StateError} when already leaving, or after shutdown. After a completed leave, only calls `done`.
+   * @param done receives an error only if Serf shuts down before the leave completes.
+   * @throws {StateError} if already leaving, or after shutdown. If the node has already left, simply calls `done`.
    */
   leave(done: (error?: Error) => void): void {
     const engine = this.#engine;
@@ -223,8 +221,8 @@ export class Serf {
     if (engine.state === "leaving") throw new StateError("Leave already in progress");
     if (engine.state === "shutdown") throw new StateError("Leave called after Shutdown");
     engine.state = "leaving";
-    // Stop the doubts, because a node that leaves must not contact failed members. Stop the reaper, because it
-    // would later erase the local node.
+    // Stop repair requests, because a leaving node must not contact failed members. Stop the reaper, because it would
+    // eventually erase the local node.
     this.#parts.repairs.stop();
     this.#parts.reaper.stop();
     this.#recovery?.leave();
@@ -236,12 +234,12 @@ export class Serf {
   }
 
   /**
-   * Asks all members to change the status of a failed member to left. This node does not need to know the failed
-   * member. If the member is in fact alive, it refutes the request and stays in the cluster.
-   *
-   * @param prune true to also erase the member. Then an alive member is pinged first. If it answers, nothing changes.
-   * @param done receives an error if the member has answered this ping, if the message could not be sent in time, or if
-   *   Serf was shut down. In the second case, the local node has changed the status.
+   * Asks all members to mark a failed member as left, even if this node does not know that member. If the member is
+   * actually alive, it refutes the request and stays in the cluster.
+   * @param prune true to also erase the member. A member listed as alive is pinged first, and nothing changes if it
+   *   answers.
+   * @param done receives an error if the member answered the ping, the broadcast timed out, or Serf shut down. After a
+   *   timeout, the status change still applies locally.
    * @throws {StateError} after shutdown.
    */
   forceLeave(name: string, prune: boolean, done: (error?: Error) => void): void {
@@ -250,10 +248,9 @@ export class Serf {
   }
 
   /**
-   * Replaces the tags of the local node and the copies of its services, and sends them to the other members.
-   *
-   * @param done called when the tags were sent, or with an error if this took too long. The node keeps the new tags
-   *   even after this error.
+   * Replaces the local node's tags and service instances, and broadcasts them.
+   * @param done called once the tags have been sent, or with an error on timeout. The node keeps the new tags either
+   *   way.
    * @throws {SizeLimitError} when the tags are too long.
    * @throws {StateError} after leave or shutdown.
    */
@@ -271,7 +268,7 @@ export class Serf {
     this.memberlist.updateMeta(meta, options.broadcastTimeoutMs, this.#pending.guard(done, wasShutDown));
   }
 
-  /** Applies the new values of the options that can change while a node runs. Ignores all other options. */
+  /** Applies the options that can be changed at runtime, and ignores the rest. */
   change(options: SerfOptions): void {
     for (const field of LIVE_SERF_OPTIONS) Object.assign(this.#engine.options, { [field]: options[field] });
     this.memberlist.change(options.memberlist);
@@ -282,7 +279,7 @@ export class Serf {
   /**
    * Sends a user event to all members. The local node delivers it before this method returns, except in a burst.
    *
-   * @param payload is copied; null for no payload.
+   * @param payload the bytes to send, or null for no payload. The bytes are copied.
    * @param coalesce true if receivers may skip this event when a newer event has the same name.
    * @param done called once, after the first send to another member, or at shutdown.
    * @throws {SizeLimitError} `... exceeds configured limit of N bytes ...`.
@@ -298,7 +295,7 @@ export class Serf {
     return this.#parts.eventLog.sender.send(name, payload, coalesce, done);
   }
 
-  /** @throws {SizeLimitError} if {@linkcode userEvent} would. */
+  /** @throws {SizeLimitError} if the event is too large for {@linkcode userEvent}. */
   checkEventSize(name: string, payload: Uint8Array | null): void {
     this.#parts.eventLog.sender.create(name, payload, true);
   }
@@ -307,25 +304,26 @@ export class Serf {
     return this.#parts.extension;
   }
 
-  /** Gives the user events that only this node may have to others. Takes at most 2 s. A leave includes this. */
+  /**
+   * Sends peers any user events that may exist only on this node. Takes at most 2 s. Leaving does this automatically.
+   */
   handOver(done: () => void): void {
     if (this.state === "shutdown") done();
     else this.#parts.eventLog.sender.handOver(done);
   }
 
-  /** The user events that this node has missed, and the journal beside their positions. */
+  /** Gives access to reports of missed user events, and to the journal stored with the event log positions. */
   get events(): EventReports {
     return this.#parts.eventLog;
   }
 
   /**
-   * Sends a query to all nodes that match the filters of `params`, the local node included.
-   *
-   * @param payload is copied; null for no payload.
+   * Sends a query to all nodes that match the filters in `params`, including the local node.
+   * @param payload the bytes to send, or null for no payload. The bytes are copied.
    * @param sink receives acks and responses. Only its `onAsked` can be called before this method returns.
    * @throws {SizeLimitError} `query exceeds limit of N bytes`.
-   * @throws {StateError} after shutdown; with Serf protocol 3 and below; when too many queries are running. After an
-   *   error, nothing was sent.
+   * @throws {StateError} after shutdown, with Serf protocol 3 or earlier, or if too many queries are running. If this
+   *   method throws, nothing was sent.
    */
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
     if (this.state === "shutdown") throw new StateError("Queries can't be sent after Shutdown");
@@ -333,12 +331,12 @@ export class Serf {
   }
 
   /**
-   * Requests the status report of another agent over TCP. The member can have any status, even failed.
+   * Requests another agent's status report over TCP. The member can have any status, even failed.
    * @param request the encoded request: 1 to 4096 bytes.
-   * @param done called once, but not after the transport was closed. `answer` is the report, which is valid only during
-   *   the call. If `error` and `answer` are both undefined, the agent is alive, but has sent no report.
+   * @param done called once, but never after the transport closes. `answer` is the report, and is valid only during the
+   *   call. If `error` and `answer` are both undefined, the agent is alive but did not send a report.
    * @throws {SizeLimitError} when the request is empty or too long.
-   * @throws {StateError} for an unknown member, and after shutdown.
+   * @throws {StateError} if the member is unknown or Serf has shut down.
    */
   ask(
     name: string,
@@ -350,20 +348,18 @@ export class Serf {
   }
 
   /**
-   * Sends pings of several sizes to a member, to find out which packets arrive. Takes at most about 1.5 seconds
-   * and `slackMs`.
-   * @param done called once, but not after a shutdown. Receives undefined if 64 other members are already being
-   *   tested.
-   * @param slackMs additional time for each ping over TCP.
-   * @throws {StateError} for an unknown member, and after shutdown.
+   * Pings a member with packets of various sizes to see which get through. Takes up to about 1.5 s plus `slackMs`.
+   * @param done called once, but not after a shutdown. Receives undefined if 64 other members are already being tested.
+   * @param slackMs extra time allowed for each TCP ping.
+   * @throws {StateError} if the member is unknown or Serf has shut down.
    */
   testLink(name: string, done: LinkTestEnd, slackMs = 0): void {
     this.memberlist.linkTests.begin(this.#knownMember(name), done, slackMs);
   }
 
   /**
-   * Returns the member `name`, so that this node can contact it. The member can have any status.
-   * @throws {StateError} for an unknown member, and after shutdown.
+   * Looks up a member to contact, regardless of its status.
+   * @throws {StateError} if the member is unknown or Serf has shut down.
    */
   #knownMember(name: string): MemberRecord {
     const member = this.#engine.table.get(name);
@@ -386,14 +382,14 @@ export class Serf {
   }
 
   /**
-   * Returns Serf's statistics. The names are in ascending order, as HashiCorp's agents send them. The object is the same
-   * as before if no value has changed.
+   * Returns Serf's statistics, sorted by name to match HashiCorp's agents. Returns the same object until a value
+   * changes.
    */
   stats(): Readonly<Record<string, string>> {
     return this.#stats.of(figuresOf(this.#engine, this.memberlist.healthScore));
   }
 
-  /** The first unused Lamport times: for join and leave messages, for user events and for queries. */
+  /** The next unused Lamport times for join/leave messages, user events and queries. */
   get lamportTimes(): {
     readonly member: LamportTime;
     readonly event: LamportTime;
@@ -403,7 +399,7 @@ export class Serf {
     return { member: memberClock.time, event: eventClock.time, query: queryClock.time };
   }
 
-  /** The numbers of members, stored join and leave messages, queued messages, and running queries. */
+  /** Counts of members, buffered join/leave messages, queued messages and running queries. */
   get sizes(): SerfSizes {
     const { table, intentBuffer, broadcasts, collector } = this.#engine;
     return {
@@ -416,9 +412,7 @@ export class Serf {
     };
   }
 
-  /**
-   * The error of the most recent write of the snapshot. Undefined if this write succeeded, or if there is no snapshot.
-   */
+  /** The error from the last snapshot write. Undefined if the write succeeded or there is no snapshot. */
   get snapshotFault(): SnapshotFault | undefined {
     return this.#recovery?.fault;
   }

@@ -1,4 +1,4 @@
-/** Creates the objects of the Serf layer of one node, and connects them. */
+/** Creates the components of a node's Serf layer and wires them together. */
 import type { SerfEngine } from "./engine.ts";
 import { EventLog } from "./event_log/event_log.ts";
 import { SUMMARY_BYTES } from "./event_log/log_messages.ts";
@@ -17,7 +17,7 @@ import { MemberRepairs } from "./members/member_repairs.ts";
 
 export type SerfParts = ReturnType<typeof createSerfParts>;
 
-/** @param onVoteLost called when this node must shut down, because it has lost the vote about its name. */
+/** @param onVoteLost called if this node loses a name conflict vote and must shut down. */
 export function createSerfParts(engine: SerfEngine, onVoteLost: () => void) {
   const reaper = new Reaper(engine);
   const repairs = new MemberRepairs(engine);

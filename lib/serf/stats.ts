@@ -6,7 +6,7 @@ export class SerfStats {
   #figures: Readonly<Record<string, unknown>> = {};
   #section: Readonly<Record<string, string>> = {};
 
-  /** @returns the figures as texts, by name. This is the same object as before if no value has changed. */
+  /** @returns the statistics as strings, keyed by name. The same object is returned until a value changes. */
   of(figures: Readonly<Record<string, number | bigint | boolean>>): Readonly<Record<string, string>> {
     const entries = Object.entries(figures);
     if (entries.some(([name, value]) => value !== this.#figures[name])) {

@@ -1,12 +1,12 @@
-/** The time window in which events are collected. At its end, they are delivered together. See protocol.md D.13. */
+/** The coalescing window: events are buffered while it is open and delivered when it closes. See protocol.md D.13. */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 
 export interface CoalesceOptions {
-  /** Maximum time for which events are collected, from the first event. @default {3000} */
+  /** Maximum time to buffer events, measured from the first event. @default {3000} */
   readonly coalescePeriodMs: number;
-  /** If no event arrives for this time, the collected events are delivered. @default {1000} */
+  /** Buffered events are delivered once no new event has arrived for this long. @default {1000} */
   readonly quiescentPeriodMs: number;
 }
 
@@ -16,7 +16,7 @@ export const COALESCE_DEFAULTS: CoalesceOptions = Object.freeze({
 });
 
 /**
- * Decides when collected events are delivered:
+ * Decides when to deliver buffered events:
  * ```
  * closed --onEvent--> open --(quiet for quiescentPeriodMs, or open for coalescePeriodMs)--> flush, closed
  * ```
@@ -27,7 +27,7 @@ export class Coalescer {
   readonly #timer: Timer;
   #openedMs = 0;
 
-  /** @param flush called at the end of the time window. It must deliver the collected events, and then delete them. */
+  /** @param flush called when the window closes. It must deliver the buffered events and clear the buffer. */
   constructor(clock: Clock, options: CoalesceOptions, flush: () => void) {
     assert(
       options.coalescePeriodMs >= options.quiescentPeriodMs,
@@ -38,7 +38,7 @@ export class Coalescer {
     this.#timer = new Timer(flush);
   }
 
-  /** Starts the time window, or extends it. Call this method for each collected event. */
+  /** Opens or extends the window. Call this for each buffered event. */
   onEvent(): void {
     const nowMs = this.#clock.nowMs();
     if (!this.#timer.armed) this.#openedMs = nowMs;
@@ -46,7 +46,7 @@ export class Coalescer {
     this.#clock.arm(this.#timer, Math.max(0, Math.min(leftMs, this.#options.quiescentPeriodMs)));
   }
 
-  /** Ends the time window now, and delivers its events. */
+  /** Closes the window immediately and delivers its events. */
   deliverNow(): void {
     if (!this.#timer.armed) return;
     this.#clock.disarm(this.#timer);

@@ -1,6 +1,6 @@
 /**
- * The event buffer, or ring. It detects duplicates of the user events without a number, and has the events that a
- * push/pull carries. See protocol.md D.4.
+ * A ring buffer of recent user events. It deduplicates events that have no sequence number, and supplies the events
+ * sent in a push/pull. See protocol.md D.4.
  */
 import { bytesEqual, NO_BYTES } from "../../base/bytes.ts";
 import { type Metric, type MetricsSink, NO_METRICS, prefixing } from "../../base/metrics.ts";
@@ -9,67 +9,58 @@ import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 import { LamportRing, type RingRefusal, type RingSlot } from "../lamport/lamport_ring.ts";
 import type { EventNumber } from "./event_messages.ts";
 
-/** What the ring knows about a numbered event. */
+/** Event log details for a buffered event that has a sequence number. */
 export interface Logged {
-  /** Undefined for a copy from a member of version 1.2.0. */
+  /** Undefined if the event was forwarded by a member running version 1.2.0. */
   readonly id: EventNumber | undefined;
   /**
-   * Until this time of the monotonic clock, members of version 1.2.0 get the event from a log. Undefined if this node has
-   * it only from a push/pull, and not in its log.
+   * Members running version 1.2.0 fetch the event from a log until this monotonic time. Undefined if the event arrived
+   * only in a push/pull and is not in this node's log.
    */
   readonly untilMs: number | undefined;
 }
 
 export interface StoredEvent {
   readonly name: string;
-  /** A copy of the received payload. null means the same as an empty payload. */
+  /** A copy of the received payload. null is equivalent to an empty payload. */
   readonly payload: Uint8Array | null;
-  /** Undefined for an event without a number. */
+  /** Undefined if the event has no sequence number. */
   readonly logged?: Logged;
 }
 
 /**
- * The result of recording an event. Only events with the result `new` are delivered. The result `full` means that the
- * buffer accepts no more events with the same Lamport time.
+ * The result of recording an event. Only `new` events are delivered. `full` means that the buffer cannot accept any
+ * more events with that Lamport time.
  */
 export type EventVerdict = RingRefusal | "new" | "duplicate" | "full";
 
-/**
- * Maximum number of events with the same Lamport time. Several nodes that send at the same moment can use the same
- * time.
- */
+/** Maximum number of events per Lamport time. Nodes that send concurrently may pick the same Lamport time. */
 const EVENTS_PER_TIME_MAX = 4096;
 /**
- * Maximum size of all buffered events, in bytes. A push/pull consists of these events and the list of members. The
- * maximum size of a push/pull is 8 MiB after compression. Compression can make random payloads up to 1.5 times as long.
- * So the events take at most 3 MiB, and at least 5 MiB remain for the members.
+ * Maximum total size of the buffered events, in bytes. A push/pull carries these events plus the member list, and is
+ * limited to 8 MiB after compression. Compression can expand random payloads by a factor of up to 1.5, so the events
+ * use at most 3 MiB, leaving at least 5 MiB for the members.
  */
 const RING_BYTES_MAX = 2 * 1024 * 1024;
-/** The empty list of a Lamport time after its events were dropped to make room for other events. */
+/** Sentinel that marks a slot whose events were evicted to free up space. */
 const DROPPED: StoredEvent[] = [];
-/**
- * The maximum number of events with one Lamport time that are compared with a new event one by one. If there are more,
- * a set of these events finds duplicates faster.
- */
+/** Duplicate detection uses a linear scan for up to this many events per Lamport time. Beyond that, a set is faster. */
 const COMPARED_MAX = 32;
 /**
- * The maximum length of a payload that a loop converts to text, for the set that finds duplicates. For longer payloads,
- * a TextDecoder is faster.
+ * When building deduplication keys, payloads up to this length are converted to strings with a simple loop. TextDecoder
+ * is faster for longer payloads.
  */
 const LOOP_BYTES_MAX = 64;
-/** Converts bytes to text. Different bytes become different characters. */
+/** Maps each byte value to a distinct character. */
 const ONE_TO_ONE = new TextDecoder("windows-1252");
-/** Estimated memory for an event in addition to its name and payload, in bytes. */
+/** Estimated memory overhead per event, in bytes, excluding its name and payload. */
 const EVENT_OVERHEAD_BYTES = 64;
-/** The size of the buffers in which short payloads are stored together. */
+/** Short payloads are packed into shared buffers of this size. */
 const CHUNK_BYTES = 4096;
 
-/**
- * Remembers the latest user events. Two messages are the same event if they have the same Lamport time, name and
- * payload.
- */
+/** Remembers recent user events. An event is identified by its Lamport time, name and payload. */
 export class EventBuffer {
-  // At most EVENTS_PER_TIME_MAX events in each slot, and RING_BYTES_MAX bytes in all slots.
+  // At most EVENTS_PER_TIME_MAX events per slot, and RING_BYTES_MAX bytes in total.
   readonly #ring: LamportRing<StoredEvent>;
   readonly #clock: LamportClock;
   readonly #metrics: MetricsSink;
@@ -77,10 +68,12 @@ export class EventBuffer {
   readonly #metricName = prefixing("serf.events.");
   readonly #slab = new Slab(CHUNK_BYTES);
   #bytes = 0;
-  /** Each event's name and payload as one text, for Lamport times with more than {@linkcode COMPARED_MAX} events. */
+  /**
+   * Deduplication keys (name plus payload), kept only for Lamport times with more than {@linkcode COMPARED_MAX} events.
+   */
   readonly #identities = new Map<LamportTime, Set<string>>();
 
-  /** @param size the number of Lamport times for which events are remembered. Events with an older time are ignored. */
+  /** @param size how many Lamport times the buffer covers. Older events are ignored. */
   constructor(clock: LamportClock, size: number, metrics: MetricsSink = NO_METRICS) {
     this.#clock = clock;
     this.#metrics = metrics;
@@ -95,7 +88,7 @@ export class EventBuffer {
 
   /**
    * Adds an event to the buffer if it is new.
-   * @param payload is copied.
+   * @param payload copied, so the caller can reuse the buffer.
    */
   record(lTime: LamportTime, name: string, payload: Uint8Array | null, logged?: Logged): EventVerdict {
     const slot = this.#ring.open(lTime);
@@ -106,8 +99,7 @@ export class EventBuffer {
     this.#bytes += weightOf(name, payload);
     const copy = this.copy(payload);
     const event = logged === undefined ? { name, payload: copy } : { name, payload: copy, logged };
-    // Most Lamport times have only one event. `[event]` takes memory for one element. push() on an empty array would
-    // take memory for 17 elements.
+    // Most slots hold a single event. `[event]` allocates one element, whereas push() on an empty array allocates 17.
     if (isFirst) slot.entries = [event];
     else slot.entries.push(event);
     this.#identities.get(lTime)?.add(identityOf(name, payload));
@@ -126,7 +118,7 @@ export class EventBuffer {
     return slot !== undefined && this.#isKnown(slot, name, payload);
   }
 
-  /** Returns a copy of the payload, which the receivers of an event can keep. */
+  /** Returns a copy of the payload that event receivers can safely keep. */
   copy(payload: Uint8Array | null): Uint8Array | null {
     return payload === null ? null : this.#slab.copy(payload);
   }
@@ -145,12 +137,11 @@ export class EventBuffer {
   }
 
   /**
-   * Drops events until the others fit into the buffer. Always drops all events of one Lamport time, and begins with the
-   * oldest time. Keeps the events of a Lamport time that uses at most an equal share of the buffer. So a flood of long
-   * events cannot displace short ones.
+   * Evicts whole slots, oldest first, until the buffer is within its size limit. Slots that use no more than their fair
+   * share of the buffer are kept, so a flood of large events cannot push out small ones.
    *
-   * Later events with a dropped Lamport time get the result `full`. The buffer cannot recognize a dropped event that
-   * arrives again. Without this result, the event would be delivered and passed on again, without end.
+   * From then on, an evicted slot rejects events as `full`. The buffer can no longer recognize duplicates of the
+   * evicted events, so they would otherwise be redelivered and rebroadcast forever.
    */
   #makeRoom(): void {
     const { slots } = this.#ring;
@@ -176,12 +167,12 @@ function bytesOf(slot: RingSlot<StoredEvent>): number {
   return slot.entries.reduce((bytes, { name, payload }) => bytes + weightOf(name, payload), 0);
 }
 
-/** In UTF-8, a character of `name` has at most three bytes. */
+/** Estimates an event's size in bytes. Each character of `name` takes at most three bytes in UTF-8. */
 function weightOf(name: string, payload: Uint8Array | null): number {
   return EVENT_OVERHEAD_BYTES + 3 * name.length + (payload?.length ?? 0);
 }
 
-/** Joins name and payload to one text. Different events have different texts. */
+/** Combines the name and payload into a collision-free deduplication key. */
 function identityOf(name: string, payload: Uint8Array | null): string {
   let identity = `${name.length} ${name}`;
   if (payload === null) return identity;

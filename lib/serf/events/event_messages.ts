@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes user events: `03 {CC bool, ID? bytes, LTime u64, Name, Payload bytes|nil}`. A cluster can send thousands per
- * second, so the codec is written by hand, for speed.
+ * Encodes and decodes user events: `03 {CC bool, ID? bytes, LTime u64, Name, Payload bytes|nil}`. The codec is
+ * hand-written for speed, because a cluster can send thousands of events per second.
  */
 import { readUint, writeUint } from "../../base/bytes.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
@@ -11,21 +11,24 @@ import { SerfMessageType } from "../gossip/message_type.ts";
 
 const reader = new MsgpackReader();
 
-/** The maximum of an event's number and of its stamp. */
+/** The largest allowed value of an event's `number` and `stamp`. */
 export const NUMBER_MAX: number = 2 ** 48 - 1;
 
-/** `ID` is `log:u56be | number:u48be`, and `stamp:u48be` if the event coalesces. With its key, it has 17 or 23 bytes. */
+/**
+ * The `ID` field is `log:u56be | number:u48be`, followed by `stamp:u48be` for coalescing events. It takes 17 or 23
+ * bytes, including the key.
+ */
 const ID_BYTES = 13;
 const idWithStamp = new Uint8Array(ID_BYTES + 6);
 const idAlone = idWithStamp.subarray(0, ID_BYTES);
 
-/** The place of an event in the log of its sender. */
+/** An event's position in its sender's log. */
 export interface EventNumber {
-  /** Differs for each sender, and for each start of it. */
+  /** Identifies the log. Each sender has its own log, and begins a new one whenever it restarts. */
   readonly log: number;
-  /** 1 for the first event of a log. */
+  /** The sequence number within the log, starting at 1. */
   readonly number: number;
-  /** Decides which of the coalescing events with one name is the newest. 0 for other events. */
+  /** Orders coalescing events that share a name, to determine the newest. 0 for non-coalescing events. */
   readonly stamp: number;
 }
 
@@ -33,11 +36,11 @@ export interface EventNumber {
 export interface UserEventMessage {
   lTime: LamportTime;
   name: string;
-  /** null means the same as an empty payload. */
+  /** null is equivalent to an empty payload. */
   payload: Uint8Array | null;
   /** True if receivers can skip this event when there is a newer one with the same name. */
   coalesce: boolean;
-  /** Older agents do not number their events. They pass the field on. */
+  /** Older agents do not set this field, but preserve it when they forward an event. */
   id?: EventNumber;
 }
 
@@ -65,7 +68,7 @@ export function decodeUserEvent(bytes: Uint8Array, start: number, end: number): 
   return event;
 }
 
-/** Writes the field `ID`, with its key. */
+/** Writes the `ID` field, including its key. */
 export function writeId(writer: MsgpackWriter, id: EventNumber, hasStamp: boolean): void {
   writeUint(idWithStamp, 0, 7, id.log);
   writeUint(idWithStamp, 7, 6, id.number);
@@ -73,7 +76,7 @@ export function writeId(writer: MsgpackWriter, id: EventNumber, hasStamp: boolea
   writer.string("ID").bytes(hasStamp ? idWithStamp : idAlone);
 }
 
-/** Reads the value of `ID` from `input` into `event`. Ignores a value of another form, as older agents do. */
+/** Reads the `ID` value from `input` into `event`. Ignores values in an unrecognized format, as older agents do. */
 export function readId(
   reader: MsgpackReader,
   input: Uint8Array,

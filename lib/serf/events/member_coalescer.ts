@@ -1,4 +1,4 @@
-/** Collects member events, and delivers at most one event per member and time window. See protocol.md D.13. */
+/** Coalesces member events, so that each member produces at most one event per window. See protocol.md D.13. */
 import { sameIp } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 import { isCertainEnd } from "../../base/status_reason.ts";
@@ -6,24 +6,23 @@ import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.
 import type { ListedMember, MemberEvent, MemberEventType } from "../members/member.ts";
 
 /**
- * The time window for failures of members with an ended process. It is short, because these members cannot refute the
- * failure. In this time, the failures of several processes that ended together arrive.
+ * The coalescing window for members whose process is known to have exited. They cannot refute the failure, so the
+ * window only needs to be long enough to group processes that exited together.
  */
 const ENDED: CoalesceOptions = { coalescePeriodMs: 200, quiescentPeriodMs: 50 };
 
-/** The last event of a member that was not delivered yet. */
+/** A member's most recent undelivered event. */
 interface Latest {
   readonly type: MemberEventType;
   readonly member: ListedMember;
-  /** True if the tags or the address of the member have changed within the time window. */
+  /** True if the member's tags or address changed during the window. */
   readonly isChanged: boolean;
-  /** True for the failure of a member with an ended process. */
+  /** True if the member failed because its process exited. */
   readonly hasEnded: boolean;
 }
 
 /**
- * At the end of a time window, delivers at most one event for each member:
- *
+ * Delivers at most one event per member when the window closes:
  * ```
  * last delivered event   last event in this time window
  *                        join or update         leave     failed    reap
@@ -32,21 +31,20 @@ interface Latest {
  * leave                  join                   nothing   failed    reap
  * failed                 join                   leave     nothing   reap
  * ```
- * So the first event of an alive member is always a join, even if its tags have already changed.
+ * The first event for a live member is therefore always a join, even if its tags have changed since it joined.
  *
- * Failures of members with an ended process have a short time window of their own. At its end, the events of all other
- * members continue to wait.
+ * Failures caused by a process exit use a separate, shorter window. Closing that window does not flush other events.
  */
 export class MemberCoalescer {
   readonly #window: Coalescer;
   readonly #endedWindow: Coalescer;
   readonly #deliver: (event: MemberEvent) => void;
-  // For each member, its last event that was not delivered yet.
+  // The most recent undelivered event for each member.
   readonly #latest = new Map<string, Latest>();
-  // For each member, the type of its last delivered event. The entry is deleted when the member is erased.
+  // The last event type delivered for each member. The entry is deleted when the member is erased.
   readonly #delivered = new Map<string, MemberEventType>();
 
-  /** @param deliver called at the end of a time window, once for each type of event. */
+  /** @param deliver called once per event type when a window closes. */
   constructor(
     clock: Clock,
     deliver: (event: MemberEvent) => void,
@@ -62,19 +60,20 @@ export class MemberCoalescer {
     for (const member of event.members) {
       const hasEnded = type === "member-failed" && member.reason !== undefined && isCertainEnd(member.reason);
       const waiting = this.#latest.get(member.name);
-      // The member has already returned at another address. Deliver both events, because many scripts handle no updates.
+      // The member is already back at a new address. Deliver both the failure and the join, because many scripts ignore
+      // update events.
       if (waiting?.hasEnded && !isSameAddress(waiting.member, member)) this.#endedWindow.deliverNow();
       const before = this.#latest.get(member.name);
       const isChanged = type === "member-update" ||
         before !== undefined && (before.isChanged || !isSame(before.member, member));
-      // Delete the old entry first, so that the Map is in the order of the last events.
+      // Delete the old entry first, so that the Map stays ordered by most recent event.
       this.#latest.delete(member.name);
       this.#latest.set(member.name, { type, member, isChanged, hasEnded });
       (hasEnded ? this.#endedWindow : this.#window).onEvent();
     }
   }
 
-  /** Delivers the collected events now. Call this when the agent ends. */
+  /** Delivers the buffered events immediately. Call this when the agent shuts down. */
   deliverNow(): void {
     this.#window.deliverNow();
     this.#endedWindow.deliverNow();
@@ -97,7 +96,7 @@ export class MemberCoalescer {
   }
 }
 
-/** Returns the type of the event that must be delivered for a member, or undefined for no event. */
+/** Returns the event type to deliver for a member, or undefined if there is nothing to deliver. */
 function typeToDeliver(delivered: MemberEventType | undefined, latest: Latest): MemberEventType | undefined {
   if (!isPresent(latest.type)) return latest.type === delivered ? undefined : latest.type;
   if (!isPresent(delivered)) return "member-join";

@@ -1,32 +1,31 @@
-/**
- * Collects the user events that may be coalesced. For each event name, delivers only the newest event. See protocol.md D.13.
- */
+/** Coalesces user events, so that only the newest event with each name is delivered. See protocol.md D.13. */
 import type { Clock } from "../../base/ports.ts";
 import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.ts";
 import type { UserEvent } from "../events.ts";
 import { LamportClock } from "../lamport/lamport_clock.ts";
 
-/** Maximum number and size of the collected events. At either limit, all of them are delivered early. */
+/** Maximum number and total size of buffered events. Reaching either limit flushes the buffer early. */
 const EVENTS_MAX = 4096;
 const BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Collects user events for a short time. Then delivers, for each event name, only the newest event. Of events without a
- * number, these are all with the latest Lamport time. Events that must not be coalesced are delivered immediately. So they can overtake collected events.
+ * Buffers user events briefly, then delivers only the newest event for each name. If events without sequence numbers
+ * tie for the latest Lamport time, all of them are delivered. Non-coalescing events are delivered immediately, so they
+ * can overtake buffered events.
  */
 export class UserCoalescer {
-  /** Called when an event is collected, and again before it is delivered or when a newer one replaces it. */
+  /** Called when an event enters the buffer, and again when it is about to be delivered or is superseded. */
   onBuffered: (event: UserEvent, isBuffered: boolean) => void = () => {};
   readonly #window: Coalescer;
   readonly #deliver: (event: UserEvent) => void;
-  /** Compares the Lamport times of events. After the maximum, Lamport times continue at 0, so `<` would be wrong. */
+  /** Used to compare Lamport times. They wrap around, so a plain `<` would be wrong. */
   readonly #lamportClock = new LamportClock();
-  // At most EVENTS_MAX events for all names together.
+  // At most EVENTS_MAX events across all names.
   readonly #latest = new Map<string, UserEvent[]>();
   #count = 0;
   #bytes = 0;
 
-  /** @param deliver called within {@linkcode onEvent} or {@linkcode deliverNow}, or from a timer. */
+  /** @param deliver called from {@linkcode onEvent}, {@linkcode deliverNow} or a timer. */
   constructor(
     clock: Clock,
     deliver: (event: UserEvent) => void,
@@ -39,17 +38,20 @@ export class UserCoalescer {
   onEvent(event: UserEvent): void {
     if (!event.coalesce) return this.#pass(event);
     if (!event.isOutdated) this.#collect(event);
-    // As in HashiCorp's agents, every event extends the time window, even an old event that was not collected.
+    // As in HashiCorp's agents, every event extends the window, even one that was discarded as outdated.
     this.#window.onEvent();
     if (this.#count >= EVENTS_MAX || this.#bytes >= BYTES_MAX) this.#window.deliverNow();
   }
 
-  /** Delivers the collected events now. Call this when the agent ends. */
+  /** Delivers the buffered events immediately. Call this when the agent shuts down. */
   deliverNow(): void {
     this.#window.deliverNow();
   }
 
-  /** A copy from a push/pull is not collected. If it has a stamp, it must still not run out of order. */
+  /**
+   * Delivers an event without buffering it. Events from a push/pull always take this path. If the event has a stamp,
+   * the buffer is flushed first to preserve the order.
+   */
   #pass(event: UserEvent): void {
     if (event.isOutdated) return;
     if (event.id?.stamp) this.#window.deliverNow();
@@ -59,11 +61,11 @@ export class UserCoalescer {
   #collect(event: UserEvent): void {
     this.#lamportClock.witness(event.lTime);
     const known = this.#latest.get(event.name);
-    // Serf has compared numbered events: each one that is not outdated is newer than all before it.
+    // Serf has already ordered events with sequence numbers: unless marked outdated, each supersedes the earlier ones.
     const isNewest = event.id !== undefined && known?.every(({ id }) => id !== undefined);
     if (known === undefined || isNewest || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
       for (const old of known ?? []) this.#setBuffered(old, false);
-      // Numbered events keep the order of their sender, also across names.
+      // Keep events with sequence numbers in the order they were sent, even if their names differ.
       if (event.id !== undefined) this.#latest.delete(event.name);
       this.#latest.set(event.name, [event]);
       this.#setBuffered(event, true);

@@ -1,6 +1,6 @@
 /**
- * Serf's three queues of broadcasts. Memberlist puts its own messages into a packet first. Serf's messages use the
- * remaining space. But in some packets, Serf's messages come first. See protocol.md C.12.
+ * Serf's three broadcast queues. Memberlist usually fills a packet with its own messages first and leaves the remaining
+ * space to Serf, although some packets give Serf priority. See protocol.md C.12.
  */
 import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
@@ -11,34 +11,31 @@ import { BroadcastWaits } from "../../memberlist/gossip/broadcast_wait.ts";
 import type { BroadcastSink, Urgency } from "../../memberlist/state/broadcast_queue.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 
-/** The kinds of messages. Each has its own queue. */
+/** Each kind of message has its own queue. */
 export type BroadcastKind = "intent" | "query" | "event";
 
 export interface BroadcastsOptions {
   readonly retransmitMult: number;
-  /** Returns the number of members with any status. The transmit limit depends on it. */
+  /** Returns the total member count, regardless of status. Used to compute the transmit limit. */
   readonly memberCount: () => number;
-  /** Called after a message was queued. */
+  /** Called after a message is queued. */
   readonly onQueued: (urgency: Urgency) => void;
-  /**
-   * At regular checks, each queue is shortened to this number of messages. Between two checks, a queue can have up to
-   * twice as many.
-   */
+  /** A periodic check trims each queue to this many messages. Between checks, a queue can grow to twice this size. */
   readonly maxQueueDepth: number;
-  /** Time between two checks for queues that are too long, in milliseconds. */
+  /** Interval between queue depth checks, in milliseconds. */
   readonly queueCheckIntervalMs: number;
-  /** Maximum length of a message that fits into a packet, in bytes. Memberlist's type byte is included. */
+  /** Size of the largest message that fits in a packet, in bytes, including memberlist's type byte. */
   readonly messageBytesMax: number;
-  /** Sends a user event or a query that is too long for a packet. The parameters are those of `gossipLong`. */
+  /** Sends a user event or query that is too large for a packet. Takes the same parameters as `gossipLong`. */
   readonly sendLong: (message: Uint8Array, startsHere: boolean) => void;
   readonly metrics?: MetricsSink | undefined;
 }
 
-/** The maximum burst and rate of log lines about messages that are too long. */
+/** Rate limit for logging oversized messages. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** The minimum number of messages in a queue that causes a warning in the log. */
+/** A warning is logged when a queue holds at least this many messages. */
 const QUEUE_DEPTH_WARNING = 128;
 
 interface NamedQueue {
@@ -47,7 +44,7 @@ interface NamedQueue {
   readonly queue: BroadcastQueue;
 }
 
-/** Queues messages for gossip. The queues take turns in filling a packet first, so that none can starve another. */
+/** Queues messages for gossip. The queues take turns going first in a packet, so that none of them is starved. */
 export class Broadcasts {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -59,7 +56,7 @@ export class Broadcasts {
   readonly #waits: BroadcastWaits;
   readonly #checkTimer: Timer;
   readonly #measuring: MeasuringSink;
-  /** If false, all queues are empty, and need not be checked for each packet. */
+  /** False when all queues are known to be empty, which avoids checking them for every packet. */
   #mayHaveMessages = false;
 
   constructor(clock: Clock, logger: Logger, options: BroadcastsOptions) {
@@ -79,7 +76,7 @@ export class Broadcasts {
     this.#checkTimer = new Timer(() => this.#checkDepths());
   }
 
-  /** True if a queue has messages. */
+  /** True if any message is queued. */
   get waiting(): boolean {
     if (!this.#mayHaveMessages) return false;
     for (const { queue } of this.#inOrder) if (queue.size > 0) return true;
@@ -92,7 +89,7 @@ export class Broadcasts {
     return this.#queues[kind].queue.size;
   }
 
-  /** Adds as many queued messages to a packet as fit. */
+  /** Fills a packet with as many queued messages as will fit. */
   fill(sink: BroadcastSink): void {
     if (!this.waiting) return;
     this.#measuring.sink = sink;
@@ -103,31 +100,29 @@ export class Broadcasts {
       if (served < 0 && this.#measuring.hasAdded) served = index;
     });
     this.#measuring.sink = undefined;
-    // A queue whose messages did not fit keeps its place, until a packet has room for one.
+    // A queue whose messages did not fit keeps its place in line until a packet has room.
     if (served >= 0) this.#inOrder.push(...this.#inOrder.splice(served, 1));
   }
 
   /**
-   * Queues a message of the local node.
-   *
-   * @param message Serf's type byte and body. The bytes are copied. If the message is too long for a packet, a user event
-   *   or a query is sent over TCP, and an intent is dropped.
-   * @param onFinished called once: when the message has reached its transmit limit, or was dropped.
+   * Queues a message that originates from the local node.
+   * @param message Serf's type byte and body. The bytes are copied. If the message is too long for a packet, a user
+   *   event or a query is sent over TCP, and an intent is dropped.
+   * @param onFinished called once, when the message reaches its transmit limit or is dropped.
    */
   queue(kind: BroadcastKind, message: Uint8Array, onFinished?: () => void): void {
     this.#add(kind, message, "own", onFinished);
   }
 
-  /** Queues a received message, to pass it on to other members. @param message as for {@linkcode queue}. */
+  /** Queues a received message for rebroadcast. @param message see {@linkcode queue}. */
   passOn(kind: BroadcastKind, message: Uint8Array, urgency: Exclude<Urgency, "own"> = "relayed"): void {
     this.#add(kind, message, urgency);
   }
 
   /**
-   * Queues a join or leave message of the local node, and reports when it was sent.
-   *
-   * @param done called once, from a timer, but not after {@linkcode stop}. It receives true when the message has reached
-   *   its transmit limit or was dropped, and false after `timeoutMs`.
+   * Queues a join or leave message from the local node, and reports when it has been sent.
+   * @param done called once from a timer, but never after {@linkcode stop}. Receives true if the message reached its
+   *   transmit limit or was dropped, or false if `timeoutMs` elapsed first.
    */
   queueAndWait(message: Uint8Array, timeoutMs: number, done: (sent: boolean) => void): void {
     this.queue(
@@ -142,13 +137,13 @@ export class Broadcasts {
     this.#queues[kind].queue.prune(0);
   }
 
-  /** Ends all calls of {@linkcode queueAndWait} that still wait. Queued messages can still be sent. */
+  /** Cancels all pending {@linkcode queueAndWait} callbacks. Messages already queued may still be sent. */
   stop(): void {
     this.#clock.disarm(this.#checkTimer);
     this.#waits.stop();
   }
 
-  /** True if a message with `messageBytes` bytes, without memberlist's type byte, is too long for a packet. */
+  /** True if a message is too large for a packet. `messageBytes` excludes memberlist's type byte. */
   isLong(messageBytes: number): boolean {
     return messageBytes + 1 > this.#options.messageBytesMax;
   }
@@ -170,12 +165,12 @@ export class Broadcasts {
   #onDepth(queue: BroadcastQueue): void {
     if (!this.#isDeep(queue)) return;
     if (!this.#checkTimer.armed) this.#clock.arm(this.#checkTimer, this.#options.queueCheckIntervalMs);
-    // Many messages can arrive before the next check, so the queue is shortened here, too. Without the factor 2, each
-    // new message would shorten a full queue.
+    // Trim here as well, since many messages can arrive before the next check. The factor of 2 avoids trimming a full
+    // queue on every new message.
     if (queue.size > 2 * this.#options.maxQueueDepth) queue.prune(this.#options.maxQueueDepth);
   }
 
-  /** Returns true if the queue needs a warning or must be shortened. */
+  /** True if the queue is deep enough to need a warning or trimming. */
   #isDeep(queue: BroadcastQueue): boolean {
     return queue.size >= QUEUE_DEPTH_WARNING || queue.size > this.#options.maxQueueDepth;
   }

@@ -1,4 +1,4 @@
-/** Decodes the messages of other nodes, applies them, and passes on the new ones. */
+/** Decodes and dispatches incoming Serf messages, and rebroadcasts the new ones. */
 import { Address } from "../../base/address.ts";
 import { WireError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
@@ -17,17 +17,17 @@ import { decodeQuery, decodeQueryResponse } from "../queries/query_messages.ts";
 import type { QueryResponder } from "../queries/query_responder.ts";
 import { decodeRelay } from "../queries/relay_message.ts";
 
-/** The maximum burst and rate of log lines about dropped messages: malformed, unknown, old or too many. */
+/** Rate limit for logging dropped messages (malformed, unknown, too old or over a limit). */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
-/** The maximum burst and rate of debug lines about received messages. */
+/** Rate limit for debug logging of received messages. */
 const DETAILS_BURST = 1_000;
 const DETAILS_PER_SECOND = 10;
 
-/** Maximum length of a message to forward: the bytes of a datagram, without memberlist's type byte. */
+/** Maximum size of a relayed message: the largest datagram payload minus memberlist's type byte. */
 const RELAY_BYTES_MAX = 65_506;
 
-/** The start of the log line about a malformed message. The index is the message type. */
+/** Log prefixes for decoding errors, indexed by message type. */
 const DECODE_FAULT_TEXTS: readonly string[] = [
   "Error decoding leave message",
   "Error decoding join message",
@@ -43,8 +43,8 @@ const DECODE_FAULT_TEXTS: readonly string[] = [
 ];
 
 /**
- * Handles received messages. They are passed on unchanged, so that unknown fields are kept. Malformed messages are
- * counted, logged at a bounded rate, and dropped.
+ * Handles incoming messages. Messages are rebroadcast verbatim to preserve unknown fields. Malformed messages are
+ * counted, logged (with a rate limit) and dropped.
  */
 export class MessageRouter {
   readonly #engine: SerfEngine;
@@ -87,19 +87,19 @@ export class MessageRouter {
   }
 
   /**
-   * Handles a received message, which can be malformed.
+   * Handles an incoming message, which may be malformed.
    * @param message Serf's type byte and body. The caller can reuse the bytes after the call.
    */
   onMessage(message: Uint8Array): void {
     this.#handle(message, false);
   }
 
-  /** Like {@linkcode onMessage}, for a message on a stream. @returns the reply, or null for no reply. */
+  /** Like {@linkcode onMessage}, but for a message received over TCP. @returns the reply, or null to send none. */
   onRequest(message: Uint8Array): Uint8Array | null {
     return this.#handle(message, true);
   }
 
-  /** Handles a query that the local node sends. @param message as for {@linkcode onMessage}. */
+  /** Handles a query sent by the local node. @param message see {@linkcode onMessage}. */
   onOwnQuery(message: Uint8Array): void {
     this.#onQuery(message, true);
   }
@@ -176,7 +176,7 @@ export class MessageRouter {
     const { ip, port, inner } = decodeRelay(message, 1, message.length);
     const to = Address.fromBytes(ip, port);
     if (to === undefined || port === 0) throw new WireError("the destination is not a valid address");
-    // A longer message does not fit into a datagram, so do not let memberlist compress it.
+    // Reject messages that are too large for a datagram before memberlist tries to compress them.
     if (inner.length > RELAY_BYTES_MAX) throw new WireError("the relayed message is too long for a packet");
     this.#debug("Relaying response to addr", `${to}`);
     const forwarded = new Uint8Array(inner.length + 1);

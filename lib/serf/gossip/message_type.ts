@@ -1,9 +1,6 @@
-/** The types of Serf's messages. The type is the first byte of a message. See protocol.md D. */
+/** Serf's message types. The first byte of every message is its type. See protocol.md D. */
 
-/**
- * The type bytes of Serf's messages. `conflictResponse`, `keyRequest` and `keyResponse` only occur in payloads of
- * queries and responses.
- */
+/** `conflictResponse`, `keyRequest` and `keyResponse` appear only inside query and response payloads. */
 export const SerfMessageType = {
   leave: 0,
   join: 1,
@@ -15,9 +12,9 @@ export const SerfMessageType = {
   keyRequest: 7,
   keyResponse: 8,
   relay: 9,
-  /** Only modern members know this type. */
+  /** Understood only by members that support the protocol extensions. */
   eventLog: 10,
-  /** Only on streams, and only for members of version 1.3.0 and later. */
+  /** Sent only over TCP, and only to members running version 1.3.0 or later. */
   extension: 11,
 } as const;
 export type SerfMessageType = typeof SerfMessageType[keyof typeof SerfMessageType];

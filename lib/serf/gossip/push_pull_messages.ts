@@ -1,11 +1,10 @@
 /**
  * Encodes and decodes Serf's part of a push/pull: Lamport times, members that left, and user events.
- *
  * ```
  * 02 {EventLTime, Events [nil | {Events: [{ID?, N?, Name, Payload}], LTime}], FailedMembers?, LTime, LeftMembers,
  *     Log? [name, summary], QueryLTime, StatusLTimes {name: u64}}
  * ```
- * It has an entry for each member of the cluster, so its codec is written by hand, for speed. See protocol.md D.
+ * The codec is hand-written for speed, because the message contains an entry for every member. See protocol.md D.
  */
 import { WireError } from "../../base/errors.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
@@ -20,29 +19,31 @@ import { SerfMessageType } from "./message_type.ts";
 /** Maximum number of members in a push/pull. */
 const NAMES_MAX = 1_048_576;
 /**
- * Maximum number of user events in a push/pull. It limits the time for decoding. An event buffer has fewer events: at
- * most 2 MiB / 64 bytes = 32,768 (event_buffer.ts). The list {@linkcode PushPullState.events} has the same maximum
- * length.
+ * Maximum number of user events in a push/pull, to bound decoding time. A real event buffer holds fewer: at most 2 MiB
+ * / 64 bytes = 32,768 (event_buffer.ts). The same limit applies to the length of {@linkcode PushPullState.events}.
  */
 const EVENTS_MAX = 131_072;
-/** Number of names that are decoded between two pauses. This takes about 0.1 ms. */
+/** Number of names to decode before yielding, which is about 0.1 ms of work. */
 const NAMES_PER_STEP = 256;
 const reader = new MsgpackReader();
 
-/** Whether the sender of a push/pull has a numbered event in its log, or only as a copy from another push/pull. */
+/**
+ * Whether an event has a sequence number and, if so, whether the push/pull sender has the event in its log (`inLog`) or
+ * only received it in another push/pull (`copy`).
+ */
 export const Numbered = { no: 0, inLog: 1, copy: 2 } as const;
 
 export interface BufferedEvent {
   name: string;
-  /** null means the same as an empty payload. */
+  /** null is equivalent to an empty payload. */
   payload: Uint8Array | null;
-  /** Set if modern members get the event from the log of its sender: see {@linkcode Numbered}. */
+  /** Set if members that support event logs fetch this event from its sender's log. See {@linkcode Numbered}. */
   numbered?: number;
-  /** The place in that log. Version 1.2.0 does not send it. */
+  /** The event's position in its sender's log. Version 1.2.0 does not send this field. */
   id?: EventNumber | undefined;
 }
 
-/** The name of a modern member, and the summary of its logs. */
+/** A member's name and a summary of its event logs. Sent only by members that support event logs. */
 export interface LogState {
   readonly name: string;
   readonly summary: Uint8Array;
@@ -61,8 +62,8 @@ export interface StatusLTimes {
 }
 
 /**
- * The state that a node sends in a push/pull. `lTime`, `eventLTime` and `queryLTime` are the first unused Lamport times
- * for join and leave messages, for user events and for queries.
+ * The state that a node sends in a push/pull. `lTime`, `eventLTime` and `queryLTime` are the next unused Lamport times
+ * for join/leave messages, user events and queries, respectively.
  */
 export interface PushPullState {
   lTime: LamportTime;
@@ -74,8 +75,8 @@ export interface PushPullState {
   failedMembers?: readonly string[];
   eventLTime: LamportTime;
   /**
-   * The buffered user events, grouped by Lamport time, in any order. null stands for an unused slot of the sender's
-   * buffer, and is ignored.
+   * The buffered user events, grouped by Lamport time, in no particular order. A null entry represents an unused slot
+   * in the sender's buffer and is ignored.
    */
   events: readonly (BufferedEvents | null)[];
   queryLTime: LamportTime;
@@ -135,11 +136,10 @@ function writeEvents(writer: MsgpackWriter, slot: Readonly<BufferedEvents>): voi
 }
 
 /**
- * Decodes Serf's part of a push/pull in steps, so that other work can run between two steps.
- *
+ * Decodes Serf's part of a push/pull incrementally, so that other work can run between steps.
  * @param bytes must not change before the last step, or while the result is in use: payloads are views into `bytes`.
- * @param isNews called for each entry of `statusLTimes`. It returns false for an entry that the receiver already knows.
- *   The result contains only the other entries, and all entries of members that left or failed.
+ * @param isNews called for each `statusLTimes` entry. Return false if the entry is already known. Known entries are
+ *   omitted from the result unless the member left or failed.
  * @throws {WireError} when the message is malformed, or has more than 1,048,576 names or 131,072 events.
  */
 export function* readPushPull(
@@ -180,7 +180,7 @@ export function* readPushPull(
       }
     }
   } finally {
-    // Delete the reference to the bytes, so that their memory can be freed. A push/pull can have megabytes.
+    // Release the input so that it can be garbage collected. A push/pull can be several megabytes.
     reader.reset(NO_BYTES);
   }
   const names = new MsgpackReader();
@@ -207,7 +207,7 @@ function skipStatusLTimes(): void {
   }
 }
 
-/** Decodes the Lamport times by member name. If a name occurs more than once, its last entry counts. */
+/** Decodes the map from member name to Lamport time. If a name appears more than once, the last entry wins. */
 function* readStatusLTimes(
   reader: MsgpackReader,
   gone: ReadonlySet<string>,

@@ -1,7 +1,4 @@
-/**
- * Serf's part of a push/pull: encodes the state of this node, and merges the state of another node. See protocol.md
- * D.8.
- */
+/** Serf's part of a push/pull: encodes the local state and merges a peer's state. See protocol.md D.8. */
 import { WireError } from "../../base/errors.ts";
 import type { Steps } from "../../base/sliced_work.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -22,28 +19,28 @@ import {
   readPushPull,
 } from "./push_pull_messages.ts";
 
-/** If several joins run, the first of these kinds counts. */
+/** Join kinds in order of precedence, for when several joins are in progress. */
 const OWN_JOINS = ["skips", "replays", "returns"] as const satisfies JoinKind[];
 export type OwnJoin = typeof OWN_JOINS[number];
 
-// Only one push/pull is encoded at a time, so all instances can share this object. The buffer grows with the cluster.
+// All instances can share this writer, because only one push/pull is encoded at a time. It grows with the cluster.
 const writer = new MsgpackWriter(2048);
 
 /**
- * Encodes and merges Serf's part of a push/pull. A node does not gossip what it learns from a push/pull, because the
- * other nodes learn it from their own push/pulls. intents.ts has the two exceptions.
+ * Encodes and merges Serf's part of a push/pull. Merged state is not gossiped, because other nodes learn it through
+ * their own push/pulls. See intents.ts for the two exceptions.
  */
 export class StateExchange {
   readonly #engine: SerfEngine;
   readonly #intents: Intents;
   readonly #events: EventLog;
-  /** Returns true if a join message with this Lamport time can change anything on this node. */
+  /** True if a join message with this Lamport time could change the local state. */
   readonly #isNews = (name: string, lTime: LamportTime): boolean => {
     const { memberClock, table } = this.#engine;
     const known = table.get(name);
     return known === undefined || memberClock.isLater(lTime, known.statusTime) || memberClock.isUnused(lTime);
   };
-  /** The numbers of running joins. */
+  /** Number of joins in progress, by kind. */
   readonly #joins = { skips: 0, replays: 0, returns: 0 };
 
   constructor(engine: SerfEngine, intents: Intents, events: EventLog) {
@@ -53,8 +50,8 @@ export class StateExchange {
   }
 
   /**
-   * Call this method when a join begins.
-   * @returns a function to call at the end of the join.
+   * Registers a join in progress.
+   * @returns a function to call when the join finishes.
    */
   beginJoin(kind: OwnJoin): () => void {
     this.#joins[kind]++;
@@ -66,8 +63,8 @@ export class StateExchange {
   }
 
   /**
-   * Encodes Serf's part of a push/pull. It has the last intent of each member.
-   * @param isBrief true to leave out the events that this node has in its logs.
+   * Encodes Serf's part of a push/pull, including each member's latest intent (join or leave).
+   * @param isBrief true to omit events that are in this node's event logs.
    * @returns Serf's type byte and the state; valid until the next call on any instance.
    */
   encode(isBrief = false): Uint8Array {
@@ -76,7 +73,7 @@ export class StateExchange {
     const summary = this.#events.summary(true);
     encodePushPull(writer.reset(), {
       lTime: memberClock.time,
-      // Not a map, because that would be a copy of a large table.
+      // Use a view instead of a Map, to avoid copying a large table.
       statusLTimes: {
         size: members.length,
         forEach: (visit) => members.forEach((member) => visit(sentTimeOf(member), member.name)),
@@ -92,11 +89,10 @@ export class StateExchange {
   }
 
   /**
-   * Merges the state that another node has sent in a push/pull. Works in steps.
-   *
+   * Incrementally merges the state that a peer sent in a push/pull.
    * @param bytes Serf's type byte and the state; must not change before the last step.
-   * @param join true if the push/pull belongs to a join.
-   * @throws {WireError} when the state is malformed. In this case, nothing was merged.
+   * @param join true if the push/pull is part of a join.
+   * @throws {WireError} if the state is malformed, in which case nothing is merged.
    */
   *merge(bytes: Uint8Array, join: boolean): Steps {
     checkPrefix(bytes);
@@ -107,8 +103,7 @@ export class StateExchange {
       return this.#isNews(name, lTime);
     });
     this.#mergeClocks(state);
-    // This comes before #mergeIntents(), because #mergeIntents() pauses. Another member can send the old events during
-    // a pause.
+    // Do this before #mergeIntents(), which yields: another member could send the old events in the meantime.
     const ownJoin = OWN_JOINS.find((kind) => join && this.#joins[kind] > 0);
     this.#events.onPushPull(state, isListed, ownJoin ?? "none");
     yield* this.#mergeIntents(state);
@@ -133,8 +128,8 @@ export class StateExchange {
   }
 
   /**
-   * Advances the Lamport clocks. The push/pull has the first unused time of each clock, so the latest used time is one
-   * less.
+   * Advances the Lamport clocks. A push/pull carries each clock's next unused time, so subtract 1 to get the last time
+   * used.
    */
   #mergeClocks(state: PushPullState): void {
     const { memberClock, eventClock, queryClock } = this.#engine;
@@ -143,7 +138,7 @@ export class StateExchange {
     if (state.queryLTime > 0n) queryClock.witness(state.queryLTime - 1n);
   }
 
-  /** Applies the last intent of each member. The time of a leave is the member's time in the push/pull plus one. */
+  /** Applies each member's latest intent. The Lamport time of a leave is the time listed in the push/pull plus 1. */
   *#mergeIntents({ failedMembers = [], leftMembers, statusLTimes }: PushPullState): Steps {
     const { table, localName, memberClock } = this.#engine;
     for (const name of failedMembers) {
@@ -166,7 +161,7 @@ export class StateExchange {
     }
   }
 
-  /** Delivers the new events in the order of their Lamport times. */
+  /** Delivers new events in Lamport time order. */
   *#mergeEvents(state: PushPullState): Steps {
     const { eventClock } = this.#engine;
     const isLevel = this.#events.isLevelWith(state.log);
@@ -187,7 +182,7 @@ function numberedOf(logged: Logged | undefined, nowMs: number): number {
   return nowMs < logged.untilMs ? Numbered.inLog : Numbered.no;
 }
 
-/** For members that left, one is subtracted, because the receiver adds one. */
+/** Returns the status time to send for a member. Subtracts 1 for a leave, because the receiver adds 1. */
 function sentTimeOf({ lastIntent, statusTime }: MemberRecord): LamportTime {
   return lastIntent === "leave" && statusTime > 0n ? statusTime - 1n : statusTime;
 }

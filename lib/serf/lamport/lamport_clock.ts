@@ -1,34 +1,31 @@
-/**
- * Lamport's logical clock. Serf has three: for join and leave messages, for user events and for queries. See
- * protocol.md D.1.
- */
+/** A Lamport clock. Serf uses three: one each for join/leave messages, user events and queries. See protocol.md D.1. */
 
-/** A Lamport time: an unsigned integer of 64 bits, as on the wire. */
+/** A Lamport time: an unsigned 64-bit integer, as on the wire. */
 export type LamportTime = bigint;
 
 /**
- * The maximum difference of two Lamport times at which the larger number is the later time. If they differ by more, the
- * smaller number is the later time, because Lamport times continue at 0 after 2^64-1. The constant is this large,
- * because {@linkcode LamportClock.witness} must accept large jumps.
+ * Lamport times wrap around to 0 after 2^64-1. If two times differ by more than this distance, the smaller one is
+ * assumed to have wrapped and counts as later. The value is large because {@linkcode LamportClock.witness} must accept
+ * large jumps.
  */
 const DISTANCE_MAX = 2n ** 64n - 2n ** 32n;
 const TIME_MAX = 2n ** 64n - 1n;
 
-/** The time after `time`; 0 after 2^64-1. */
+/** Returns `time` + 1, wrapping around to 0 after 2^64-1. */
 export function nextTime(time: LamportTime): LamportTime {
   return time === TIME_MAX ? 0n : time + 1n;
 }
 
-/** True if `a` is later than `b`, also if the times have continued at 0 between them. */
+/** True if `a` is later than `b`, allowing for wraparound. */
 export function isAfter(a: LamportTime, b: LamportTime): boolean {
   return a > b ? a - b <= DISTANCE_MAX : b - a > DISTANCE_MAX;
 }
 
 /**
- * A clock that counts messages. It shows the first Lamport time that no message has used yet.
+ * A logical clock that counts messages. Its value is the next unused Lamport time.
  *
- * After 2^64-1 the clock continues at 0. A forged message can bring all clocks of a cluster to this point. So compare
- * times with {@linkcode isLater}, not with `>`.
+ * The clock wraps around to 0 after 2^64-1, and a forged message can push every clock in the cluster to that point.
+ * Always compare times with {@linkcode isLater} rather than `>`.
  */
 export class LamportClock {
   #time: LamportTime = 0n;
@@ -36,12 +33,12 @@ export class LamportClock {
   /** Called after {@linkcode time} has changed. */
   onAdvanced: (() => void) | undefined = undefined;
 
-  /** The first unused time. The next message of the local node has this time. */
+  /** The next unused time, which the local node's next message will carry. */
   get time(): LamportTime {
     return this.#time;
   }
 
-  /** Number of Lamport times that {@linkcode witness} has refused. */
+  /** Number of Lamport times rejected by {@linkcode witness}. */
   get refusals(): number {
     return this.#refusals;
   }
@@ -54,12 +51,10 @@ export class LamportClock {
   }
 
   /**
-   * Advances the clock past `time`, the Lamport time of a message. The clock accepts jumps of up to
-   * {@linkcode DISTANCE_MAX}: if the clock stayed behind, the other nodes would drop the messages of this node as too
-   * old.
-   *
-   * @returns true if the clock is now past `time`. After 2^64-1, the clock continues at 0. From then on, this method
-   *   returns false for a time from before that. The caller must drop the message with such a time.
+   * Advances the clock past a message's Lamport time. Jumps of up to {@linkcode DISTANCE_MAX} are accepted, because if
+   * this clock fell behind, peers would drop this node's messages as too old.
+   * @returns true if the clock is now past `time`. Returns false if `time` predates a wraparound from 2^64-1 to 0, in
+   *   which case the caller must drop the message.
    */
   witness(time: LamportTime): boolean {
     if (this.isUnused(time)) {
@@ -72,12 +67,12 @@ export class LamportClock {
     return false;
   }
 
-  /** Returns true if `time` is the clock's time or later. In this case, {@linkcode witness} advances the clock. */
+  /** True if `time` is at or ahead of the clock, meaning that {@linkcode witness} would advance the clock. */
   isUnused(time: LamportTime): boolean {
     return time === this.#time || isAfter(time, this.#time);
   }
 
-  /** Returns the age of `time`: the latest used Lamport time (the clock's time minus 1) minus `time`. */
+  /** Returns how far `time` is behind the last used Lamport time (the clock's value minus 1). */
   age(time: LamportTime): bigint {
     return time < this.#time ? this.#time - 1n - time : TIME_MAX - (time - this.#time);
   }
@@ -87,7 +82,7 @@ export class LamportClock {
     return a !== b && this.age(a) < this.age(b);
   }
 
-  /** Compares two times for `Array.sort`: the earliest comes first. The clock must have advanced past both times. */
+  /** Comparator for `Array.sort`, earliest first. The clock must have advanced past both times. */
   compare(a: LamportTime, b: LamportTime): number {
     return Number(this.age(b) - this.age(a));
   }

@@ -1,6 +1,6 @@
 /**
- * A ring buffer for the messages of the latest Lamport times. The event buffer and the query buffer use it to detect
- * duplicates. See protocol.md D.4, D.5.
+ * A ring buffer of recent messages, indexed by Lamport time. The event and query buffers use it to detect duplicates.
+ * See protocol.md D.4, D.5.
  */
 import { assert } from "../../base/assert.ts";
 import type { LamportClock, LamportTime } from "./lamport_clock.ts";
@@ -8,21 +8,21 @@ import type { LamportClock, LamportTime } from "./lamport_clock.ts";
 /** The messages that have the same Lamport time. */
 export interface RingSlot<Entry> {
   lTime: LamportTime;
-  /** The messages, in order of arrival. The code that uses {@linkcode LamportRing} limits their number. */
+  /** The messages, in arrival order. Users of {@linkcode LamportRing} are responsible for bounding this list. */
   entries: Entry[];
 }
 
 /**
  * Why a Lamport time has no slot:
- * - `old`: the time is not one of the `size` latest Lamport times.
- * - `ignored`: {@linkcode LamportRing.ignoreUntil} has excluded the time.
- * - `refused`: the time is from before the clock reached 2^64-1 and started again at 0.
+ * - `old`: it is not among the `size` most recent times.
+ * - `ignored`: it was excluded by {@linkcode LamportRing.ignoreUntil}.
+ * - `refused`: it predates the clock's wraparound from 2^64-1 to 0.
  */
 export type RingRefusal = "old" | "ignored" | "refused";
 
 /**
- * Has one slot for each of the `size` latest Lamport times. The slot of a time is `time mod size`, so two of these
- * times never share a slot.
+ * Keeps one slot for each of the `size` most recent Lamport times. The slot index is `time mod size`, so times in this
+ * range never collide.
  */
 export class LamportRing<Entry> {
   // Always `size` slots.
@@ -30,7 +30,7 @@ export class LamportRing<Entry> {
   readonly #clock: LamportClock;
   readonly #size: bigint;
   readonly #onDropped: (slot: RingSlot<Entry>) => void;
-  /** Messages with this Lamport time or an earlier one are ignored. */
+  /** Messages at or before this Lamport time are ignored. */
   #ignoredUntil: LamportTime | undefined = undefined;
 
   /**
@@ -50,24 +50,21 @@ export class LamportRing<Entry> {
     return this.#slots;
   }
 
-  /**
-   * From now on, ignores messages up to the Lamport time `lTime`. The Lamport clock must have advanced past `lTime`.
-   */
+  /** Starts ignoring messages at or before `lTime`. The clock must have advanced past `lTime`. */
   ignoreUntil(lTime: LamportTime): void {
     if (this.#ignoredUntil === undefined || this.#clock.isLater(lTime, this.#ignoredUntil)) {
       this.#ignoredUntil = lTime;
     }
   }
 
-  /** Returns the slot of `lTime`, or undefined if there is none. Unlike {@linkcode open}, changes nothing. */
+  /** Returns the slot for `lTime`, if any. Unlike {@linkcode open}, this has no side effects. */
   find(lTime: LamportTime): RingSlot<Entry> | undefined {
     const slot = this.#slots[this.#indexOf(lTime)];
     return slot?.lTime === lTime ? slot : undefined;
   }
 
   /**
-   * Advances the clock past `lTime`, and returns the slot of `lTime`. If there is no slot yet, creates one or reuses
-   * the slot of an older time.
+   * Advances the clock past `lTime` and returns the slot for that time, creating or recycling a slot if necessary.
    * @returns the slot, or the reason why `lTime` cannot have a slot.
    */
   open(lTime: LamportTime): RingSlot<Entry> | RingRefusal {

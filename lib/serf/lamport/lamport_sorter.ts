@@ -1,11 +1,11 @@
-/** Delivers messages of one kind in the order of their Lamport times. */
+/** Sorts incoming messages of one kind by Lamport time before delivering them. */
 import type { Clock } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { LamportClock, LamportTime } from "./lamport_clock.ts";
 
 /**
- * Collects the messages that are received in one turn of the event loop, and then delivers them in the order of their
- * Lamport times. Packets can arrive in another order. The sorter does not wait for missing messages.
+ * Packets can arrive out of order, so this class buffers the messages received in one event loop turn and delivers them
+ * in Lamport time order. It does not wait for missing messages.
  */
 export class LamportSorter<Message extends { readonly lTime: LamportTime }> {
   readonly #clock: Clock;
@@ -14,26 +14,26 @@ export class LamportSorter<Message extends { readonly lTime: LamportTime }> {
   readonly #timer = new Timer(() => this.flush());
   #messages: Message[] = [];
 
-  /** @param lamportClock must advance past the Lamport time of a message before the message is added. */
+  /** @param lamportClock must have advanced past each message's Lamport time before the message is added. */
   constructor(clock: Clock, lamportClock: LamportClock, deliver: (message: Message) => void) {
     this.#clock = clock;
     this.#lamportClock = lamportClock;
     this.#deliver = deliver;
   }
 
-  /** Adds a message of a peer. A timer without delay delivers it at the end of this turn of the event loop. */
+  /** Adds a message from a peer. A zero-delay timer delivers it at the end of the current event loop turn. */
   add(message: Message): void {
     this.#messages.push(message);
     if (!this.#timer.armed) this.#clock.arm(this.#timer, 0);
   }
 
-  /** Immediately delivers a message of the local node, together with the waiting messages. */
+  /** Immediately delivers a message from the local node, along with any buffered messages. */
   addAndFlush(message: Message): void {
     this.#messages.push(message);
     this.flush();
   }
 
-  /** Delivers the waiting messages. */
+  /** Delivers the buffered messages. */
   flush(): void {
     this.#clock.disarm(this.#timer);
     const messages = this.#messages;
