@@ -1,4 +1,4 @@
-/** Brings the events of this node to one other member, the keeper, so that they survive the end of this node. */
+/** Replicates this node's user events to one other member (the keeper), so that they survive if this node exits. */
 import { Timer } from "../../base/timer_heap.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -10,15 +10,15 @@ import type { Peers } from "./peers.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { RECENT_BYTES, type Spreader } from "./spreader.ts";
 
-/** Above this size of the events that no other member has confirmed, their senders wait. */
+/** Callers have to wait once the unconfirmed events exceed this size. */
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
-/** The maximum number of pushes that wait for a reply. */
+/** The maximum number of pushes in flight. */
 const RUNNING_MAX = 16;
-/** The time after a push of several events in which the next one is collected, unless it is full. */
+/** After pushing several events, wait this long for the next batch to build up. A full batch is sent sooner. */
 const PUSH_GAP_MS = 10;
-/** The maximum number of datagrams that the events of one turn of the event loop take, if they cannot go over TCP. */
+/** The maximum number of datagrams for the events of one event loop turn, when TCP is unavailable. */
 const DATAGRAMS_MAX = 32;
-/** The size of a message of the log without its events and the two names. */
+/** The size of an event log message, excluding the events and the sender and receiver names. */
 const HEADER_BYTES = 80;
 
 // Only one message is encoded at a time, so all instances can share the writer.
@@ -28,22 +28,26 @@ interface Parcel {
   readonly log: SenderLog;
   readonly event: LoggedEvent;
   readonly isGossiped: boolean;
-  /** The size of all events up to this one, since the start. It is also the position in the sequence of events. */
+  /** This event's end offset: the total size of all events added since startup, including this one. */
   readonly end: number;
 }
 
-/** A sender that waits. It is no part of the parcel, which lives much longer, and would keep the whole request in memory. */
+/**
+ * A caller waiting for its event to be sent. Stored separately because a parcel lives much longer and would keep the
+ * caller's whole request in memory.
+ */
 interface Waiter {
   readonly end: number;
   readonly done: () => void;
 }
 
 /**
- * Sends the events of one turn of the event loop together: in a datagram if they fit, or else in a push over TCP. Only a
- * push is confirmed, so the events of datagrams are pushed too, when they fill a push or when this node ends.
+ * Batches the events of one event loop turn, and sends them in a datagram if they fit or pushes them over TCP if not.
+ * Only pushes are confirmed, so events sent by datagram are also pushed later, once they fill a batch or when this node
+ * shuts down.
  *
- * If the keeper does not answer at once, the courier is stuck. It then tries one member after the other, and senders do
- * not wait for it until {@linkcode UNCONFIRMED_BYTES_MAX} is reached.
+ * If the keeper does not reply promptly, the courier is "stuck" and tries other members one at a time. In that state,
+ * callers do not have to wait unless the backlog reaches {@linkcode UNCONFIRMED_BYTES_MAX}.
  */
 export class Courier {
   readonly #engine: SerfEngine;
@@ -52,23 +56,23 @@ export class Courier {
   readonly #loopTurnEnd = new Timer(() => this.#onLoopTurnEnd());
   readonly #patience = new Timer(() => this.#onStuck());
   readonly #gap = new Timer(() => this.#continue());
-  /** The events that no member has confirmed. Their senders wait above UNCONFIRMED_BYTES_MAX. */
+  /** Events that no member has confirmed yet. Callers have to wait once these exceed UNCONFIRMED_BYTES_MAX. */
   readonly #unconfirmed: Parcel[] = [];
-  /** The events of this turn of the event loop. */
+  /** Events added during the current event loop turn. */
   readonly #fresh: Parcel[] = [];
-  /** The events whose senders wait. */
+  /** Callers still waiting for their events to be sent. */
   readonly #unanswered: Waiter[] = [];
-  /** The callers of {@linkcode handOver} that wait. */
+  /** The callbacks of pending {@linkcode handOver} calls. */
   readonly #handOvers: (() => void)[] = [];
-  /** The names of the members whose replies are outstanding. At most RUNNING_MAX. */
+  /** The names of the members with a push in flight. At most RUNNING_MAX entries. */
   readonly #running = new Set<string>();
   #keeper: string | undefined = undefined;
   #isStuck = false;
-  // Positions, as in Parcel.end.
+  // Byte offsets, comparable to Parcel.end.
   #added = 0;
   #sent = 0;
   #confirmed = 0;
-  /** The events up to this position are pushed without waiting for more. */
+  /** Events up to this offset are pushed without waiting for a full batch. */
   #urgent = 0;
 
   constructor(engine: SerfEngine, peers: Peers, spreader: Spreader) {
@@ -77,12 +81,12 @@ export class Courier {
     this.#spreader = spreader;
   }
 
-  /** True if senders have been answered while the courier was stuck, although their events still wait for a push. */
+  /** True if the courier is stuck and has acknowledged events to callers that it still needs to push. */
   get isBehind(): boolean {
     return this.#isStuck && this.#keeper !== undefined && this.#confirmed < this.#urgent;
   }
 
-  /** @param done called once, after the first send of the event, or at {@linkcode stop}. */
+  /** @param done called once, when the event is first sent or when {@linkcode stop} is called. */
   add(log: SenderLog, event: LoggedEvent, isGossiped: boolean, done: () => void): void {
     this.#added += sizeOf(event);
     const parcel = { log, event, isGossiped, end: this.#added };
@@ -92,14 +96,17 @@ export class Courier {
     if (!this.#loopTurnEnd.armed) this.#engine.clock.arm(this.#loopTurnEnd, 0);
   }
 
-  /** Pushes all events. @param done called when they are confirmed, or when no member can take them. No time limit. */
+  /**
+   * Pushes all unconfirmed events. There is no timeout.
+   * @param done called when the events are confirmed, or when no member is available to receive them.
+   */
   handOver(done: () => void): void {
     this.#handOvers.push(done);
     this.#urgent = this.#added;
     this.#onLoopTurnEnd();
   }
 
-  /** Sends what has not been sent yet in datagrams, as far as they can carry it. */
+  /** Stops the timers and sends as many of the unsent events as possible by datagram. */
   stop(): void {
     const { clock } = this.#engine;
     clock.disarm(this.#loopTurnEnd);
@@ -141,7 +148,7 @@ export class Courier {
 
   #sendDatagrams(parcels: readonly Parcel[]): void {
     const keeper = this.#chooseKeeper();
-    // The keeper would announce an event that gossip carries anyway.
+    // Send a lone gossiped event as ordinary gossip. Otherwise the keeper would announce it needlessly.
     if (keeper === undefined || parcels.length === 1 && parcels[0]!.isGossiped) {
       return this.#sendAsGossip(parcels);
     }
@@ -154,7 +161,7 @@ export class Courier {
     }
   }
 
-  /** Sends events to a random member of any version, without waiting for a round of gossip. */
+  /** Sends events to a random member, whatever its version, without waiting for the next gossip round. */
   #sendAsGossip(parcels: readonly Parcel[]): void {
     const { broadcasts, memberlist } = this.#engine;
     const [member] = parcels.length === 0 ? [] : this.#peers.sample(1, () => true);
@@ -165,7 +172,7 @@ export class Courier {
     }
   }
 
-  /** The events from the index `first` on, as long as their size `fits`. */
+  /** Builds a batch starting at index `first`, adding events for as long as `fits` accepts the total size. */
   #batchOf(parcels: readonly Parcel[], first: number, fits: (bytes: number) => boolean): BatchedEvent[] {
     const nowMs = this.#engine.clock.nowMs();
     const events: BatchedEvent[] = [];
@@ -179,10 +186,10 @@ export class Courier {
     return events;
   }
 
-  /** Begins the push that is due, and answers those who need not wait any longer. */
+  /** Starts a push if one is due, and releases the callers that no longer need to wait. */
   #continue(): void {
     const keeper = this.#chooseKeeper();
-    // Events up to the merge point are from before a merge. Those older than KEEP_MS are no longer wanted by anybody.
+    // Don't push events that predate a cluster merge or are older than KEEP_MS: no member needs them.
     const oldMs = this.#engine.clock.nowMs() - KEEP_MS;
     const isPast = ({ log, event }: Parcel) => event.number <= log.mergePoint || event.atMs < oldMs;
     if (this.#unconfirmed[0] && isPast(this.#unconfirmed[0])) {
@@ -191,8 +198,8 @@ export class Courier {
     const isDue = this.#confirmed < this.#urgent && !this.#gap.armed ||
       this.#added - this.#confirmed >= BATCH_BYTES_MAX;
     if (keeper === undefined) {
-      // The log still has these events. Members fetch them when they return.
-      // To remove parcels moves all others, so that is done for a batch at a time.
+      // These events stay in the log, so members can fetch them when they come back.
+      // Remove parcels in batches, because each removal shifts the rest of the array.
       const end = this.#added - UNCONFIRMED_BYTES_MAX / 2;
       if (end - this.#confirmed >= BATCH_BYTES_MAX) this.#confirm(end);
       this.#sent = this.#added;
@@ -224,7 +231,7 @@ export class Courier {
     });
   }
 
-  /** After the first failure, the next member is tried at once. Further attempts wait for the timer. */
+  /** Tries another member immediately after the first failure. Later retries wait for the timer. */
   #onFailed(name: string): void {
     if (name !== this.#keeper || this.#isStuck) return;
     this.#engine.clock.disarm(this.#patience);
@@ -254,7 +261,7 @@ function sizeOf({ message }: LoggedEvent): number {
   return EVENT_FRAME_BYTES + message.length;
 }
 
-/** Removes and returns the parcels up to the position `end`. */
+/** Removes and returns the entries up to offset `end`. */
 function takeUntil<T extends Parcel | Waiter>(parcels: T[], end: number): T[] {
   const count = parcels.findIndex((parcel) => parcel.end > end);
   return parcels.splice(0, count < 0 ? parcels.length : count);

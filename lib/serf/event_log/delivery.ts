@@ -1,4 +1,4 @@
-/** Delivers the user events that are ready: each log in its order, and all together by Lamport time. */
+/** Delivers user events locally. Each sender's events stay in order, and senders are interleaved by Lamport time. */
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import { hashText } from "../../base/seeded_random.ts";
@@ -10,34 +10,34 @@ import { decodeUserEvent } from "../events/event_messages.ts";
 import type { NewestEvents } from "./newest_events.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
-/** The pace of deliveries. The queues of RPC streams and of the library hold 512 to 1024 events. */
+/** The delivery rate limit. It protects the RPC stream and library queues, which hold only 512 to 1024 events. */
 const BURST = 128;
 const PER_SECOND = 20_000;
 const PAUSE_MS = 5;
-/** The maximum number of logs among which the earliest event is chosen. The others wait their turn. */
+/** The maximum number of logs compared when picking the earliest event. Any other logs wait their turn. */
 const COMPARED_MAX = 256;
-/** The maximum number of events without a number that wait. Above it, they are delivered without a pause. */
+/** The maximum number of queued unnumbered events. A full queue is flushed regardless of the rate limit. */
 const PLAIN_MAX = 4096;
-/** The maximum number of copies that wait for their numbered twin. */
+/** The maximum number of entries in {@linkcode Delivery.copies}. */
 export const COPIES_MAX = 8192;
 
 export class Delivery {
   /**
-   * The events that were delivered from a push/pull, which has no numbers. Each one cancels the delivery of one numbered
-   * event with the same content. At most COPIES_MAX entries.
+   * Events that were delivered as unnumbered copies from a push/pull. To avoid duplicates, each entry suppresses one
+   * numbered event with the same content. At most COPIES_MAX entries.
    */
   readonly copies = new Map<string, true>();
-  /** Called for each numbered event that is done, before it is passed on. */
+  /** Called when a numbered event is marked done, just before it is delivered. */
   onTaken: (log: SenderLog, number: number) => void = () => {};
-  /** Called after an entry of {@linkcode copies} was added or removed. */
+  /** Called after an entry is added to or removed from {@linkcode copies}. */
   onCopy: (key: string) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #newest: NewestEvents;
   readonly #pace: TokenBucket;
   readonly #timer = new Timer(() => this.#run());
-  /** The logs that can have an event to deliver. */
+  /** Logs that may have an event ready for delivery. */
   readonly #logs = new Set<SenderLog>();
-  /** The events without a number, the earliest one last. At most PLAIN_MAX. */
+  /** Queued unnumbered events, with the earliest last. At most PLAIN_MAX entries. */
   readonly #plain: { event: UserEvent; isCopy: boolean; order: number }[] = [];
   #arrivals = 0;
   #isSorted = true;
@@ -49,13 +49,13 @@ export class Delivery {
     this.#pace = new TokenBucket(BURST, PER_SECOND, engine.clock.nowMs());
   }
 
-  /** Delivers the events of a log that are ready, at the end of this turn of the event loop or later. */
+  /** Schedules delivery of a log's ready events for the end of this event loop turn, or later if rate-limited. */
   addLog(log: SenderLog): void {
     this.#logs.add(log);
     this.#wake();
   }
 
-  /** Like {@linkcode addLog}, for an event without a number. @param isCopy true if it is from a push/pull. */
+  /** Schedules delivery of an unnumbered event. @param isCopy true if the event came from a push/pull. */
   addPlain(event: UserEvent, isCopy: boolean): void {
     this.#plain.push({ event, isCopy, order: this.#arrivals++ });
     this.#isSorted = false;
@@ -63,7 +63,7 @@ export class Delivery {
     else this.#wake();
   }
 
-  /** Delivers at once what `add` adds. A timer would need a further turn of the event loop. */
+  /** Calls `add`, then immediately delivers the events it queued. A timer would cost an extra event loop turn. */
   runAfter(add: () => void): void {
     this.#isAwake = true;
     try {
@@ -74,7 +74,7 @@ export class Delivery {
     }
   }
 
-  /** Delivers as many events as the pace allows, and the others later. */
+  /** Delivers as many events as the rate limit allows, and schedules the rest for later. */
   #run(): void {
     const { clock } = this.#engine;
     const nowMs = clock.nowMs();
@@ -82,7 +82,7 @@ export class Delivery {
       if (!this.#deliverNext()) return clock.disarm(this.#timer);
       this.#pace.take(1);
     }
-    // A caller that sends without a pause must not put the timer off again and again.
+    // Don't restart a running timer, or a caller that sends continuously would postpone it forever.
     if (!this.#timer.armed) clock.arm(this.#timer, PAUSE_MS);
   }
 

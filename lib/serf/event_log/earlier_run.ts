@@ -1,13 +1,14 @@
 /**
- * Continues what the snapshot and the file of positions say about the earlier run.
+ * Restores the event log state of the previous run from the snapshot and the position file. These two files determine
+ * whether the node resumes its membership, and where its floor is (see floor.ts).
  *
  * ```
- * snapshot        positions                 the membership
- * after a leave   any                       begins anew. Its floor is at least the Lamport time of the files
- * any other       whole                     continues
- * has events      lost, or older            continues. Its floor is this start, and the snapshot's Lamport time
- * has none        lost, or of another node  begins anew
- * from an image   of another node           begins anew
+ * snapshot        position file            membership
+ * after a leave   any                      starts over. The floor is at least the saved Lamport time
+ * any other       intact                   resumes
+ * has events      lost or outdated         resumes. The floor is the startup time and the snapshot's Lamport time
+ * has no events   lost or another node's   starts over
+ * from an image   another node's           starts over
  * ```
  */
 import { setNewest } from "../../base/newest_entries.ts";
@@ -21,10 +22,10 @@ import type { LogParts } from "./log_parts.ts";
 import { parsePositions, type PositionLine } from "./position_lines.ts";
 
 export interface EarlierRun {
-  /** The records of the journal, from a file that is used and from one that is not. */
+  /** The journal records. They are in `records` if the position file was accepted, and in `discarded` if not. */
   readonly records: readonly unknown[];
   readonly discarded: readonly unknown[];
-  /** The clock of the file minus the monotonic clock. */
+  /** The offset to add to a monotonic time to get a position file timestamp. */
   readonly offsetMs: number;
 }
 
@@ -62,7 +63,10 @@ export function continueEarlierRun(
   return { records: recordsOf(lines), discarded: lines === all ? [] : recordsOf(all), offsetMs };
 }
 
-/** Beside a new snapshot, the file can be from the image of another host. */
+/**
+ * True if the position file matches the snapshot. If the snapshot is new, the node name is checked too, because the
+ * file may have come from another host's disk image.
+ */
 function belongsTo(
   lines: readonly PositionLine[],
   { ending, eventTime }: SnapshotEnd,
@@ -72,7 +76,10 @@ function belongsTo(
   return ending !== "none" || (lines[0]!.node ?? name) === name;
 }
 
-/** In files of version 1.2.0, which lack `node`, the clock does not include the floor. */
+/**
+ * Returns the highest saved Lamport time. In files written by version 1.2.0 (which have no `node` field), `clock` does
+ * not account for the floor.
+ */
 function timeOf(lines: readonly PositionLine[]): LamportTime {
   const { node, joined } = lines[0]!;
   const clock = BigInt(lines.at(-1)!.clock);
@@ -103,7 +110,7 @@ function restoreLogs(
       const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
       const log = Object.assign(store.open(id, last), { last, mergePoint });
       log.restore(done, reportedOf.get(id) ?? 0, nowMs);
-      // The floor decides again about what is missing before the first accepted event.
+      // Events missing before the first accepted one will be checked against the floor again.
       log.first = Math.min(log.first, (firstOf.get(id) ?? done[0]) || Infinity);
       store.update(log, nowMs);
     }

@@ -1,4 +1,7 @@
-/** Takes in the events and heads that arrive by gossip, by push/pull and in the messages of logs, as verdict.ts says. */
+/**
+ * Processes the user events and log heads that arrive by gossip, push/pull or event log message. verdict.ts decides
+ * which events to deliver.
+ */
 import { WireError } from "../../base/errors.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { EventVerdict, Logged } from "../events/event_buffer.ts";
@@ -13,21 +16,24 @@ import { ACTIVE_MS } from "./log_store.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { judge, type Moment, VERDICTS } from "./verdict.ts";
 
-/** Senders allow 9 KiB. A longer event is handled as one without a number, because it might not fit into a batch. */
+/** Larger events are treated as unnumbered, because they might not fit in a batch. Senders allow at most 9 KiB. */
 const EVENT_BYTES_MAX = 16 * 1024;
-/** With this number of events in the queue of gossip, further ones are announced instead. */
+/** Once the gossip queue holds this many events, new events are announced instead of gossiped. */
 const QUEUE_DEPTH_MAX = 32;
-/** Only the sender knows the age of an event. Others count from its arrival, which gossip can delay by this time. */
+/**
+ * The margin of error in the age of a relayed event. Only the original sender knows the exact age. Other members
+ * measure it from when they received the event, which may be this much later.
+ */
 const RELAYED_MS = 60_000;
 
 export class EventIntake {
-  /** Called after events of a log were skipped. */
+  /** Called after events in a log are skipped. */
   onSkipped: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
-  /** The log that was skipped last, until its sender has been asked for the copies of its events. */
+  /** The most recently skipped log. Cleared once its sender has been asked for copies of the skipped events. */
   #skipped: SenderLog | undefined = undefined;
-  /** True from a skip until a reply tells the highest stamp that the skipped events can have. */
+  /** Set when events are skipped, and cleared when a reply provides an upper bound for their stamps. */
   #lacksStamp = false;
 
   constructor(engine: SerfEngine, parts: LogParts) {
@@ -35,14 +41,14 @@ export class EventIntake {
     this.#parts = parts;
   }
 
-  /** False if this node cannot tell others that it is modern. It then acts as an older agent. */
+  /** False if this node cannot advertise event log support, in which case it behaves like an older agent. */
   get isModern(): boolean {
     return this.#engine.table.get(this.#engine.localName)?.isModern === true;
   }
 
   /**
-   * Handles an event that has arrived by gossip, and passes it on if it is new.
-   * @returns the result of the ring, if the event has no number and is owed.
+   * Handles a gossiped event, and rebroadcasts it if it is new.
+   * @returns the ring buffer's verdict, if the event is unnumbered and this node should receive it.
    */
   onGossip(event: UserEventMessage, message: Uint8Array): EventVerdict | undefined {
     const { broadcasts, table, clock } = this.#engine;
@@ -52,7 +58,7 @@ export class EventIntake {
       return result;
     }
     this.#onNumbered(event, message, clock.nowMs(), Infinity);
-    // An event that was fetched is passed on all the same. Older members depend on gossip.
+    // Rebroadcast the event even if this node already fetched it, because older members depend on gossip.
     const log = this.#parts.store.get(event.id.log)!;
     const logged = log.find(event.id.number);
     if (logged === undefined || logged.isGossiped) return undefined;
@@ -65,8 +71,8 @@ export class EventIntake {
   }
 
   /**
-   * Handles an event in the ring of a push/pull. As with HashiCorp's agents, no later copy replaces it by coalescing.
-   * @param isLevel true if the logs of that member have nothing for this node.
+   * Handles an event from the ring buffer sent in a push/pull. As in HashiCorp's Serf, these events are not coalesced.
+   * @param isLevel true if there is nothing to fetch from the other member's logs.
    */
   onCopy(lTime: LamportTime, copy: BufferedEvent, isLevel: boolean): void {
     const { name, payload, numbered = Numbered.no } = copy;
@@ -78,7 +84,7 @@ export class EventIntake {
     this.#onUnnumbered("ring", event, isInLog, hasNumber ? { id, untilMs: undefined } : undefined);
   }
 
-  /** Stores an event of this node. */
+  /** Stores an event sent by this node. */
   onOwn(event: UserEventMessage, message: Uint8Array): { log: SenderLog; logged: LoggedEvent } {
     const atMs = this.#engine.clock.nowMs();
     const log = this.#parts.store.open(event.id!.log, { atMs, lTime: event.lTime });
@@ -88,24 +94,24 @@ export class EventIntake {
   }
 
   /**
-   * Handles the heads and events of a message.
-   * @param tookMs the duration of the fetch that it answers. Infinity if the ages in it can be outdated.
-   * @returns true if the message had news.
-   * @throws {WireError} when an event is malformed. The events before it are stored.
+   * Handles the heads and events in an event log message.
+   * @param tookMs the round-trip time, if the message is a fetch reply. Infinity if its event ages may be stale.
+   * @returns true if the message contained new events.
+   * @throws {WireError} when an event is malformed. The preceding events are still stored.
    */
   onMessage({ from, heads, events, stamp, own }: LogMessage, tookMs: number): boolean {
     const nowMs = this.#engine.clock.nowMs();
     const { fetcher, spreader, newest, floor } = this.#parts;
     const grown: SenderLog[] = [];
     const skippedBefore = this.#skipped;
-    // After a restart, a member has its earlier events from others.
+    // Prefer `own` to the name: a restarted member has only secondhand copies of the events it sent earlier.
     const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
       const log = this.#onHead(head, tookMs < Infinity);
       if (log === undefined || log.gaps.length === 0) continue;
-      // A member that tells of new events probably has them.
+      // A member that announces new events probably has them.
       log.source = from;
-      // Beside events, a head can be faster than the datagram that it is about.
+      // A head piggybacked on other events can overtake the datagram it refers to, so wait briefly in that case.
       if (tookMs === Infinity) fetcher.hurry(events.length === 0);
     }
     if (tookMs === Infinity && events.length > 0) spreader.onSpread(heads);
@@ -122,7 +128,7 @@ export class EventIntake {
     this.#lacksStamp &&= stamp === 0;
     for (const log of grown) {
       if (log.gaps.length > 0) log.source = from;
-      // What this node had to fetch, others may lack too.
+      // If this node had to fetch these events, other members may be missing them too.
       if (tookMs < Infinity) spreader.announce(log, isSender(log.id) ? "sender" : "other");
       else spreader.onReceived(log);
     }
@@ -131,9 +137,10 @@ export class EventIntake {
   }
 
   /**
-   * After a merge, new events can displace the skipped ones from all rings before the next periodic push/pull. So their
-   * sender is asked for a push/pull as soon as it is listed.
-   * @param substitute is asked in the meantime, but may have skipped the events too.
+   * Requests a push/pull from the sender of a skipped log as soon as that sender is in the member list. After a cluster
+   * merge, the next periodic push/pull could be too late: by then, new events may have evicted the skipped ones from
+   * every ring buffer.
+   * @param substitute the member to ask while the sender is unknown. It may have skipped the same events.
    */
   #askForCopies(log: SenderLog, substitute: string | undefined): void {
     const { floor, peers } = this.#parts;
@@ -165,7 +172,7 @@ export class EventIntake {
     return result;
   }
 
-  /** @returns the log of the event, if the event was new. */
+  /** @returns the event's log if the event was new. */
   #onNumbered(
     event: UserEventMessage,
     bytes: Uint8Array,
@@ -180,7 +187,10 @@ export class EventIntake {
     return undefined;
   }
 
-  /** @param isStartTrue false if the sender may have dated the floor of this node too late. @returns a log that has grown. */
+  /**
+   * @param isStartTrue false if `start` is unreliable because the peer may have placed this node's floor too late.
+   * @returns the log if its head advanced.
+   */
   #onHead(
     { log: id, number, mergePoint, start, ageMs, lTime }: Head,
     isStartTrue: boolean,
@@ -193,8 +203,8 @@ export class EventIntake {
     log.mergePoint = Math.max(log.mergePoint, Math.min(mergePoint, number));
     if (number <= head && log.gaps.length === 0) return undefined;
     this.#raise(log, number, last);
-    // A head names three numbers up to which the log may be skipped: those that the sender of the head dates before the
-    // floor, those up to the merge point, and all. Each is judged as if that event had arrived, with the latest moment it can have.
+    // Try to skip three ranges: the events that the peer says predate the floor, the events up to the merge point, and
+    // the whole log. Judge each range by its last event, assuming the latest time that event could have been sent.
     const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };
     if (isStartTrue) this.#admit(log, Math.min(start, number, log.first - 1), beforeFloor, Infinity);
     this.#admit(log, Math.min(log.mergePoint, log.first - 1), last, Infinity);
@@ -202,7 +212,10 @@ export class EventIntake {
     return log.head > head ? log : undefined;
   }
 
-  /** Skips a number of a log with all before it, or leaves it to a fetch. @returns true if it must be delivered instead. */
+  /**
+   * Decides whether to deliver event `number`, skip it along with all earlier events, or leave it to be fetched.
+   * @returns true if the event must be delivered.
+   */
   #admit(log: SenderLog, number: number, sent: Moment, slackMs: number): boolean {
     const { atMs, lTime } = sent;
     const place = log.placeOf(number);
@@ -238,7 +251,7 @@ export class EventIntake {
     this.#parts.fetcher.hurry(false);
   }
 
-  /** @returns undefined if the log has too many gaps for the event. */
+  /** @returns undefined if the log rejected the event because it has too many gaps. */
   #store(log: SenderLog, event: UserEventMessage, bytes: Uint8Array, atMs: number): LoggedEvent | undefined {
     const { eventBuffer, clock } = this.#engine;
     const { store, gaps, newest, delivery } = this.#parts;

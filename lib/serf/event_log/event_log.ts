@@ -1,6 +1,6 @@
 /**
- * The log of user events: each sender numbers its events, so that a member sees what it lacks, and fetches it. See
- * protocol.md D.14.
+ * The user event log. Each sender numbers its events, so that other members can detect missing events and fetch them.
+ * See protocol.md D.14.
  *
  * ```
  * event_sender --> gossip, or spreader; courier
@@ -30,7 +30,7 @@ import { decodeLogMessage, encodeSummary, type LogMessage, NO_LOG, readSummary }
 import { createLogParts, type LogParts } from "./log_parts.ts";
 import { type EventJournal, PositionFile } from "./position_file.ts";
 
-/** What the agent and the library use of the log. */
+/** The subset of {@linkcode EventLog} that the agent and the library use. */
 export type EventReports = Pick<
   EventLog,
   | "onGap"
@@ -49,7 +49,7 @@ export type EventReports = Pick<
   | "isBehind"
 >;
 
-/** Why a node that has been a member before skips the events from before its join. */
+/** Warnings that explain why a returning member skips the events sent before it rejoined. */
 const SKIP_TEXTS = {
   left:
     "The user events since this node left the cluster are skipped. To get them after a reboot, set rejoin_after_leave",
@@ -61,18 +61,18 @@ export type SkipCause = keyof typeof SKIP_TEXTS;
 export class EventLog {
   readonly intake: EventIntake;
   readonly sender: EventSender;
-  /** Called for events that have not arrived in time, before the later events of their sender are delivered. */
+  /** Called when missing events fail to arrive in time, before later events from the same sender are delivered. */
   onGap: (gap: EventGap) => void = () => {};
-  /** Called when such events arrive afterwards, or prove to be from before this node joined. */
+  /** Called when events reported as missed arrive after all, or turn out to predate this node's join. */
   onLate: (sender: string, count: number) => void = () => {};
-  /** Called at a join that skips events, if this node has been a member before. Their number is unknown. */
+  /** Called when this node rejoins and skips earlier events. The number of skipped events is unknown. */
   onSkipped: (cause: SkipCause) => void = () => {};
   #skipCause: SkipCause | undefined = undefined;
   /** Saves a Lamport time up to which events may have been delivered. */
   #saveTime: (lTime: LamportTime) => void = () => {};
-  /** The file of positions; undefined without a snapshot. */
+  /** Undefined if there is no snapshot. */
   #file: PositionFile | undefined = undefined;
-  /** The names of the members of the earlier run. */
+  /** Returns the member names remembered from the previous run. */
   #remembered = (): ReadonlySet<string> | undefined => undefined;
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
@@ -88,12 +88,12 @@ export class EventLog {
     parts.fetcher.onReply = (reply, tookMs) => this.#onReply(reply, tookMs);
   }
 
-  /** Undefined without a snapshot. */
+  /** Undefined if there is no snapshot. */
   get journal(): EventJournal | undefined {
     return this.#file;
   }
 
-  /** Continues the earlier run, if there is a snapshot. */
+  /** Restores the state of the previous run, if there is a snapshot. */
   start(recovery: Recovery | undefined): void {
     const { eventStorage } = this.#engine;
     const { floor, gaps } = this.#parts;
@@ -119,27 +119,27 @@ export class EventLog {
     this.#remembered = once(() => new Set(recovery.remembered.map(({ name }) => name)));
   }
 
-  /** For a simulation that writes the member lists directly: this node has been a member since its start. */
+  /** Treats this node as a member since startup. Used by simulations that fill in the member lists directly. */
   assumeMembership(): void {
     this.#parts.floor.resume(1);
   }
 
-  /** False until the first push/pull with another node, unless an earlier run has had one. */
+  /** True once this node has completed a push/pull with another node, in this run or an earlier one. */
   get hasMembership(): boolean {
     return this.#parts.floor.isSet;
   }
 
-  /** True while this node needs numbered events from the rings of others. */
+  /** True while this node needs copies of numbered events from other members' ring buffers. */
   get takesCopies(): boolean {
     return this.#parts.floor.takesCopies;
   }
 
-  /** The number of the cluster; 0 if it is unknown. */
+  /** The cluster number, or 0 if unknown. */
   get cluster(): number {
     return this.#parts.floor.cluster;
   }
 
-  /** A position in the order of the coalescing events with this name, after all that this node has heard of. */
+  /** Returns a revision that sorts after every known coalescing event with this name. */
   nextRevision(name: string): EventNumber {
     const { clock, localName, random } = this.#engine;
     const stamp = this.#parts.newest.nextStamp(name, clock.wallMs());
@@ -147,12 +147,12 @@ export class EventLog {
     return { stamp, log: createLogId(localName, random), number: 0 };
   }
 
-  /** Makes the next coalescing event of this node with this name newer than the stamp. */
+  /** Ensures that the next coalescing event this node sends under `name` is newer than `stamp`. */
   onStamp(name: string, stamp: number): void {
     this.#parts.newest.onHeard(name, stamp);
   }
 
-  /** The newest delivered coalescing event of each name. A name of more than 64 characters is there as a hash. */
+  /** The newest delivered coalescing event for each name. Names longer than 64 characters are hashed. */
   get newestDelivered(): ReadonlyMap<string, EventNumber> {
     return this.#parts.newest.delivered;
   }
@@ -163,34 +163,37 @@ export class EventLog {
     if (event.type === "user") this.#saveTime(event.lTime);
   }
 
-  /** The events that have not arrived in time, by the name of their sender. At most 256 senders. */
+  /** Counts of the events that did not arrive in time, keyed by sender name. At most 256 senders. */
   get missed(): ReadonlyMap<string, MissedEvents> {
     return this.#parts.gaps.missed;
   }
 
-  /** The number of logs, the memory of their events in bytes, and the number of logs with missing events. */
+  /** The number of logs, the bytes of memory used by their events, and the number of logs with missing events. */
   get sizes(): { readonly logs: number; readonly bytes: number; readonly lacking: number } {
     const { size, bytes, lacking } = this.#parts.store;
     return { logs: size, bytes, lacking: lacking.size };
   }
 
-  /** True if acknowledged events of this node may have reached no other member. They need a hand-over. */
+  /** True if some acknowledged events may not have reached any other member, and so need to be handed over. */
   get isBehind(): boolean {
     return this.#parts.courier.isBehind;
   }
 
-  /** The number of replies that were malformed. */
+  /** The number of malformed replies received. */
   get malformed(): number {
     return this.#parts.peers.malformed;
   }
 
-  /** The name of the member that writes a log; empty if this node does not list it. */
+  /** The name of the log's sender, or an empty string if the sender is not in the member list. */
   senderOf(id: number): string {
     const log = this.#parts.store.get(id);
     return log === undefined ? "" : this.#parts.peers.senderOf(log);
   }
 
-  /** The summary of the logs, for acks. Valid until the next call. @param isWhole true for a push/pull. */
+  /**
+   * Encodes the log summary for an ack. The result is valid until the next call.
+   * @param isWhole true to get the longer form used in a push/pull.
+   */
   summary(isWhole = false): Uint8Array {
     const { floor: { cluster }, store: { digest, listedDigest } } = this.#parts;
     return this.intake.isModern
@@ -198,7 +201,7 @@ export class EventLog {
       : NO_BYTES;
   }
 
-  /** Compares heads with a member if its summary differs. */
+  /** Compares log heads with a member if its summary differs from the local one. */
   onSummary(name: string, bytes: Uint8Array): void {
     const { floor, store, fetcher, spreader } = this.#parts;
     const theirs = readSummary(bytes);
@@ -209,11 +212,11 @@ export class EventLog {
     if (differs || floor.isYoungerThan(theirs.cluster)) fetcher.compare(name);
   }
 
-  /** Handles a push/pull, after the Lamport clocks have seen it. */
+  /** Handles a push/pull. The Lamport clocks must already have witnessed its times. */
   onPushPull({ eventLTime, log, events }: PushPullState, listsThisNode: boolean, join: JoinKind): void {
     const { floor, store, fetcher } = this.#parts;
     const { isSet } = floor;
-    // A node that joins its own address has not found a cluster.
+    // Joining this node's own address does not count as joining a cluster.
     if (log?.name === this.#engine.localName) return;
     const lTime = eventLTime > 0n && !this.#engine.eventClock.isUnused(eventLTime - 1n)
       ? eventLTime - 1n
@@ -224,11 +227,11 @@ export class EventLog {
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isModern) return;
     this.onSummary(log.name, log.summary);
-    // The question makes the other member found the cluster.
+    // This request prompts the other member to choose a cluster number.
     if (floor.cluster === 0 && join !== "none") fetcher.compare(log.name);
   }
 
-  /** True if the sender of a push/pull knows the same heads, and this node can fetch none of their events. */
+  /** True if the push/pull partner knows the same log heads, and there are no more events that this node can fetch. */
   isLevelWith(state: LogState | undefined): boolean {
     const { store, fetcher } = this.#parts;
     const theirs = state && readSummary(state.summary);
@@ -237,8 +240,8 @@ export class EventLog {
   }
 
   /**
-   * Handles a message of the log.
-   * @returns the reply if `isRequest`, valid until the next call; null if there is none.
+   * Handles an event log message.
+   * @returns the reply to a request (valid until the next call), or null if there is no reply.
    * @throws {WireError} when the message is malformed.
    */
   onMessage(bytes: Uint8Array, isRequest: boolean): Uint8Array | null {
@@ -252,7 +255,7 @@ export class EventLog {
     }
     this.intake.onMessage(message, Infinity);
     floor.found();
-    // A member of a younger cluster first raises its floor, and then asks again.
+    // Send no events to a member of a younger cluster. It must raise its floor first, and will then ask again.
     const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);
     return peers.encode(message.from, {
       ...answer,
@@ -261,7 +264,7 @@ export class EventLog {
     });
   }
 
-  /** Delivers what is ready, and sends what datagrams can carry of the unsent events. */
+  /** Stops the log, after delivering all ready events and sending as many unsent ones as possible by datagram. */
   stop(): void {
     const { delivery, store, gaps, spreader, fetcher } = this.#parts;
     delivery.flush();
@@ -280,7 +283,7 @@ export class EventLog {
     const { floor, store, fetcher } = this.#parts;
     const isNew = name !== localName && table.get(name)?.goneMs === 0;
     if (isNew && !this.#remembered()?.has(name)) floor.onNewMember();
-    // The member may have events that nobody else had.
+    // The joining member may have events that no other member could supply.
     if (store.lacking.size > 0) fetcher.hurry(false);
   }
 

@@ -1,4 +1,4 @@
-/** Sends the user events of the local node. See protocol.md D.14 and interfaces.md 6.2. */
+/** Sends the local node's user events. See protocol.md D.14 and interfaces.md 6.2. */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { SizeLimitError } from "../../base/errors.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -9,13 +9,13 @@ import type { EventIntake } from "./event_intake.ts";
 import { createLogId } from "./log_id.ts";
 import type { LogParts } from "./log_parts.ts";
 
-/** With this number of events in the queue of gossip, a burst begins: further events are announced instead. */
+/** A burst starts when the gossip queue holds this many events. New events are then announced instead of gossiped. */
 const QUEUE_DEPTH_MAX = 16;
-/** A burst lasts until no event has been sent for this time. */
+/** A burst ends when no event has been sent for this long. */
 const BURST_GAP_MS = 50;
-/** The maximum time of a hand-over. */
+/** The timeout for handing events over to other members. */
 const HAND_OVER_MS = 2_000;
-/** The maximum number of older members that get the unsent events. The others get them by their push/pulls. */
+/** A handover contacts at most this many older members. The rest get the events from their periodic push/pulls. */
 const OLDER_MEMBERS_MAX = 16;
 
 export class EventSender {
@@ -23,12 +23,12 @@ export class EventSender {
   readonly #parts: LogParts;
   readonly #intake: EventIntake;
   readonly #writer = new MsgpackWriter(1024);
-  /** The time limits of the running hand-overs. */
+  /** The timeout timers for the handovers in progress. */
   readonly #handOvers = new Set<Timer>();
-  /** The number of the last event. */
+  /** The sequence number of the last event sent. */
   #number = 0;
   #burstEndMs = -Infinity;
-  /** The number of own events in the queue of gossip. */
+  /** How many of this node's events are in the gossip queue. */
   #queued = 0;
   readonly #onGossiped = () => void this.#queued--;
 
@@ -39,11 +39,11 @@ export class EventSender {
   }
 
   /**
-   * Sends a user event, and delivers it to the local node.
+   * Sends a user event and delivers it locally.
    *
-   * @param payload is copied; null for no payload.
-   * @param done called once, after the first send to another member.
-   * @throws {SizeLimitError} when the event is too long. Such an event is not sent.
+   * @param payload the payload, or null for none. The bytes are copied.
+   * @param done called once, when the event is first sent to another member.
+   * @throws {SizeLimitError} when the event is too large. Nothing is sent in that case.
    */
   send(
     name: string,
@@ -59,8 +59,8 @@ export class EventSender {
   }
 
   /**
-   * Gives the events that only this node may have to other members.
-   * @param done called once, after at most {@linkcode HAND_OVER_MS}, or at {@linkcode stop}.
+   * Sends other members any events that may exist only on this node.
+   * @param done called once: on completion, after {@linkcode HAND_OVER_MS}, or when {@linkcode stop} is called.
    */
   handOver(done: () => void): void {
     const { clock, memberlist } = this.#engine;
@@ -71,7 +71,7 @@ export class EventSender {
     });
     this.#handOvers.add(limit);
     clock.arm(limit, HAND_OVER_MS);
-    // Older members cannot fetch. A push/pull gives them the ring, which has the last 512 Lamport times.
+    // Older members cannot fetch events, so send them the ring buffer (the last 512 Lamport times) in a push/pull.
     const isOlder = !this.#intake.isModern;
     const older = this.#queued > 0
       ? peers.sample(OLDER_MEMBERS_MAX, ({ isModern }) => isOlder || !isModern)
@@ -87,16 +87,19 @@ export class EventSender {
     for (const limit of this.#handOvers) limit.onTimer();
   }
 
-  /** Creates an event without a number, and leaves its encoding in the writer. @throws like {@linkcode send}. */
+  /**
+   * Creates an unnumbered event and leaves its encoded form in the writer.
+   * @throws {SizeLimitError} when the event is too large.
+   */
   create(name: string, payload: Uint8Array | null, coalesce: boolean): UserEventMessage {
     const { eventClock, eventBuffer, options: { userEventBytesMax: bytesMax } } = this.#engine;
-    // Check the size before encoding, so that a very long event takes no time. The encoding adds about 30 bytes, so the
-    // encoded event is checked too.
+    // Check the size first, to avoid wasting time encoding a huge event. Encoding adds about 30 bytes, so the size is
+    // checked again afterwards.
     if (!isTextWithin(name, bytesMax - (payload?.length ?? 0))) {
       throw new SizeLimitError(`user event exceeds configured limit of ${bytesMax} bytes before encoding`);
     }
-    // After 2^64-1, the clock continues at 0 and reuses Lamport times. If the buffer has an equal event with the same
-    // time, older members would drop the new event as a duplicate. So use a later time.
+    // The clock wraps to 0 after 2^64-1, so Lamport times can repeat. Skip any time at which the buffer already holds
+    // an identical event, or older members would drop the new one as a duplicate.
     while (eventBuffer.has(eventClock.time, name, payload)) eventClock.increment();
     const event = { lTime: eventClock.time, name, payload, coalesce };
     encodeUserEvent(this.#writer.reset(), event);
@@ -132,7 +135,7 @@ export class EventSender {
     const nowMs = clock.nowMs();
     const isBurst = nowMs < this.#burstEndMs || broadcasts.depth("event") >= QUEUE_DEPTH_MAX;
     const isGossiped = !isBurst || !table.isAllModern;
-    // A long event takes a connection to each member, so the next one is already a burst.
+    // Gossiping a large event needs a connection to each member, so a single one is enough to start a burst.
     if (isBurst || broadcasts.isLong(logged.message.length)) this.#burstEndMs = nowMs + BURST_GAP_MS;
     if (isGossiped) this.#gossip(logged.message);
     if (isBurst) spreader.announce(log, "own");
@@ -140,14 +143,14 @@ export class EventSender {
   }
 
   /**
-   * Gossip finds a way to a member that datagrams of this node do not reach, such as one behind a hub. Of a burst, only
-   * the first events are gossiped. Their receivers then announce the others (spreader.ts).
+   * Falls back to gossip if this node's datagrams cannot reach some member, such as one behind a hub. Only the first
+   * events in a burst are gossiped. The members that receive them then announce the rest (see spreader.ts).
    */
   #gossipIfCutOff(message: Uint8Array): void {
     const { broadcasts, clock, memberlist } = this.#engine;
     if (!memberlist.missesLiveNode || broadcasts.depth("event") >= QUEUE_DEPTH_MAX) return;
     if (!broadcasts.isLong(message.length)) return this.#gossip(message);
-    // A long event takes a connection to each member, so at most one is gossiped in each round.
+    // Gossiping a large event needs a connection to each member, so send at most one per round.
     if (clock.nowMs() < this.#burstEndMs) return;
     this.#burstEndMs = clock.nowMs() + this.#engine.options.memberlist.gossipIntervalMs;
     this.#gossip(message);
@@ -156,7 +159,8 @@ export class EventSender {
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {
     const { clock, localName, random } = this.#engine;
     const { newest, fetcher: { ownLog } } = this.#parts;
-    // Members of version 1.2.0 forget a log that is not active. If somebody has forged a higher number, it is spoilt.
+    // Start a new log if the current one is inactive (version 1.2.0 forgets inactive logs), or if someone has corrupted
+    // it by forging a higher event number.
     const isUsable = ownLog !== undefined && ownLog.isActive && ownLog.head === this.#number;
     this.#number = isUsable ? this.#number + 1 : 1;
     const log = isUsable ? ownLog.id : createLogId(localName, random);

@@ -1,4 +1,4 @@
-/** Answers the fetches of other members. */
+/** Serves other members' requests for missing user events and log heads. */
 import { TimeShare } from "../../base/time_share.ts";
 import type { SerfEngine } from "../engine.ts";
 import { headOf } from "./spreader.ts";
@@ -15,11 +15,11 @@ import {
 import type { LogStore } from "./log_store.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
-/** The maximum share of the time that answers take. Above it, replies are empty, and the members ask others. */
+/** The maximum fraction of time spent serving fetches. Beyond that, members get empty replies and ask elsewhere. */
 const TIME_SHARE = 0.25;
 const BURST_MS = 50;
 
-/** The part of a log that is still to be sent. */
+/** The part of a log that remains to be sent. */
 interface Cursor {
   readonly events: readonly LoggedEvent[];
   index: number;
@@ -37,7 +37,7 @@ export class FetchServer {
     this.#time = new TimeShare(engine.clock, TIME_SHARE, BURST_MS);
   }
 
-  /** @returns the wanted events and the heads of their logs, and the heads in the buckets that differ. */
+  /** @returns the requested events, plus the heads of the requested logs and of the logs in mismatched buckets. */
   answer(request: LogMessage): Partial<LogMessage> {
     return this.#time.waitMs > 0 ? {} : this.#time.spend(() => this.#answer(request));
   }
@@ -52,7 +52,7 @@ export class FetchServer {
       const log = this.#store.get(id);
       if (log === undefined) continue;
       logs.add(log);
-      // A member that lacks the first event does not know yet where the log begins for it.
+      // A member that asks for event 1 does not yet know how much of the log it should skip.
       if (from === 1) starts.set(log, Math.max(log.mergePoint, log.lastBefore(joined)));
       const index = log.indexOf(Math.max(from, (starts.get(log) ?? 0) + 1));
       const end = log.indexOf(to + 1);
@@ -63,7 +63,7 @@ export class FetchServer {
   }
 }
 
-/** Takes the earliest events by Lamport time, so that a member catches up roughly in the order of sending. */
+/** Fills a batch in Lamport time order, so that a member gets events in roughly the order they were sent. */
 function batchOf(cursors: Cursor[], room: number, nowMs: number): BatchedEvent[] {
   const batch: BatchedEvent[] = [];
   const timeOf = ({ events, index }: Cursor) => events[index]!.lTime;

@@ -1,4 +1,4 @@
-/** Fetches missing events from other members over TCP, and compares heads with members whose digest differs. */
+/** Fetches missing user events over TCP, and compares log heads with members that report a different digest. */
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
 import { NUMBER_MAX } from "../events/event_messages.ts";
@@ -10,15 +10,15 @@ import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
 import type { Floor } from "./floor.ts";
 
-/** The minimum time between two fetches, and the time for which a gap waits for gossip that is still on its way. */
+/** The minimum interval between fetches. Also how long to wait for in-flight gossip to fill a new gap. */
 const GAP_MS = 20;
-/** The maximum time between two attempts to get missing events, in probe intervals. */
+/** The maximum backoff between fetch attempts, in probe intervals. */
 const PAUSE_INTERVALS_MAX = 8;
-/** After this time without news, nobody seems to have the missing events. Their gaps are reported by then. */
+/** After this long without progress, assume that no member has the events. They are reported as missed before then. */
 const IN_VAIN_MS = 20_000;
-/** The maximum number of fetches that wait for a reply. A member that cannot be reached takes the TCP timeout. */
+/** The maximum number of fetches in flight. A fetch from an unreachable member holds its slot until the TCP timeout. */
 const RUNNING_MAX = 16;
-/** After a reply with this number of bytes of events, the member probably has more. */
+/** If a reply contains at least this many bytes of events, the member probably has more to send. */
 const FULL_BYTES = 32 * 1024;
 
 interface Parts {
@@ -28,30 +28,30 @@ interface Parts {
 }
 
 /**
- * One fetch asks for the gaps of all logs. It goes to the member that has announced the events, or else alternately to
- * the next member of the list and to the sender. The longer nothing arrives, the longer the pauses are. If a member does
- * not answer at once, the next fetch does not wait for it.
+ * A single fetch covers the gaps in all logs. It goes to the member that announced the events, if there is one.
+ * Otherwise, attempts alternate between the next member in the list and the original sender. The fetcher backs off
+ * while nothing arrives, and moves on if a member is slow to reply.
  */
 export class Fetcher {
   /**
    * Handles a reply.
-   * @param tookMs the duration of the fetch; Infinity if it was too long to date events by.
-   * @returns true if it had news, or if it must be repeated.
+   * @param tookMs the round-trip time, or Infinity if the reply was too slow for its event ages to be trusted.
+   * @returns true if the reply contained new events, or if the fetch must be repeated.
    */
   onReply: (reply: LogMessage, tookMs: number) => boolean = () => false;
-  /** The log of this node. A comparison tells its head, because the other member may be the one that is behind. */
+  /** This node's log. Comparison requests include its head, in case the other member is the one that is behind. */
   ownLog: SenderLog | undefined = undefined;
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
   readonly #timer = new Timer(() => this.#fetch());
-  /** The names of the members whose replies are outstanding. At most RUNNING_MAX. */
+  /** The names of the members with a fetch in flight. At most RUNNING_MAX entries. */
   readonly #running = new Set<string>();
-  /** The member of the latest fetch, until it has answered. */
+  /** The member that the latest fetch was sent to. Cleared when that fetch finishes. */
   #awaited: string | undefined = undefined;
-  /** The member with which the next fetch compares heads. */
+  /** The member to compare log heads with in the next fetch. */
   #differing: string | undefined = undefined;
   #lastMs = -Infinity;
-  /** When there was last a reason to hope that a fetch brings events. */
+  /** The last time there was a sign that a fetch might return events. */
   #newsMs = -Infinity;
   #attempts = 0;
 
@@ -60,12 +60,12 @@ export class Fetcher {
     this.#parts = parts;
   }
 
-  /** True if the fetches have brought nothing for a long time, and no member has returned. */
+  /** True if fetches have returned nothing for a long time, and no member has rejoined in the meantime. */
   get isInVain(): boolean {
     return this.#engine.clock.nowMs() - this.#newsMs >= IN_VAIN_MS;
   }
 
-  /** Fetches soon. @param isAnnounced true if a member is known to have the missing events. */
+  /** Schedules a fetch soon. @param isAnnounced true if a member is known to have the missing events. */
   hurry(isAnnounced: boolean): void {
     const nowMs = this.#engine.clock.nowMs();
     this.#newsMs = nowMs;
@@ -73,7 +73,7 @@ export class Fetcher {
     else this.#armAt((isAnnounced ? this.#lastMs : nowMs) + GAP_MS);
   }
 
-  /** Compares heads with a member. */
+  /** Schedules a comparison of log heads with the named member. */
   compare(name: string): void {
     this.#differing = name;
     this.#armAt(this.#lastMs + (this.#awaited === undefined ? GAP_MS : this.#patienceMs));
@@ -87,7 +87,7 @@ export class Fetcher {
     return this.#engine.options.memberlist.probeTimeoutMs / 2;
   }
 
-  /** A request dates the floor earlier by this time, because the request itself takes time to arrive. */
+  /** Requests backdate the floor by this much, to allow for their time in transit. */
   get #marginMs(): number {
     return this.#engine.options.memberlist.probeIntervalMs;
   }
@@ -98,7 +98,7 @@ export class Fetcher {
     return Math.max(GAP_MS, Math.min(pauseMsMax, (clock.nowMs() - this.#newsMs) / 2));
   }
 
-  /** Arms the timer, unless it fires earlier. */
+  /** Sets the timer for `dueMs`, unless it is already due to fire sooner. */
   #armAt(dueMs: number): void {
     const { clock } = this.#engine;
     if (this.#timer.armed && this.#timer.deadlineMs <= dueMs) return;
@@ -158,11 +158,11 @@ export class Fetcher {
     const { store: { lacking }, peers } = this.#parts;
     const logs = [...lacking];
     const log = logs.find(({ source }) => this.#idle(source) !== undefined) ?? logs[0]!;
-    // The logs take turns.
+    // Move the log to the end of the set, so that logs are served round-robin.
     lacking.delete(log);
     lacking.add(log);
     const source = this.#idle(log.source);
-    // A reply with news names its member as the source again.
+    // Clear the source. It is set again if the member replies with new events.
     for (const other of lacking) if (other.source === source?.name) other.source = undefined;
     if (source !== undefined) return source;
     const attempt = this.#attempts++;
@@ -172,14 +172,17 @@ export class Fetcher {
       peers.sample(1, (other) => other.isModern && !this.#running.has(other.name))[0];
   }
 
-  /** The gaps of the logs whose turn it was last. Logs that hold events back come before the others. */
+  /**
+   * Lists the gaps to request. Logs whose gaps are blocking delivery come first. Within each group, the most recently
+   * chosen log comes first.
+   */
   #wants(): Want[] {
     const logs = [...this.#parts.store.lacking].reverse();
     const isUrgent = (log: SenderLog) => !log.gaps.at(-1)!.isReported;
     const wants: Want[] = [];
     for (const { id, gaps, head } of [...logs.filter(isUrgent), ...logs.filter((log) => !isUrgent(log))]) {
       if (wants.length + gaps.length > WANTS_MAX) break;
-      // At the end of a log, the member may have newer events than it has announced.
+      // Leave a trailing gap open-ended, because the member may have newer events than it announced.
       for (const { from, to } of gaps) wants.push({ log: id, from, to: to === head ? NUMBER_MAX : to });
     }
     return wants;

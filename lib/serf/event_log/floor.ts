@@ -1,8 +1,10 @@
 /**
- * Sets the floor of this node's membership, for verdict.ts. No change of it makes an old event owed. See protocol.md D.14.
+ * Tracks this node's floor: the point in time from which it should receive user events. verdict.ts checks events
+ * against the floor. Changing the floor never makes an old event deliverable. See protocol.md D.14.
  *
- * When two clusters merge, their members have joined long ago. So each cluster has a number. The members of the younger
- * one take the number of the older one, raise their floor to the merge, and set merge points in their own logs for the other side.
+ * Join times are not enough when two clusters merge, because the members on both sides joined long ago. Each cluster
+ * therefore has a number. Members of the younger cluster adopt the older cluster's number and raise their floor to the
+ * time of the merge. They also set a merge point in each log, which tells the other side what to skip.
  */
 import type { SerfEngine } from "../engine.ts";
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
@@ -12,24 +14,30 @@ import type { LogStore } from "./log_store.ts";
 import type { SenderLog } from "./sender_log.ts";
 import type { FloorState, Moment } from "./verdict.ts";
 
-/** More than the times that two members have for one event can differ. */
+/** An upper bound on how much two members can disagree about when an event was sent. */
 const SLACK_MS = 60 * 60 * 1_000;
-/** Within this time after they have met, the members of two clusters have compared their logs. */
+/** The time allowed for the members of two clusters to compare their logs after first contact. */
 const MERGE_MS = 30_000;
 
 /** The other side of a push/pull. */
 export interface Partner {
-  /** The last Lamport time that it knows. */
+  /** The latest Lamport time that the partner has seen. */
   readonly lTime: LamportTime;
-  /** Undefined for an older member. 0 if it does not know the number of its cluster. */
+  /** The partner's cluster number: 0 if it does not know the number yet, or undefined if it is an older agent. */
   readonly cluster: number | undefined;
-  /** True if it has listed this node before. */
+  /** True if this node was already in the partner's member list. */
   readonly listsThisNode: boolean;
   readonly hasEvents: boolean;
   readonly join: JoinKind;
 }
 
-/** A join that skips the earlier events, one with `-replay`, or one with the own cluster. `none`: this node is called. */
+/**
+ * The kind of join that triggered a push/pull:
+ * - `skips`: a join that skips earlier events
+ * - `replays`: a join with `-replay`
+ * - `returns`: this node is rejoining its own cluster
+ * - `none`: not a join by this node, for example because the other node connected
+ */
 export type JoinKind = "skips" | "replays" | "returns" | "none";
 
 export class Floor implements FloorState {
@@ -39,20 +47,20 @@ export class Floor implements FloorState {
   lTime: LamportTime = 0n;
   earlierTime: LamportTime = 0n;
   replays = false;
-  /** When the cluster was founded, by the wall clock. The smaller number is older. 0 until this node knows it. */
+  /** The cluster number, or 0 if unknown. It is based on the wall-clock creation time, so smaller means older. */
   cluster = 0;
-  /** Called after a change of the floor or of the cluster. */
+  /** Called after the floor or the cluster number changes. */
   onChanged: () => void = () => {};
   readonly #engine: SerfEngine;
   readonly #store: LogStore;
   #ringTime: LamportTime | undefined = undefined;
-  /** The latest Lamport time up to which a log was skipped. After a merge, it can be above the floor. */
+  /** The highest Lamport time skipped in any log. After a cluster merge, this can be above the floor. */
   #lastSkipped: LamportTime | undefined = undefined;
-  /** When this node last listed a member that was new to it. If there was a merge, it has happened by then. */
+  /** When this node last discovered a new member. Any cluster merge happened no later than this. */
   #metMs = -Infinity;
-  /** The first floor of the membership, if it has begun in this run. */
+  /** The initial floor, if this node became a member during the current run. */
   #began = { atMs: -Infinity, wallMs: -Infinity };
-  /** The time of its first push/pull. */
+  /** The time of the push/pull that made this node a member. */
   #joinedMs = -Infinity;
 
   constructor(engine: SerfEngine, store: LogStore) {
@@ -60,7 +68,10 @@ export class Floor implements FloorState {
     this.#store = store;
   }
 
-  /** Undefined once the ring refuses these times by itself. They can come again, because Lamport times continue at 0. */
+  /**
+   * The floor for unnumbered events. It is cleared once the ring buffer would reject such old events anyway, because
+   * Lamport times wrap around and can be reused.
+   */
   get ringTime(): LamportTime | undefined {
     const { eventClock, options } = this.#engine;
     const time = this.#ringTime;
@@ -68,7 +79,10 @@ export class Floor implements FloorState {
     return this.#ringTime;
   }
 
-  /** True while the rings of others can have events that the logs skip, but that this node is owed as copies. */
+  /**
+   * True while other members' ring buffers may hold events that this node skipped in the logs but should still receive
+   * as copies.
+   */
   get takesCopies(): boolean {
     const { eventClock, options } = this.#engine;
     const { ringTime } = this;
@@ -77,17 +91,17 @@ export class Floor implements FloorState {
     return !this.isSet || isInRing && (ringTime === undefined || isAfter(lTime, ringTime));
   }
 
-  /** True if this node has listed a new member so recently that a merge may still go on. */
+  /** True if this node discovered a new member so recently that a cluster merge may still be in progress. */
   get mayBeMerging(): boolean {
     return this.#engine.clock.nowMs() - this.#metMs < MERGE_MS;
   }
 
-  /** The events up to this Lamport time may have been skipped. */
+  /** Events up to this Lamport time may have been skipped. */
   get skippedTime(): LamportTime {
     return later(this.ringTime, this.lTime);
   }
 
-  /** Call this method at the start. @param earlierTime the highest Lamport time that the files of this node know. */
+  /** Initializes the floor at startup. @param earlierTime the highest Lamport time that this node saved to disk. */
   start(earlierTime: LamportTime): void {
     this.#engine.eventClock.witness(earlierTime);
     this.earliestMs = this.#engine.clock.nowMs();
@@ -97,12 +111,15 @@ export class Floor implements FloorState {
     this.earlierTime = earlierTime;
   }
 
-  /** Continues a membership. Without a file of positions, its floor is the start. */
+  /** Resumes an earlier membership. If there is no position file, the floor defaults to the startup time. */
   resume(cluster = 0, { atMs, earliestMs, lTime }: Moment & { earliestMs: number } = this): void {
     Object.assign(this, { isSet: true, cluster, atMs, earliestMs, lTime });
   }
 
-  /** The first push/pull begins the membership, whoever has called. Later ones count only in a join without `-replay`. */
+  /**
+   * The first push/pull makes this node a member, whichever side initiated it. A later push/pull affects the floor only
+   * if it is part of a join without `-replay`.
+   */
   onPushPull(partner: Partner): void {
     this.replays ||= partner.join === "replays";
     if (!this.isSet) this.#begin(partner);
@@ -110,58 +127,63 @@ export class Floor implements FloorState {
   }
 
   /**
-   * The first partner can have been behind. So an event from before the membership raises the floor to its Lamport time.
-   * Heads do not count: after a restart, their ages depend on a wall clock.
+   * Raises the floor to an event's Lamport time if the event predates this node's join. This is needed because the
+   * first push/pull partner may have been behind. Log heads are not used for this, since their ages depend on a wall
+   * clock after a restart.
    */
   onDated({ atMs, lTime }: Moment): void {
     const { clock, eventClock } = this.#engine;
     const began = this.#began;
     if (atMs >= began.atMs || !isAfter(lTime, this.lTime)) return;
-    // The monotonic clock stands still while the machine is suspended, so the wall clock must agree.
+    // The monotonic clock stops while the machine is suspended, so check the wall clock too.
     const isOld = clock.nowMs() - atMs > clock.wallMs() - began.wallMs;
     if (!isOld || !eventClock.witness(lTime)) return;
     this.#skipRing(lTime);
     this.#raise({ atMs, lTime });
   }
 
-  /** Records that events of a log were skipped, which were sent by this moment. */
+  /** Records that a log's events were skipped up to the given moment. */
   onSkipped({ lTime }: Moment): void {
     this.#lastSkipped = later(this.#lastSkipped, lTime);
   }
 
-  /** Records that this node has listed a member that was new to it. */
+  /** Records that this node discovered a new member. */
   onNewMember(): void {
     this.#metMs = this.#engine.clock.nowMs();
   }
 
-  /** @returns true if the sender's cluster is older, so that this node now belongs to it. */
+  /** @returns true if the sender's cluster is older, in which case this node has now switched to it. */
   onMessage({ from, cluster, members, time }: LogMessage): boolean {
     const { table, eventClock } = this.#engine;
     if (!this.isYoungerThan(cluster)) {
       this.adopt(cluster);
       return false;
     }
-    // The news of the merge can be faster than that of the members.
+    // This node may hear about a merge before it hears about the other cluster's members.
     if (members > table.size || table.get(from) === undefined) this.onNewMember();
     const merge = { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : this.lTime };
-    // Hosts that boot together can meet each other first. Without events of their own, they count as newcomers.
-    // A restarted member is not a newcomer, even if it has founded a cluster again after an outage.
+    // Hosts that boot together may find each other before they find the main cluster. Treat them as newcomers if they
+    // have no events yet. A restarted member is never a newcomer, even if it formed a new cluster after an outage.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
-    // The news can be seconds late. Events of older members have no age, so those since the merge would be skipped too.
+    // A merge may be noticed several seconds late. Events from older agents carry no age, so skipping the ring buffer
+    // in a mixed cluster would also drop events sent since the merge.
     if (isNewcomer && table.isAllModern) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
   }
 
-  /** Raises the floor past the last event of a forgotten log, because other members can still have its events. */
+  /** Raises the floor past the last event of an evicted log, because other members may still offer its events. */
   onForgotten(last: Moment): void {
     const { clock, eventClock } = this.#engine;
     const lTime = eventClock.isUnused(last.lTime) ? this.lTime : last.lTime;
     this.#raise({ atMs: Math.min(clock.nowMs(), last.atMs + SLACK_MS), lTime });
   }
 
-  /** Chooses a number if the cluster has none. Only a node that is asked does this, so that all its joiners get the same. */
+  /**
+   * Chooses a cluster number if there is none yet. Only the node that receives a request does this, so that all the
+   * nodes joining it get the same number.
+   */
   found(): void {
     const { clock, random } = this.#engine;
     if (this.cluster === 0 && this.isSet) {
@@ -169,7 +191,7 @@ export class Floor implements FloorState {
     }
   }
 
-  /** Takes the number of a cluster if it is older, or if this node has none. The floor stays. */
+  /** Adopts a cluster number if it is older, or if this node has none yet. The floor does not change. */
   adopt(cluster: number): void {
     const isFirst = this.cluster === 0 && cluster !== 0 && this.isSet;
     if (!isFirst && !this.isYoungerThan(cluster)) return;
@@ -184,18 +206,18 @@ export class Floor implements FloorState {
   #begin({ lTime, cluster, listsThisNode, hasEvents, join }: Partner): void {
     const { broadcasts, clock, localName, options, table } = this.#engine;
     const nowMs = clock.nowMs();
-    // If a single node joins this one, this one has been the cluster since its start.
+    // If a lone node joins this one, this node is the founder and counts as a member since startup.
     const isFounder = join === "none" && !listsThisNode && table.size <= 2;
     const atMs = isFounder ? this.atMs : nowMs;
     this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
     this.#joinedMs = nowMs;
     this.replays ||= join !== "skips" && options.replayOnReturn;
-    // An older node does not tell the ages of its events, so the founder takes them all.
+    // An older agent does not report event ages, so the founder accepts all of its events.
     if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
-    // The cluster gets the last events that this node has sent alone, as many as a ring holds.
+    // Share the latest events that this node sent while it was alone, up to the capacity of the ring buffer.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {
       raiseMergePoint(log, log.head - options.eventBuffer);
-      // Gossip must not carry an event below the merge point: a member that accepts it is owed all later ones of its log.
+      // Don't gossip events from before the merge point: a member that accepted one would expect all later ones too.
       if (log.find(log.mergePoint) !== undefined) broadcasts.clear("event");
     }
     this.isSet = true;
@@ -203,11 +225,11 @@ export class Floor implements FloorState {
     this.#raise({ atMs, lTime });
   }
 
-  /** A join with the own cluster, for example after a partition, must not skip what this node has missed. */
+  /** Handles a later join. Rejoining the same cluster, for example after a partition, must not skip missed events. */
   #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
     const { clock, options } = this.#engine;
     const nowMs = clock.nowMs();
-    // The first join can still run, and its first contact may have been alone.
+    // The first join may still be in progress, and the first node it reached may not have been in the cluster.
     const isFirstJoin = nowMs - this.#joinedMs < options.memberlist.tcpTimeoutMs;
     const isOwn = cluster !== 0 && cluster === this.cluster;
     if (isOwn && !isFirstJoin || lTime === 0n) return;
@@ -217,7 +239,7 @@ export class Floor implements FloorState {
     else this.onChanged();
   }
 
-  /** The other cluster can fetch the events of the ring that this node has, and skips the earlier ones. */
+  /** Merges into another cluster. Its members can fetch the events in this node's ring buffer, but skip older ones. */
   #move(cluster: number, moment: Moment): void {
     const logs = this.#anchored();
     const top = logs.reduce((top, { last }) => later(top, last.lTime), 0n);
@@ -243,7 +265,7 @@ export class Floor implements FloorState {
   }
 }
 
-/** Raises the merge point to `number`, and at least to the last event that this node no longer has. */
+/** Raises the merge point to `number`, or further if needed to cover the events that this node no longer stores. */
 function raiseMergePoint(log: SenderLog, number: number): void {
   log.mergePoint = Math.max(log.mergePoint, number, (log.events[0]?.number ?? log.head + 1) - 1);
 }

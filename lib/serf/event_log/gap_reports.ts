@@ -1,4 +1,6 @@
-/** Ends the wait for missing events after 5 s, and counts them by sender. */
+/**
+ * Reports user events as missed if they do not arrive within 5 s, unblocks later events, and counts misses by sender.
+ */
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { setNewest } from "../../base/newest_entries.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -12,24 +14,24 @@ import type { Floor } from "./floor.ts";
 
 /** The maximum number of senders whose missed events are counted. */
 const SENDERS_MAX = 256;
-/** If the timer is this late, the process was paused. It then gets this time once more, to fetch the events. */
+/** If the timer fires this late, assume that the process was paused, and allow this much extra time for fetching. */
 const PAUSE_MS = 500;
-/** The maximum burst and rate of log lines. */
+/** The rate limit for log messages. */
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 1;
 
-/** Events of one sender that have not arrived in time. If they arrive later, they are still delivered. */
+/** Events from one sender that did not arrive in time. They are still delivered if they arrive later. */
 export interface EventGap {
-  /** The name of the sender; empty if this node does not list it. */
+  /** The sender's name, or an empty string if the sender is not in the member list. */
   readonly sender: string;
   readonly log: number;
   readonly count: number;
 }
 
-/** The gaps in the events of one sender, since the start of this node. */
+/** Counts the events missed from one sender since this node started. */
 export interface MissedEvents {
   readonly missed: number;
-  /** How many of the missed events have arrived afterwards. */
+  /** How many of the missed events arrived later. */
   readonly late: number;
   /** The time of the last gap, in milliseconds since the Unix epoch. */
   readonly atMs: number;
@@ -43,11 +45,11 @@ interface Parts {
 }
 
 export class GapReports {
-  /** By the name of the sender. At most SENDERS_MAX entries, those with the latest gaps. */
+  /** Keyed by sender name. Only the SENDERS_MAX senders with the most recent gaps are kept. */
   readonly missed = new Map<string, MissedEvents>();
   onGap: (gap: EventGap) => void = () => {};
   onCountedLate: (sender: string, count: number) => void = () => {};
-  /** Called after gaps of a log were reported. */
+  /** Called after gaps in a log are reported. */
   onReported: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
@@ -61,26 +63,29 @@ export class GapReports {
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
   }
 
-  /** Call this method when a gap has opened. */
+  /** Starts the report timer. Call this whenever a new gap appears. */
   watch(): void {
     if (!this.#timer.armed) this.#engine.clock.arm(this.#timer, GAP_WAIT_MS);
   }
 
-  /** Reports the gaps of a log that are due by `untilMs`, and lets the events after them go on. */
+  /** Reports the log's gaps that are due by `untilMs`, and unblocks the events behind them. */
   report(log: SenderLog, untilMs: number): void {
     const { floor, delivery } = this.#parts;
     let count = 0;
     for (const gap of log.gaps) {
       if (gap.isReported || gap.dueMs > untilMs) continue;
       gap.isReported = true;
-      // A node that has joined nobody has not missed the earlier events of a sender.
+      // If this node has not joined a cluster yet, a gap at the start of a log does not count as missed events.
       if (gap.from > 1 || floor.isSet) count += gap.to - gap.from + 1;
     }
     delivery.addLog(log);
     if (count > 0) this.#tell(log, count);
   }
 
-  /** Call this method before the events up to `number` are skipped. @param areMissed true if they may be owed. */
+  /**
+   * Call this before skipping the events up to `number`.
+   * @param areMissed true to report the events as missed, because they may have been sent after this node joined.
+   */
   onSkipping(log: SenderLog, number: number, areMissed: boolean): void {
     for (const { from, to, isReported } of log.gaps) {
       const count = Math.min(to, number) - from + 1;
@@ -90,7 +95,7 @@ export class GapReports {
     }
   }
 
-  /** Counts reported events that have arrived after all, or that prove to be from before this node joined. */
+  /** Counts events that were reported as missed, but then arrived or turned out to predate this node's join. */
   onLate(log: SenderLog, count = 1): void {
     const sender = log.reportedAs;
     const known = sender === undefined ? undefined : this.missed.get(sender);

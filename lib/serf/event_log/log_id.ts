@@ -1,4 +1,7 @@
-/** The id of a log has 21 bits of a hash of its sender's name, and 32 random bits. So events need not carry the name. */
+/**
+ * Creates and matches event log IDs. An ID combines a 21-bit hash of the sender's name with 32 random bits, so events
+ * do not need to carry the name.
+ */
 import type { Random } from "../../base/ports.ts";
 import { hashText } from "../../base/seeded_random.ts";
 
@@ -9,7 +12,7 @@ export function createLogId(sender: string, random: Random): number {
   return hashText(sender) % NAME_HASHES * RANDOM_IDS + random.below(RANDOM_IDS);
 }
 
-/** Also true for one of two million other names. */
+/** True if the log ID matches this sender name. About one in two million other names also matches. */
 export function isWrittenBy(log: number, name: string): boolean {
   return hashText(name) % NAME_HASHES === Math.floor(log / RANDOM_IDS);
 }

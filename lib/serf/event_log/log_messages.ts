@@ -1,12 +1,12 @@
 /**
- * The message with which modern members exchange heads and events of logs. See protocol.md D.14.
+ * Encodes and decodes the message that modern members use to exchange log heads and user events. See protocol.md D.14.
  *
  * ```
  * as a datagram      Heads (a notice) or Events
  * request over TCP   Wants and Buckets (a fetch), or Events (a push)
  * reply              Heads and Events
  * ```
- * Each event of a small cluster travels in such a message, so the codec is written by hand, for speed.
+ * The codec is handwritten for speed, because a small cluster sends every event in one of these messages.
  */
 import { NO_BYTES, readUint, writeUint } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
@@ -18,37 +18,37 @@ import { NUMBER_MAX } from "../events/event_messages.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 
-/** The maximum numbers of entries in one message. */
+/** Limits on the number of entries in one message. */
 export const HEADS_MAX = 768;
 export const WANTS_MAX = 256;
 export const EVENTS_MAX = 1024;
 export const BUCKETS_MAX = 256;
-/** The maximum size of the heads and events of one message. A stream carries 64 KiB, including the names. */
+/** The maximum total size of a message's heads and events. The 64 KiB stream limit must also cover the node names. */
 export const BATCH_BYTES_MAX = 60_000;
-/** The maximum size of an encoded head, and of the bytes that an event gets in a batch. */
+/** The maximum size of an encoded head, and the maximum framing overhead per event in a batch. */
 export const HEAD_BYTES = 51;
 export const EVENT_FRAME_BYTES = 9;
 /** Ages are sent in milliseconds, up to 49 days. */
 const AGE_MS_MAX = 0xffffffff;
 
-/** The value of `Own` from a member that writes no log. 0 would be left out. */
+/** The `Own` value sent by a member that has no log. It cannot be 0, because zero fields are omitted. */
 export const NO_LOG = 1;
 
 /** What a member knows about a log. */
 export interface Head {
   readonly log: number;
-  /** The highest number that the member has heard of. */
+  /** The highest event number that the member knows of. */
   readonly number: number;
-  /** The events up to this number were sent before two clusters merged. */
+  /** Events up to this number were sent before a cluster merge. */
   readonly mergePoint: number;
-  /** The events up to this number were sent before the receiver joined. Only in a reply. */
+  /** Events up to this number were sent before the receiver joined. Set only in replies. */
   readonly start: number;
-  /** The age and the Lamport time of the event with the highest number. */
+  /** The age and Lamport time of the highest-numbered event. */
   readonly ageMs: number;
   readonly lTime: LamportTime;
 }
 
-/** The events of a log that a member lacks: the numbers `from` to `to`. */
+/** A request for a log's missing events, numbered `from` through `to`. */
 export interface Want {
   readonly log: number;
   readonly from: number;
@@ -58,13 +58,13 @@ export interface Want {
 export interface BatchedEvent {
   /** The time since the event was sent. */
   readonly ageMs: number;
-  /** The user event as gossip carries it, with its type byte. */
+  /** The user event in its gossip encoding, including the type byte. */
   readonly message: Uint8Array;
 }
 
 const NO_ROWS: readonly never[] = [];
 
-/** A list of at most `countMax` arrays with `width` values each. */
+/** Creates a codec for a list of up to `countMax` arrays, each with `width` values. */
 function rows<T>(
   countMax: number,
   width: number,
@@ -125,22 +125,22 @@ const EVENTS = rows<BatchedEvent>(
   },
 );
 
-/** Empty fields are left out. */
+/** An event log message. Empty fields are omitted on the wire. */
 export interface LogMessage {
   from: string;
   /** The name of the receiver. Any other node ignores the message. */
   to: string;
-  // The sender's cluster, the length of its member list, its Lamport time, and its floor: see floor.ts.
+  // The sender's cluster number, member count, Lamport time and floor. See floor.ts.
   cluster: number;
   members: number;
   time: LamportTime;
   joinedAgeMs: number;
   joinedTime: LamportTime;
-  /** The highest stamp of a coalescing event that the sender has seen. Only in a reply. */
+  /** The highest stamp that the sender has seen on any coalescing event. Set only in replies. */
   stamp: number;
-  /** The log that the sender writes now, or {@linkcode NO_LOG}. Only in a reply, and not from version 1.2.0. */
+  /** The sender's current log, or {@linkcode NO_LOG}. Set only in replies. Version 1.2.0 does not send it. */
   own: number;
-  /** Four bytes for each bucket of logs: the digest of their heads. */
+  /** A four-byte digest of the log heads in each bucket. */
   buckets: Uint8Array;
   heads: readonly Head[];
   wants: readonly Want[];
@@ -210,7 +210,7 @@ export function decodeLogMessage(input: Uint8Array, start: number, end: number):
   return message;
 }
 
-/** A message in which all fields are empty. */
+/** Creates a message with all fields empty. */
 export function createLogMessage(): LogMessage {
   return {
     from: "",
@@ -229,12 +229,12 @@ export function createLogMessage(): LogMessage {
   };
 }
 
-/** What acks and push/pulls say about a member's logs. Members with equal summaries know the same heads. */
+/** A summary of a member's logs, sent in acks and push/pulls. Members with equal summaries know the same log heads. */
 export interface Summary {
   readonly cluster: number;
-  /** A hash of the heads of the active logs; 0 without logs. */
+  /** A hash of the heads of all active logs, or 0 if there are none. */
   readonly digest: number;
-  /** The same for all listed logs. Only in a push/pull, and not from version 1.2.0. */
+  /** Like `digest`, but for all listed logs (see log_store.ts). Sent only in push/pulls, and not by version 1.2.0. */
   readonly listedDigest?: number;
 }
 
@@ -251,7 +251,7 @@ export function encodeSummary({ cluster, digest, listedDigest }: Summary): Uint8
   return listedDigest === undefined ? shortSummary : wholeSummary;
 }
 
-/** @returns undefined if the bytes are not a summary. Further bytes are ignored. */
+/** @returns undefined if the bytes are not a valid summary. Trailing bytes are ignored. */
 export function readSummary(bytes: Uint8Array): Summary | undefined {
   if (bytes.length < SUMMARY_BYTES) return undefined;
   const summary = { cluster: readUint(bytes, 0, 7), digest: readUint(bytes, 7, 4) };

@@ -1,4 +1,4 @@
-/** Creates the objects that make up the log of user events of one node, and connects them. */
+/** Creates the components of a node's user event log and wires them together. */
 import type { SerfEngine } from "../engine.ts";
 import { Spreader } from "./spreader.ts";
 import { Courier } from "./courier.ts";

@@ -1,4 +1,4 @@
-/** All logs of a node, with their digest, their limits and their expiry. */
+/** Stores all the event logs that a node knows of, maintains their digests, and enforces size limits and expiry. */
 import { readU32, writeU32 } from "../../base/bytes.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -7,19 +7,25 @@ import { countWhile, type LoggedEvent, SenderLog, weightOf } from "./sender_log.
 import type { Moment } from "./verdict.ts";
 
 const HOUR_MS = 60 * 60 * 1_000;
-/** The time for which missed events are wanted, and events are kept. Those of the ring are kept without a time limit. */
+/** How long to store events and to keep requesting missed ones. Events still in the ring buffer never expire. */
 export const KEEP_MS: number = HOUR_MS;
-/** A log is active for this time after its last event. Acks have the digest of the active logs. */
+/** A log stays "active" for this long after its last event. Acks carry a digest of the active logs. */
 export const ACTIVE_MS: number = 24 * HOUR_MS;
-/** A log is listed for this time after its last event, and while that is in the ring. Members compare the listed logs. */
+/**
+ * A log stays "listed" (included when members compare logs) for this long after its last event, or longer if that event
+ * is still in the ring buffer.
+ */
 const LISTED_MS = 72 * HOUR_MS;
-/** The maximum memory of all stored events. */
+/** The memory limit for all stored events. */
 const BYTES_MAX = 16 * 1024 * 1024;
-/** The maximum number of logs. Only above it are the idlest ones forgotten, so a wrong clock loses no position. */
+/**
+ * The maximum number of logs. At this limit, the logs that have been idle longest are evicted. Logs never expire by age
+ * alone, so an incorrect clock cannot erase the record of what was delivered.
+ */
 export const LOGS_MAX = 16_384;
-/** When a limit is exceeded, this part of it is freed, so that the search is rare. */
+/** The fraction of a limit to free when it is exceeded, so that eviction runs only rarely. */
 const FREED_PART = 1 / 32;
-/** The minimum and maximum time between two searches for what has expired. */
+/** The minimum and maximum interval between expiry sweeps. */
 const SWEEP_MS_MIN = 1_000;
 const SWEEP_MS_MAX = 60_000;
 const LOGS_PER_BUCKET = 4;
@@ -27,14 +33,14 @@ const LOGS_PER_BUCKET = 4;
 export class LogStore {
   /** The logs with gaps. */
   readonly lacking = new Set<SenderLog>();
-  /** Called before events that still wait are dropped. It must deliver them. */
+  /** Called before undelivered events are evicted. The callback must deliver them. */
   onCrowded: (log: SenderLog) => void = () => {};
-  /** Called after a log was forgotten. @param last when its last known event was sent. */
+  /** Called after a log is evicted. @param last when the log's last known event was sent. */
   onForgotten: (last: Moment) => void = () => {};
   readonly #engine: SerfEngine;
   // At most LOGS_MAX entries.
   readonly #logs = new Map<number, SenderLog>();
-  /** The listed logs, each with its part of the digests. */
+  /** Maps each listed log to the hash that it contributes to the digests. */
   readonly #listed = new Map<SenderLog, number>();
   readonly #timer = new Timer(() => this.#sweep());
   #digest = 0;
@@ -70,14 +76,14 @@ export class LogStore {
     return this.#logs.get(id);
   }
 
-  /** True if another member knows the same heads. */
+  /** True if another member's summary shows that it knows the same log heads. */
   isLevelWith({ digest, listedDigest }: Summary): boolean {
     return listedDigest === undefined ? digest === this.digest : listedDigest === this.listedDigest;
   }
 
   /**
-   * Returns a log, and creates it if it is new. Call {@linkcode update} after each change of it.
-   * @param last when its last known event was sent.
+   * Returns a log, creating it if necessary. Call {@linkcode update} after every change to the log.
+   * @param last when the log's last known event was sent.
    */
   open(id: number, last: Moment): SenderLog {
     const known = this.#logs.get(id);
@@ -89,7 +95,7 @@ export class LogStore {
     return log;
   }
 
-  /** Stores an event that the log lacks. @returns false if the log has refused it. */
+  /** Stores an event that is missing from the log. @returns false if the log rejected it. */
   add(log: SenderLog, event: LoggedEvent, nowMs: number): boolean {
     if (this.#bytes > BYTES_MAX) this.#cutLargest();
     const isAdded = log.add(event, nowMs);
@@ -105,7 +111,10 @@ export class LogStore {
     this.#list(log, idleMs < LISTED_MS || log.head > 0 && this.#isInRing(log.last), idleMs < ACTIVE_MS);
   }
 
-  /** The digests of groups of logs. Their size is bounded, and they show roughly in which logs two members differ. */
+  /**
+   * Splits the logs into a bounded number of buckets and returns a digest for each. Two members can compare these
+   * digests to narrow down which logs differ.
+   */
   buckets(count = Math.min(BUCKETS_MAX, 1 + Math.floor(this.#listed.size / LOGS_PER_BUCKET))): Uint8Array {
     const buckets = new Uint8Array(4 * count);
     for (const [{ id }, hash] of this.#listed) {
@@ -115,7 +124,7 @@ export class LogStore {
     return buckets;
   }
 
-  /** The listed logs in the buckets that differ from those of another member. At most `countMax`, in whole buckets. */
+  /** Returns up to `countMax` listed logs, bucket by bucket, from the buckets whose digests differ from `theirs`. */
   differing(theirs: Uint8Array, countMax: number): SenderLog[] {
     const count = Math.min(BUCKETS_MAX, theirs.length >>> 2);
     if (count === 0) return [];
@@ -156,7 +165,7 @@ export class LogStore {
     this.#bytes += log.bytes;
   }
 
-  /** Drops the oldest events of the largest logs. So a flood of one sender does not displace the events of others. */
+  /** Drops the oldest events from the largest logs, so that a flood from one sender cannot evict everyone else's. */
   #cutLargest(): void {
     let excess = this.#bytes - BYTES_MAX * (1 - FREED_PART);
     for (const log of [...this.#logs.values()].sort((a, b) => b.bytes - a.bytes)) {
@@ -186,7 +195,8 @@ export class LogStore {
     for (const log of this.#logs.values()) {
       const idleMs = nowMs - log.last.atMs;
       this.#expire(log, nowMs);
-      // Until all members have taken a log out of their digests, they compare their heads in vain.
+      // Sweep as soon as a log becomes inactive. Until every member has removed it from its digest, the mismatch causes
+      // needless comparisons.
       if (idleMs < ACTIVE_MS) delayMs = Math.min(delayMs, ACTIVE_MS - idleMs);
     }
     if (this.#logs.size > 0) clock.arm(this.#timer, Math.max(SWEEP_MS_MIN, delayMs));
@@ -206,7 +216,7 @@ function hashOf({ id, head }: SenderLog): number {
   return mix(mix(mix(id >>> 0) ^ (id / 2 ** 32)) ^ head);
 }
 
-/** The finalizer of MurmurHash3. */
+/** The MurmurHash3 finalizer. */
 function mix(value: number): number {
   value = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35);

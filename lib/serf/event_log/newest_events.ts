@@ -1,29 +1,29 @@
-/** Decides which of the coalescing events with one name is the newest. All members come to the same result. */
+/** Tracks the newest coalescing event for each event name, using an ordering that all members agree on. */
 import { setNewest } from "../../base/newest_entries.ts";
 import { hashText } from "../../base/seeded_random.ts";
 import { type EventNumber, NUMBER_MAX } from "../events/event_messages.ts";
 
-/** The maximum number of names. Above it, the name that has been unused for the longest time is forgotten. */
+/** The maximum number of names tracked. Beyond that, the least recently used name is evicted. */
 export const NAMES_MAX = 4096;
 /** Longer names are stored as a hash. */
 const KEY_LENGTH_MAX = 64;
-/** Stamps continue at 0 after their maximum. So a forged stamp cannot be newer than all later ones. */
+/** Stamps wrap around to 0, so that a forged stamp cannot outrank all future events. */
 const STAMPS = NUMBER_MAX + 1;
 
-/** The newest event is the one with the highest stamp, then log, then number. */
+/** Orders events by stamp, then log ID, then event number. The highest is the newest. */
 export class NewestEvents {
-  /** The newest delivered event of each name. At most NAMES_MAX entries. */
+  /** The newest delivered event for each name. At most NAMES_MAX entries. */
   readonly delivered = new Map<string, EventNumber>();
-  /** The highest stamp of each name, also of events that still wait. At most NAMES_MAX entries. */
+  /** The highest stamp seen for each name, including undelivered events. At most NAMES_MAX entries. */
   readonly #heard = new Map<string, number>();
-  /** The highest stamp of any name. */
+  /** The highest stamp across all names. */
   highest: number | undefined = undefined;
-  /** The highest stamp of the events that were sent before this node joined. It stands for all their names. */
+  /** The highest stamp from before this node joined. Used as the default for names that it has not seen. */
   skippedStamp: number | undefined = undefined;
-  /** Called after an entry of {@linkcode delivered} has changed. */
+  /** Called after an entry in {@linkcode delivered} changes. */
   onChanged: (key: string) => void = () => {};
 
-  /** The stamp for a new event: the wall clock, unless this node has heard of a later stamp of this name. */
+  /** Returns the stamp for a new event: the wall-clock time or the name's last stamp plus 1, whichever is later. */
   nextStamp(name: string, wallMs: number): number {
     const last = this.#heard.get(keyOf(name)) ?? this.skippedStamp;
     const now = Math.floor(Math.abs(wallMs)) % STAMPS;
@@ -36,13 +36,13 @@ export class NewestEvents {
     this.highest = latest(this.highest, stamp);
   }
 
-  /** This node has skipped events. @param stamp the highest stamp that a member knows which has them. */
+  /** Records that this node skipped events. @param stamp the highest stamp seen by a member that has those events. */
   onSkipped(stamp: number): void {
     this.skippedStamp = latest(this.skippedStamp, stamp);
     this.highest = latest(this.highest, stamp);
   }
 
-  /** Records the delivery of an event. @returns false if a newer event with this name was delivered before. */
+  /** Records an event's delivery. @returns false if a newer event with this name was already delivered. */
   onDelivered(name: string, event: EventNumber): boolean {
     const key = keyOf(name);
     const known = this.delivered.get(key);
@@ -53,7 +53,7 @@ export class NewestEvents {
   }
 }
 
-/** The key of a name in the tables. The key of a key is the same key. */
+/** Returns the map key for an event name. Passing in an existing key returns it unchanged. */
 function keyOf(name: string): string {
   return name.length <= KEY_LENGTH_MAX ? name : `${hashText(name)} ${name.length} ${name.slice(-32)}`;
 }

@@ -1,4 +1,4 @@
-/** Chooses the members with which this node exchanges events, and sends them messages. */
+/** Selects the members to exchange user events with, and sends event log messages to them. */
 import { WireError } from "../../base/errors.ts";
 import { isGone } from "../../memberlist/state/node_state.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
@@ -16,7 +16,7 @@ import type { Floor } from "./floor.ts";
 const writer = new MsgpackWriter(2048);
 
 export class Peers {
-  /** The number of replies that were malformed. */
+  /** The number of malformed replies received. */
   malformed = 0;
   readonly #engine: SerfEngine;
   readonly #floor: Floor;
@@ -26,7 +26,7 @@ export class Peers {
     this.#floor = floor;
   }
 
-  /** The member with this name, if it is another member that runs and understands the messages of logs. */
+  /** Returns the named member, provided that it is alive, supports the event log and is not the local node. */
   get(name: string | undefined): MemberRecord | undefined {
     const { table, memberlist, localName } = this.#engine;
     if (name === undefined || name === localName || memberlist.liveNode(name) === undefined) return undefined;
@@ -34,11 +34,11 @@ export class Peers {
     return member?.isModern ? member : undefined;
   }
 
-  /** Up to `count` random other members that are alive. @param accept by default, accepts the modern members. */
+  /** Picks up to `count` live peers at random. @param accept a filter, which by default accepts modern members. */
   sample(count: number, accept = (member: MemberRecord) => member.isModern): MemberRecord[] {
     const { table, memberlist: { nodes }, localName, random } = this.#engine;
     const chosen: MemberRecord[] = [];
-    // Each member has its nodes in another order, which changes all the time.
+    // A random starting point is enough, because every member keeps reshuffling its own node list.
     const first = nodes.length > 0 ? random.below(nodes.length) : 0;
     for (let i = 0; i < nodes.length && chosen.length < count; i++) {
       const node = nodes[(first + i) % nodes.length]!;
@@ -48,7 +48,7 @@ export class Peers {
     return chosen;
   }
 
-  /** The name of the member that writes a log; empty if this node does not list it. */
+  /** The name of the log's sender, or an empty string if the sender is not in the member list. */
   senderOf(log: SenderLog): string {
     if (log.sender !== undefined) return log.sender;
     const names = this.#engine.table.all.map(({ name }) => name).filter((name) => isWrittenBy(log.id, name));
@@ -57,7 +57,7 @@ export class Peers {
     return log.sender;
   }
 
-  /** Encodes a message to the member `to`. @returns Serf's type byte and the body, valid until the next call. */
+  /** Encodes a message addressed to `to`. @returns Serf's type byte and the body, valid until the next call. */
   encode(to: string, fields: Partial<LogMessage>): Uint8Array {
     encodeLogMessage(writer.reset(), this.#complete(to, fields));
     return writer.view();
@@ -72,7 +72,7 @@ export class Peers {
     }
   }
 
-  /** Sends a request over TCP. @param done gets the reply, or undefined. Not called after a shutdown. */
+  /** Sends a request over TCP. @param done receives the reply, or undefined on failure. Not called after shutdown. */
   request(
     { name, address }: MemberRecord,
     fields: Partial<LogMessage>,

@@ -1,4 +1,6 @@
-/** Records which user events this node has delivered, so that it continues there after a restart. */
+/**
+ * Writes the position file, which records the delivered user events so that a restarted node resumes where it left off.
+ */
 import type { StorageError } from "../../base/errors.ts";
 import { LogLevel, type Storage } from "../../base/ports.ts";
 import { StateFile } from "../../base/state_file.ts";
@@ -11,28 +13,31 @@ import type { LogParts } from "./log_parts.ts";
 import { type PositionLine, POSITIONS_HEADER } from "./position_lines.ts";
 import type { SenderLog } from "./sender_log.ts";
 
-/** The minimum time between two writes. If the process is killed, the events of this time are delivered again. */
+/** The minimum interval between writes. If the process is killed, events since the last write are redelivered. */
 const FLUSH_MS = 10;
-/** The minimum time between two syncs that nobody waits for. */
+/** The minimum interval between background syncs. */
 const SYNC_MS = 500;
-/** The maximum time between two lines. After a kill, the last one tells how long the node has been a member. */
+/** Write a line at least this often. If the process is killed, the last line shows how long the node was a member. */
 const HEARTBEAT_MS = 600_000;
-/** The size above which the file is written anew. */
+/** The file is rewritten when it grows beyond this size. */
 const BYTES_MAX = 256 * 1024;
-/** After a step of the wall clock by this much, the file is written anew. So all its times are those of one clock. */
+/** If the wall clock jumps by more than this, the file is rewritten to keep its timestamps consistent. */
 const STEP_MS = 60_000;
 
-/** Keeps records of the agent in the file of positions, so that an event and its position reach the disk together. */
+/** Lets the agent store records in the position file, so that an event and its log position reach the disk together. */
 export interface EventJournal {
-  /** The records of the earlier run, in order. They come from a file, so check them. Empty before Serf has started. */
+  /** The previous run's records, in order. They come from disk, so validate them. Empty until Serf starts. */
   readonly restored: readonly unknown[];
-  /** Like `restored`, but of a file that does not belong to the snapshot. They are lost, and the user must learn that. */
+  /** Records that were dropped because the file did not match the snapshot. The user must be told about the loss. */
   readonly discarded: readonly unknown[];
-  /** Returns the records that replace all earlier ones when the file is written anew. At first, it returns `restored`. */
+  /** Supplies the full set of records to keep when the file is rewritten. Returns `restored` by default. */
   records: () => readonly unknown[];
-  /** Adds a JSON value. It is in one line with the positions of the events of this turn of the event loop. */
+  /** Appends a JSON value. It is written on the same line as the log positions from this event loop turn. */
   append(record: unknown): void;
-  /** @param done called once, when the earlier deliveries and records are on the disk or have failed. No time limit. */
+  /**
+   * Flushes all deliveries and records so far to disk. There is no timeout.
+   * @param done called once, when the flush succeeds or fails.
+   */
   sync(done: (error?: StorageError) => void): void;
 }
 
@@ -48,14 +53,17 @@ export class PositionFile implements EventJournal {
   readonly #heartbeat = new Timer(() => this.#changed());
   readonly #syncPause = new Timer(() => this.#syncChanges());
   #clock: LamportTime;
-  /** The wall clock minus the monotonic clock, and the same for the clock of the file, which does not go back at a start. */
+  /**
+   * Offsets from monotonic time to wall-clock time and to file timestamps. Unlike the wall clock, file timestamps never
+   * go backwards across a restart.
+   */
   #wallOffsetMs: number;
   #fileOffsetMs: number;
   #isSynced = true;
   #isSyncing = false;
   #hasFailed = false;
   #isStopped = false;
-  // The changes of this turn of the event loop.
+  // Changes made during the current event loop turn.
   readonly #logs = new Map<SenderLog, number[]>();
   readonly #names = new Set<string>();
   readonly #copies = new Set<string>();
@@ -64,8 +72,8 @@ export class PositionFile implements EventJournal {
   #isOutdated = true;
 
   /**
-   * @param onSaved gets the Lamport time of this file once it is on the disk, for the snapshot. So a snapshot that is
-   *   ahead of this file was written by an older program.
+   * @param onSaved passes this file's Lamport time to the snapshot, but only once that time is on disk. A snapshot that
+   *   is ahead of this file must therefore have been written by an older version.
    */
   constructor(
     engine: SerfEngine,
@@ -101,19 +109,19 @@ export class PositionFile implements EventJournal {
     this.#changed();
   }
 
-  /** Writes the file anew, after a change for which there is no line. */
+  /** Schedules a full rewrite, for changes that cannot be recorded by appending a line. */
   outdate(): void {
     this.#isOutdated = true;
     this.#changed();
   }
 
-  /** Saves a log in which events were skipped or reported. */
+  /** Saves a log's position after some of its events were skipped or reported as missed. */
   onLog(log: SenderLog): void {
     this.#logs.set(log, log.doneRanges());
     this.#changed();
   }
 
-  /** Saves that events up to this Lamport time may have been delivered. */
+  /** Records that events up to this Lamport time may have been delivered. */
   onTime(lTime: LamportTime): void {
     if (this.#engine.eventClock.isLater(lTime, this.#clock)) this.#clock = lTime;
     this.#changed();
@@ -130,7 +138,7 @@ export class PositionFile implements EventJournal {
     this.#changed();
   }
 
-  /** Writes the rest, and closes the file. */
+  /** Writes any pending changes and closes the file. */
   stop(): void {
     this.#isStopped = true;
     this.#write();
@@ -237,7 +245,7 @@ export class PositionFile implements EventJournal {
 
   #onWritten(error: StorageError | undefined): void {
     const { logger } = this.#engine;
-    // The records of the journal that a failed replacement has taken are in no line.
+    // Force another rewrite: a failed one may have consumed journal records that were never appended as lines.
     if (error !== undefined) this.#file.outdate();
     if (this.#hasFailed === (error !== undefined)) return;
     this.#hasFailed = error !== undefined;

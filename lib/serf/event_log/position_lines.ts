@@ -1,12 +1,15 @@
 /**
- * The format of the file of positions: a line with the version, then one JSON object for each change. A line is whole or
- * does not count. See interfaces.md 5.
+ * Defines and parses the format of the position file, which records the delivered user events. A version line is
+ * followed by one line of JSON per change. An incomplete line is ignored. See interfaces.md 5.
  */
 import { NUMBER_MAX } from "../events/event_messages.ts";
 
 export const POSITIONS_HEADER = "serf-events 1\n";
 
-/** `done` has pairs of a first and a last number. `atMs` and `lTime` are those of the log's last event. */
+/**
+ * The saved state of a log. `done` is a flat list of (first, last) ranges of delivered or skipped events. `atMs` and
+ * `lTime` refer to the log's last event.
+ */
 export type LogPosition = readonly [
   id: number,
   atMs: number,
@@ -15,36 +18,36 @@ export type LogPosition = readonly [
   done: readonly number[],
 ];
 
-/** Times are milliseconds since the Unix epoch. Lamport times are decimal texts, because they have 64 bits. */
+/** Times are in milliseconds since the Unix epoch. Lamport times are decimal strings, because they need 64 bits. */
 export interface PositionLine {
-  /** The highest Lamport time of a delivered event and of the floor. */
+  /** The Lamport time of the latest delivered event or of the floor, whichever is higher. */
   readonly clock: string;
   /** When the line was written. */
   readonly atMs?: number | undefined;
-  /** The name of the node. Only in the first line. */
+  /** The node name. Present only in the first line. */
   readonly node?: string | undefined;
-  /** The cluster, and the floor of the membership. Only in the first line. */
+  /** The cluster number and this node's floor (see floor.ts). Present only in the first line. */
   readonly joined?: readonly [cluster: number, atMs: number, lTime: string] | undefined;
-  /** The latest possible time of that floor. It leaves out the times in which the node did not run. */
+  /** The latest possible time of the floor. It is calculated without counting the node's downtime. */
   readonly joinedByMs?: number | undefined;
   /** The highest stamp of the skipped events. */
   readonly floor?: number | undefined;
   readonly logs?: readonly LogPosition[] | undefined;
-  /** For entries of `logs`: the missing events up to this number were reported. */
+  /** For each entry in `logs`, the event number up to which gaps have been reported. */
   readonly reported?: readonly (readonly [id: number, number: number])[] | undefined;
-  /** For entries of `logs` with skipped events: the first accepted number; 0 for none. */
+  /** For each entry in `logs` that has skipped events, the first accepted event number, or 0 if there is none. */
   readonly firsts?: readonly (readonly [id: number, number: number])[] | undefined;
-  /** The newest coalescing event of each name. */
+  /** The newest coalescing event for each name. */
   readonly names?:
     | readonly (readonly [key: string, log: number, number: number, stamp: number])[]
     | undefined;
-  /** Copies from push/pulls that now wait for their numbered twin (true), or no longer do. */
+  /** Events delivered as push/pull copies. `waits` is true until the matching numbered event arrives. */
   readonly copies?: readonly (readonly [key: string, waits: boolean])[] | undefined;
-  /** The records of the journal. */
+  /** Records added through `EventJournal`. */
   readonly records?: readonly unknown[] | undefined;
 }
 
-/** The lines before the first damaged one. None if the text has another version, or is another kind of file. */
+/** Parses the lines before the first corrupt one. Returns an empty list if the file type or version is wrong. */
 export function parsePositions(text: string): PositionLine[] {
   const lines: PositionLine[] = [];
   if (!text.startsWith(POSITIONS_HEADER)) return lines;

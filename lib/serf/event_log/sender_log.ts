@@ -1,99 +1,99 @@
-/** The events that one member has sent between two of its starts, as far as this node has them. */
+/** This node's copy of one sender's log: the user events from a single run of that sender, and any gaps in them. */
 import { assert } from "../../base/assert.ts";
 import { Slab } from "../../base/slab.ts";
 import { isBefore, type Moment, type Numbered } from "./verdict.ts";
 
-/** The maximum time for which a gap holds back the events after it. */
+/** The longest that a gap can block delivery of later events. */
 export const GAP_WAIT_MS = 5_000;
-/** The maximum number of gaps in a log. An event that would open a further one is refused, and is fetched later. */
+/** The maximum number of gaps in a log. An event that would create another gap is rejected and fetched later. */
 const GAPS_MAX = 64;
-/** The memory of a stored event in addition to its message, in bytes. */
+/** The memory overhead per stored event, in bytes, on top of its message. */
 const EVENT_OVERHEAD_BYTES = 200;
-/** From this number of stored events, a log keeps further ones together, in buffers of CHUNK_BYTES. */
+/** Once a log holds this many events, new messages are packed into shared buffers of CHUNK_BYTES each. */
 const SHARING_MIN = 16;
 const CHUNK_BYTES = 4096;
 
-/** `atMs` is when the event was sent. It is late by the time that the network took. */
+/** A stored event. `atMs` is its estimated send time, which does not account for network delay. */
 export interface LoggedEvent extends Moment {
   readonly number: number;
-  /** The user event as gossip carries it, with its type byte. */
+  /** The user event in its gossip encoding, including the type byte. */
   readonly message: Uint8Array;
-  /** True if this node has sent the event, or has received it by gossip. */
+  /** True if this node sent the event or received it by gossip. */
   isGossiped: boolean;
-  /** False while the event waits for its delivery. */
+  /** False until the event is delivered. */
   isDone: boolean;
 }
 
-/** The numbers `from` to `to`, which this node knows of and lacks. */
+/** A range of events, `from` through `to`, that are known to exist but have not arrived. */
 export interface Gap {
   from: number;
   to: number;
-  /** When the gap is reported. */
+  /** When to report the gap if it has not been filled. */
   dueMs: number;
-  /** A reported gap holds nothing back, but its events are still wanted. */
+  /** Once reported, a gap no longer blocks delivery, but this node keeps requesting its events. */
   isReported: boolean;
 }
 
 /**
- * Each number from 1 to {@linkcode head} is in one of three states:
+ * Each event number from 1 to {@linkcode head} is in one of three states:
  * ```
  * in a gap --add--> waiting --take--> done        in a gap --skip--> done
  * ```
  */
 export class SenderLog {
-  /** The highest number that this node has heard of. */
+  /** The highest event number that this node knows of. */
   head = 0;
-  /** The events up to this number were sent before two clusters merged. Members that never had them skip them. */
+  /** Events up to this number predate a cluster merge. Members that have not already received them skip them. */
   mergePoint = 0;
-  /** The lowest number that this node has accepted. It is owed all later ones. */
+  /** The lowest event number that this node has accepted. All later events must be delivered too. */
   first = Infinity;
-  /** True if the log is in the digest of acks. */
+  /** True if the log is included in the digest that acks carry. */
   isActive = false;
-  /** The estimated memory of the stored events. */
+  /** The estimated memory used by the stored events. */
   bytes = 0;
-  /** A member that has announced events which this node lacks. */
+  /** A member that announced some of the missing events. */
   source: string | undefined = undefined;
-  /** The name of the sender, once it was looked up. */
+  /** The sender's name, cached after the first successful lookup. */
   sender: string | undefined = undefined;
-  /** The name under which its last gap was reported. */
+  /** The sender name used in the most recent gap report. */
   reportedAs: string | undefined = undefined;
   /** In ascending order. At most {@linkcode GAPS_MAX}. */
   readonly gaps: Gap[] = [];
-  /** The stored events, by number. The store of all logs limits their size. */
+  /** The stored events, sorted by number. `LogStore` limits their total size. */
   readonly events: LoggedEvent[] = [];
-  /** The index in {@linkcode events} of the first event that waits for its delivery. If none waits, the length of the list. */
+  /** The index of the first undelivered event in {@linkcode events}, or `events.length` if there is none. */
   firstWaiting = 0;
-  /** The events up to this number were sent by the moment `#baseMoment`. This is known without the events themselves. */
+  /** Events up to this number were sent no later than `#baseMoment`. This bound is kept even if the events are not. */
   #base = 0;
   #baseMoment: Moment;
   #slab: Slab | undefined = undefined;
 
-  /** @param last when the event with the number {@linkcode head} was sent. */
+  /** @param last when the newest known event ({@linkcode head}) was sent. */
   constructor(readonly id: number, public last: Moment) {
     this.#baseMoment = last;
   }
 
-  /** False while this node does not know whether the first events of the log were sent before it joined. */
+  /** True once this node knows whether the log's first events were sent before it joined. */
   get isAnchored(): boolean {
     return this.head > 0 && this.gaps[0]?.from !== 1;
   }
 
-  /** The end of the last reported gap; 0 for none. */
+  /** The end of the last reported gap, or 0 if there is none. */
   get reported(): number {
     return this.gaps.findLast(({ isReported }) => isReported)?.to ?? 0;
   }
 
-  /** The event that can be delivered now. */
+  /** The next event to deliver, or undefined if none is ready. */
   get next(): LoggedEvent | undefined {
     const event = this.events[this.firstWaiting];
     if (event === undefined || this.gaps.length === 0) return event;
     return this.gaps.some((gap) => !gap.isReported && gap.from < event.number) ? undefined : event;
   }
 
-  /** Records that {@linkcode next} is delivered. */
+  /** Marks {@linkcode next} as delivered. */
   take(): void {
     this.events[this.firstWaiting]!.isDone = true;
-    // The events after a late one may have been delivered already.
+    // If this event arrived late, the ones after it may already have been delivered.
     while (this.events[this.firstWaiting]?.isDone) this.firstWaiting++;
   }
 
@@ -115,14 +115,14 @@ export class SenderLog {
     return event?.number === number ? event : undefined;
   }
 
-  /** The index in {@linkcode events} of the first event that has at least this number. */
+  /** The index of the first entry in {@linkcode events} whose number is at least `number`. */
   indexOf(number: number): number {
     const { events } = this;
     const isNewest = number > (events.at(-1)?.number ?? 0);
     return isNewest ? events.length : countWhile(events, (event) => event.number < number);
   }
 
-  /** Learns that the log has the event `number`, which was sent at `sent`. */
+  /** Advances the head to `number` and records the new range as a gap. @param sent when that event was sent. */
   raise(number: number, sent: Moment, nowMs: number): void {
     if (number <= this.head) return;
     const last = this.gaps.at(-1);
@@ -133,14 +133,14 @@ export class SenderLog {
     this.#setHead(number, sent);
   }
 
-  /** Copies the message of an event that will be stored. A buffer for each would take more time and memory. */
+  /** Copies a message for storage. Large logs use shared buffers, which saves time and memory. */
   copy(message: Uint8Array): Uint8Array {
     if (this.events.length < SHARING_MIN) return new Uint8Array(message);
     this.#slab ??= new Slab(CHUNK_BYTES);
     return this.#slab.copy(message);
   }
 
-  /** Stores an event that the log {@linkcode lacks}. @returns false if the log has too many gaps for it. */
+  /** Stores an event that the log {@linkcode lacks}. @returns false if that would create too many gaps. */
   add(event: LoggedEvent, nowMs: number): boolean {
     const { number } = event;
     if (number === this.head + 1) {
@@ -158,7 +158,10 @@ export class SenderLog {
     return true;
   }
 
-  /** Makes the missing events up to `number` done, without a delivery. They were sent by the moment `sent`. */
+  /**
+   * Marks the missing events up to `number` as done without delivering them.
+   * @param sent the latest moment at which they could have been sent.
+   */
   skip(number: number, sent: Moment): void {
     while (this.gaps.length > 0 && this.gaps[0]!.to <= number) this.gaps.shift();
     const first = this.gaps[0];
@@ -166,7 +169,7 @@ export class SenderLog {
     this.#setBase(number, sent);
   }
 
-  /** Removes the first `count` stored events. None of them may be waiting. */
+  /** Removes the first `count` stored events, which must all have been delivered. */
   drop(count: number): void {
     for (const event of this.events.splice(0, count)) {
       this.firstWaiting--;
@@ -177,14 +180,14 @@ export class SenderLog {
     assert(this.firstWaiting >= 0, "a waiting event was dropped");
   }
 
-  /** The highest number that was certainly sent before a moment; 0 for none. */
+  /** The number of the last event known to have been sent before `moment`, or 0 if there is none. */
   lastBefore(moment: Moment): number {
     if (isBefore(this.last, moment)) return this.head;
     const stored = this.events[countWhile(this.events, (event) => isBefore(event, moment)) - 1];
     return Math.max(stored?.number ?? 0, isBefore(this.#baseMoment, moment) ? this.#base : 0);
   }
 
-  /** The numbers that are done, as a list `[from, to, from, to, ...]`. */
+  /** The ranges of delivered or skipped events, as a flat list `[from, to, from, to, ...]`. */
   doneRanges(): number[] {
     const waiting = this.events.slice(this.firstWaiting).filter(({ isDone }) => !isDone)
       .map(({ number }) => ({ from: number, to: number }));
@@ -198,7 +201,10 @@ export class SenderLog {
     return ranges;
   }
 
-  /** Takes over the {@linkcode doneRanges} of an earlier run. That run has reported the gaps up to them and to `reported`. */
+  /**
+   * Restores the {@linkcode doneRanges} saved by a previous run. Gaps before or between those ranges, and gaps up to
+   * `reported`, are treated as already reported.
+   */
   restore(ranges: readonly number[], reported: number, nowMs: number): void {
     for (let i = 0; i < ranges.length; i += 2) this.#restore(ranges[i]!, ranges[i + 1]!, nowMs);
     if (reported > this.head) this.#restore(reported + 1, reported, nowMs);
@@ -228,13 +234,13 @@ export class SenderLog {
     this.#baseMoment = { atMs: sent.atMs, lTime: sent.lTime };
   }
 
-  /** Takes a number out of its gap. @returns false if that is not possible. */
+  /** Removes an event number from its gap. @returns false if it is not in a gap, or the gap cannot be split. */
   #fill(number: number, nowMs: number): boolean {
     const gap = this.gapOf(number);
     if (gap === undefined) return false;
     const isInside = gap.from < number && number < gap.to;
     if (isInside && !(this.#hasRoomForGap() && this.gaps.includes(gap))) return false;
-    // A gap at the end of the log has held nothing back so far.
+    // Restart the wait, because a gap at the end of the log was not blocking any events until now.
     if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + GAP_WAIT_MS;
     const index = this.gaps.indexOf(gap);
     if (isInside) this.gaps.splice(index + 1, 0, { ...gap, from: number + 1 });
@@ -244,7 +250,10 @@ export class SenderLog {
     return true;
   }
 
-  /** If half of the possible gaps are reported, gives the oldest one up. Otherwise they would block the log. */
+  /**
+   * True if another gap fits. If the list is full and half of the gaps have been reported, this drops the oldest gap,
+   * so that stale gaps cannot block the log.
+   */
   #hasRoomForGap(): boolean {
     const { gaps } = this;
     if (gaps.length >= GAPS_MAX && gaps[0]!.isReported && gaps[GAPS_MAX / 2]!.isReported) gaps.shift();

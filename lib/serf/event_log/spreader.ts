@@ -1,14 +1,15 @@
 /**
- * Decides how events travel, and sends the datagrams of the log. See protocol.md D.14.
+ * Decides how user events spread through the cluster, and sends the event log's datagrams. A notice is a datagram that
+ * announces new events, so that members can fetch them. See protocol.md D.14.
  *
  * ```
- * cluster               usually                                   notices and fetches
- * small, all modern     one datagram to each member               if the events of one turn do not fit into a packet
- * large, all modern     gossip                                    in a burst
- * with older members    gossip                                    in a burst, beside the gossip
+ * cluster               normal delivery               notices and fetches are used
+ * small, all modern     one datagram to each member   if the events of one event loop turn do not fit in a packet
+ * large, all modern     gossip                        during a burst
+ * with older members    gossip                        during a burst, in addition to gossip
  * ```
- * A member that has fetched events announces them too. In a small cluster, a sender also gossips its events while a live
- * member does not answer its direct pings.
+ * Members also announce the events that they fetch. In a small cluster, a sender gossips its events as well whenever a
+ * live member is not answering its direct pings.
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { transmitLimit } from "../../memberlist/formulas.ts";
@@ -18,36 +19,38 @@ import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
 
 /**
- * The minimum time between two notices about own events. Each notice causes fetches, so this time trades latency for
- * processor time. Notices about the events of others are a gossip interval apart.
+ * The minimum interval between notices about this node's events. Each notice triggers fetches, so this is a tradeoff
+ * between latency and CPU time. Notices about other members' events are sent at most once per gossip interval.
  */
 const OWN_GAP_MS = 30;
-/** The maximum number of heads in a notice, so that it fits into a packet. */
+/** The maximum number of heads in a notice, chosen so that the notice fits in a packet. */
 const HEADS_MAX = 32;
 /**
- * In a small cluster, a notice about events that are not from their sender goes to so many members. If it went to all, one
- * forged event would make every member send to every other.
+ * In a small cluster, events received secondhand are announced to only this many members. Otherwise, one forged event
+ * would make every member send a notice to every other member.
  */
 const RELAY_MEMBERS = 2;
-/** While events flow, heads are compared only once in this number of probe intervals. */
+/** The minimum time between head comparisons while events are flowing, in probe intervals. */
 const BUSY_INTERVALS = 5;
-/** A datagram to all members has the heads of two recent logs. So it reveals the loss of earlier datagrams. */
+/** Space reserved in each broadcast datagram for two recent log heads, which let receivers detect lost datagrams. */
 export const RECENT_BYTES: number = 2 * HEAD_BYTES;
 
 export class Spreader {
   readonly #engine: SerfEngine;
   readonly #peers: Peers;
   readonly #timer = new Timer(() => this.#sendNotice());
-  /** Repeats the heads after the last datagram, because nothing else would reveal its loss soon. */
+  /**
+   * Resends the heads after the last datagram, because losing that datagram would otherwise go unnoticed for a while.
+   */
   readonly #tail = new Timer(() => this.#sendToAll({ heads: this.#headsOf(this.#own, ...this.#recent) }));
-  /** The logs with news, in the order in which they will be announced. */
+  /** Logs with new events, in the order they will be announced. */
   #logs = new Set<SenderLog>();
   #own: SenderLog | undefined = undefined;
-  /** The two logs of other members that have grown last, the newest first. */
+  /** The two remote logs that most recently received events, newest first. */
   #recent: (SenderLog | undefined)[] = [];
-  /** True if the next notice has events that this node has sent, or has fetched from their sender. */
+  /** True if the next notice covers events that this node sent itself or fetched directly from their sender. */
   #isFirstHand = false;
-  /** Until when this node announces the events that it gets from the sender of a log. See {@linkcode onGossiped}. */
+  /** For each log, when to stop announcing the events received from its sender. See {@linkcode onGossiped}. */
   readonly #relayUntilMs = new WeakMap<SenderLog, number>();
   #lastMs = -Infinity;
   #comparedMs = -Infinity;
@@ -57,32 +60,35 @@ export class Spreader {
     this.#peers = peers;
   }
 
-  /** True if senders send to each member, so that nobody passes their datagrams on. */
+  /** True if events are sent directly to every member, so that no one needs to relay them. */
   get isDirect(): boolean {
     const { table, memberlist, options } = this.#engine;
     return table.isAllModern && memberlist.aliveCount <= options.directMembersMax;
   }
 
-  /** Sends events of this node to each member. They must leave {@linkcode RECENT_BYTES} of a packet free. */
+  /** Sends this node's events to every member. The events must leave {@linkcode RECENT_BYTES} free in the packet. */
   send(log: SenderLog, events: readonly BatchedEvent[]): void {
     this.#sendToAll({ events, heads: this.#headsOf(...this.#recent) });
     this.#repeatLater(log);
   }
 
-  /** Call this method when a log has grown by a message of its sender. */
+  /** Call this when new events arrive directly from a log's sender. */
   onReceived(log: SenderLog): void {
     const mayMissMembers = !this.isDirect || this.#engine.clock.nowMs() < (this.#relayUntilMs.get(log) ?? 0);
     if (mayMissMembers) this.announce(log, "other");
     if (this.isDirect && this.#recent[0] !== log) this.#recent = [log, this.#recent[0]];
   }
 
-  /** Call this method when an event has arrived by gossip. In a small cluster, its sender does not reach all members. */
+  /** Call this when an event arrives by gossip. In a small cluster, that means its sender cannot reach every member. */
   onGossiped(log: SenderLog): void {
     const { clock, options } = this.#engine;
     if (this.isDirect) this.#relayUntilMs.set(log, clock.nowMs() + options.memberlist.probeIntervalMs);
   }
 
-  /** Tells others that a log has events which they may not have been sent. @param source where this node has them from. */
+  /**
+   * Schedules a notice telling other members about events that they may not have received.
+   * @param source where this node got the events.
+   */
   announce(log: SenderLog, source: "own" | "sender" | "other"): void {
     const isOwn = source === "own";
     this.#isFirstHand ||= source !== "other";
@@ -94,7 +100,10 @@ export class Spreader {
     this.#arm(isOwn ? OWN_GAP_MS : this.#engine.options.memberlist.gossipIntervalMs);
   }
 
-  /** Another sender has told all members of these heads. If the head of this node is among them, that one repeats it. */
+  /**
+   * Handles heads that another sender broadcast to all members. If they include this node's current head, that sender
+   * will repeat it, so this node does not need to.
+   */
   onSpread(heads: readonly Head[]): void {
     const own = this.#own;
     if (heads.some(({ log, number }) => log === own?.id && number === own.head)) {
@@ -103,8 +112,9 @@ export class Spreader {
   }
 
   /**
-   * While events are on their way, digests differ without a loss. The heads in the datagrams reveal nearly all losses then.
-   * @returns false if a member with another digest need not be asked now.
+   * Limits head comparisons while events are in flight. At such times, digests differ even if nothing was lost, and the
+   * heads included in datagrams reveal nearly all real losses.
+   * @returns false if a digest mismatch can be ignored for now.
    */
   isWorthComparing(): boolean {
     const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine;
@@ -152,7 +162,7 @@ export class Spreader {
     this.#peers.sendDatagram(this.#peers.sample(this.#engine.options.directMembersMax), fields);
   }
 
-  /** Names only events that this node has, because the receivers fetch them here. */
+  /** Builds heads that advertise only locally stored events, because receivers will fetch them from this node. */
   #headsOf(...logs: (SenderLog | undefined)[]): Head[] {
     const nowMs = this.#engine.clock.nowMs();
     return logs.flatMap((log) =>

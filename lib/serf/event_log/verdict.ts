@@ -1,57 +1,60 @@
 /**
- * The one rule for what a member is owed. Each user event of another member passes {@linkcode judge}, whichever way it
- * arrives, and so does each head of a log.
+ * The single place that decides which user events this node should deliver. Every log head and every event from another
+ * member goes through {@linkcode judge}, no matter how it arrived.
  */
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
 
-/** A moment in the life of the cluster: a time of this node's monotonic clock, and the last Lamport time used by then. */
+/** A point in time, given as both a local monotonic time and the latest Lamport time at that point. */
 export interface Moment {
   readonly atMs: number;
   readonly lTime: LamportTime;
 }
 
-/** The beginning of a membership. Until there is one, it is the start of this process. floor.ts sets it. */
+/** The floor: when this node became a member, or the process start time if it has not joined yet. Set by floor.ts. */
 export interface FloorState extends Moment {
-  /** False until the first push/pull of the membership. */
+  /** False until this node becomes a member by completing its first push/pull. */
   readonly isSet: boolean;
   /**
-   * The monotonic clock does not count the time in which the node was down, so after a restart `atMs` is too late by
-   * that time. This is the floor by the wall clock. It decides whether an event is reported, but never makes one owed.
+   * The floor according to the wall clock. After a restart, `atMs` is too late because the monotonic clock does not
+   * count downtime. This value only decides whether a skipped event is reported; it never causes a delivery.
    */
   readonly earliestMs: number;
   /**
-   * The floor for events without a number. After `-replay` and after a merge it is lower than `lTime`: the events between
-   * the two are skipped in their logs, and are delivered as copies from the ring.
+   * The floor for unnumbered events. It is lower than `lTime` after `-replay` or a cluster merge. Events between the
+   * two floors are skipped in the logs, and delivered as copies from a ring buffer instead.
    */
   readonly ringTime: LamportTime | undefined;
-  /** True after a join that asks for the earlier events. */
+  /** True if this node asked to replay earlier events when it joined. */
   readonly replays: boolean;
   /** Earlier runs of this node may have delivered events up to this Lamport time. */
   readonly earlierTime: LamportTime;
 }
 
-/** An event with a number. It was sent at `atMs`, or up to `slackMs` earlier. */
+/** A numbered event. It was sent at `atMs`, or up to `slackMs` earlier. */
 export interface Numbered extends Moment {
   readonly way: "log";
-  /** Infinity if its age is unknown, as in gossip. */
+  /** Infinity if the event's age is unknown, as it is for gossiped events. */
   readonly slackMs: number;
-  /** `follows`: this node has accepted an earlier event of the log. `beforeMerge`: it is at most the merge point of the log. */
+  /**
+   * Where the event falls in its log. `follows` means that this node has accepted an earlier event from the log.
+   * `beforeMerge` means that the event is at or before the log's merge point.
+   */
   readonly place: "done" | "follows" | "beforeMerge" | "first";
 }
 
-/** An event from an older member, or a copy in the ring of a push/pull. */
+/** An event from an older agent, or a copy from the ring buffer sent in a push/pull. */
 export interface Unnumbered {
   readonly way: "gossip" | "ring";
   readonly lTime: LamportTime;
-  /** True if the ring of this node has it. */
+  /** True if the event is already in this node's ring buffer. */
   readonly isInRing: boolean;
-  /** True if it is a copy of a numbered event that this node can still fetch. */
+  /** True if this is a copy of a numbered event that this node can still fetch. */
   readonly isInLog: boolean;
-  /** True if the copy names that event. Those of version 1.2.0 do not. */
+  /** True if the copy carries the numbered event's ID. Copies from version 1.2.0 do not. */
   readonly hasId: boolean;
 }
 
-/** The reasons, and what follows from each. An event that waits is fetched, or comes with the next push/pull. */
+/** Maps each reason to an action. `wait` means that the event will come later, in a fetch or the next push/pull. */
 export const VERDICTS = {
   seen: "skip",
   continuesLog: "deliver",
@@ -72,7 +75,10 @@ export function judge(event: Numbered | Unnumbered, floor: FloorState): Reason {
   return event.way === "log" ? judgeNumbered(event, floor) : judgeUnnumbered(event, floor);
 }
 
-/** Neither clock decides alone: ages arrive late, and a member that is cut off or new uses low Lamport times. */
+/**
+ * True if `sent` is no later than `moment` on both clocks. Neither clock is reliable alone: network delay makes events
+ * look newer than they are, and new or partitioned members use low Lamport times.
+ */
 export function isBefore(sent: Moment, moment: Moment): boolean {
   return sent.atMs <= moment.atMs && !isAfter(sent.lTime, moment.lTime);
 }
@@ -86,7 +92,7 @@ function judgeNumbered(event: Numbered, floor: FloorState): Reason {
   if (!floor.isSet && atMs <= floor.atMs) return "noMembership";
   if (isBefore(event, floor)) return atMs <= floor.earliestMs ? "beforeFloor" : "mayBeBeforeFloor";
   if (isAfter(lTime, floor.lTime) || atMs - slackMs > floor.atMs) return "afterFloor";
-  // The event was sent at about the time of the join. It runs only if no earlier run of this node can have had it.
+  // The event was sent around the time of the join. Deliver it only if no previous run could have delivered it.
   return isDated && isAfter(lTime, floor.earlierTime) ? "inFlightAtJoin" : "ageUnknown";
 }
 
