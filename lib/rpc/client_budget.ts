@@ -1,13 +1,13 @@
 /**
- * Limits the memory that the server uses for all clients together: unread replies and records, and incomplete
- * requests. Each connection has its own limits, but many connections together could use too much.
+ * Caps the total memory that the RPC server uses to buffer replies, records and incomplete requests. Each connection
+ * has its own limits, but many connections together could still use too much.
  *
- * There are two limits for the total. Above a limit, the server disconnects clients until the total is within the limit
- * again. Guests are disconnected first, and among equals the client that needs the most memory.
+ * There is a soft limit and a hard limit. When either is exceeded, the server disconnects clients until the total is
+ * back within that limit. Guests go first. Within each group, the client using the most memory goes first.
  *
  * ```
  * limit   clients that can be disconnected
- * soft    clients that have transferred no data for a second, and need much memory
+ * soft    clients that use a lot of memory and have transferred no data for a second
  * hard    all clients
  * ```
  */
@@ -17,19 +17,19 @@ import { Timer } from "../base/timer_heap.ts";
 export interface BudgetLimits {
   /** Above this limit, the server disconnects clients that have transferred nothing for a second. */
   readonly softBytesMax: number;
-  /** Above this limit, the server disconnects the clients that need the most memory, even if they transfer data. */
+  /** Above this limit, the server disconnects the clients using the most memory, even if they are active. */
   readonly hardBytesMax: number;
 }
 
 /** The default limits. The soft limit is enough for about 240 unread replies with a thousand members each. */
 export const BUDGET_LIMITS: BudgetLimits = Object.freeze({ softBytesMax: 32 << 20, hardBytesMax: 64 << 20 });
 
-/** A client that transfers no data for this time counts as stalled. */
+/** A client that transfers no data for this long is considered stalled. */
 const STALL_MS = 1_000;
-/** The soft limit does not apply to clients for which the server uses at most this much memory. */
+/** Clients that use no more than this much memory are exempt from the soft limit. */
 const SMALL_BYTES = 1 << 16;
 
-/** What {@linkcode ClientBudget} must know about a client. */
+/** What {@linkcode ClientBudget} needs to know about a client. */
 export interface BudgetedClient {
   /** The memory that the server uses for this client, in bytes. */
   readonly bufferedBytes: number;
@@ -55,10 +55,7 @@ export class ClientBudget {
     this.#limits = limits;
   }
 
-  /**
-   * The memory that the server uses for all clients together, in bytes. This is the sum of the latest measurements.
-   * {@linkcode ClientAccount.update} measures the memory for one client.
-   */
+  /** The total memory used for all clients, in bytes, as last measured by {@linkcode ClientAccount.update}. */
   get totalBytes(): number {
     return this.#totalBytes;
   }
@@ -67,7 +64,7 @@ export class ClientBudget {
     return this.#accounts.size;
   }
 
-  /** Begins to measure the memory for a new client. Close the returned account when the client disconnects. */
+  /** Starts tracking a new client's memory usage. Close the returned account when the client disconnects. */
   open(client: BudgetedClient): ClientAccount {
     const account = new ClientAccount(client, this);
     this.#accounts.add(account);
@@ -75,8 +72,8 @@ export class ClientBudget {
   }
 
   /**
-   * Adds `bytes` to {@linkcode totalBytes}. Only {@linkcode ClientAccount} calls this method. Above the hard limit,
-   * clients are disconnected later, in a microtask. Until then, the caller can still use its client.
+   * Adds `bytes` to {@linkcode totalBytes}. Only {@linkcode ClientAccount} calls this. If the hard limit is exceeded,
+   * disconnecting clients is deferred to a microtask, so the caller can finish using its client.
    */
   add(bytes: number): void {
     this.#totalBytes += bytes;
@@ -139,12 +136,12 @@ export class ClientAccount {
     this.#budget = budget;
   }
 
-  /** The memory that the server used for this client at the last call of {@linkcode update}, in bytes. */
+  /** The client's memory usage in bytes, as of the last call to {@linkcode update}. */
   get bufferedBytes(): number {
     return this.#bufferedBytes;
   }
 
-  /** True if the client has read or sent anything since the last call of {@linkcode startStallCheck}. */
+  /** True if the client has read or sent anything since the last call to {@linkcode startStallCheck}. */
   get hasTransferred(): boolean {
     return this.client.transferredBytes !== this.#lastTransferredBytes;
   }
@@ -153,7 +150,7 @@ export class ClientAccount {
     this.#lastTransferredBytes = this.client.transferredBytes;
   }
 
-  /** Measures the memory that the server uses for the client. Call this method after the server has buffered data. */
+  /** Measures the client's memory usage. Call this after buffering data for the client. */
   update(): void {
     if (this.#isClosed) return;
     const before = this.#bufferedBytes;

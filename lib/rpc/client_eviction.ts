@@ -1,32 +1,27 @@
 /**
- * Chooses the client to disconnect when the server is full and another client connects. So an operator can always
- * connect.
+ * Chooses which client to evict when a new one connects to a full RPC server, so that an operator can always connect.
  *
- * A client needs some time to authenticate. So some connections are reserved for unauthenticated clients. If there are
- * more unauthenticated clients than reserved connections, an unauthenticated client is disconnected. Otherwise, an
- * authenticated client is disconnected. Guests count as unauthenticated, so they cannot end a roll-out in this way.
+ * Authentication takes time, so some connections are reserved for unauthenticated clients. If those clients outnumber
+ * the reserved connections, one of them is evicted. Otherwise, an authenticated client is evicted. Guests count as
+ * unauthenticated, so that they cannot abort a rollout by getting its client evicted.
  *
- * Idle clients are disconnected before busy ones. If several clients are idle, or if all are busy, the client that has
- * sent no request for the longest time is disconnected.
+ * Idle clients are evicted before busy ones. In a tie, the client whose last request is oldest is evicted.
  */
 
 /** The properties of a client that determine whether it is disconnected when the server is full. */
 export interface EvictableClient {
-  /** True until the client has completed the handshake and the authentication, for a guest, and when its session is closing. */
+  /** True if the client has not finished logging in, is a guest, or has a session that is closing. */
   readonly isUnauthenticated: boolean;
   /** True if the client has a stream, a monitor, an unfinished request or query, or unread data. */
   readonly isBusy: boolean;
-  /**
-   * The number of this client's last request. The server numbers the requests of all clients in one sequence. So the
-   * client with the lowest number has sent no request for the longest time.
-   */
+  /** The value of the server-wide request counter at this client's last request. Lower means less recently active. */
   readonly lastRequest: number;
 }
 
 /**
- * @param clients in order of arrival.
- * @param unauthenticatedKept the number of connections that are reserved for unauthenticated clients.
- * @returns the client to disconnect; undefined if there are no clients.
+ * @param clients the clients, in the order they connected.
+ * @param unauthenticatedKept the number of connections reserved for unauthenticated clients.
+ * @returns the client to disconnect, or undefined if there are no clients.
  */
 export function chooseEvicted<Client extends EvictableClient>(
   clients: Iterable<Client>,

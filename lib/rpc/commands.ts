@@ -1,4 +1,4 @@
-/** The table of all RPC commands, for the server, the client and the HTTP routes. */
+/** Defines all RPC commands in one table, which the server, the client and the HTTP routes share. */
 import type { Role } from "../access/roles.ts";
 import type { Schema } from "../base/schema.ts";
 import type { AuditedRequest } from "../deploy/model/payload_version.ts";
@@ -29,27 +29,30 @@ import {
 } from "./messages.ts";
 import { OPTION_FIELDS } from "../deploy/model/options.ts";
 
-/** Names the payload and the user of a deployment. The server provides it, because a client needs no hash function. */
+/**
+ * Describes a deployment's payload and user for the audit log. The server passes this function in, so that clients do
+ * not have to load the hashing code.
+ */
 type Describe = (request: AuditedRequest) => string;
 
 export interface CommandSpec {
   /** The lowest role that may send the command. */
   readonly role: Role;
-  /** For a command of which some requests need more than `role`. */
+  /** Returns the role required for a specific request, if some requests need a higher role than `role`. */
   roleOf?(request: unknown): Role;
-  /** The text for the audit log. Without it, the log has the name of each command that needs `admin`. */
+  /** Formats the audit log entry. If omitted, `admin` commands are logged by name and other commands are not logged. */
   audit?(request: unknown, describe: Describe): string;
-  /** The first version with this command. Missing if HashiCorp's agents have it. */
+  /** The version that introduced this command. Omitted if HashiCorp's agents also support it. */
   readonly since?: string;
-  /** Missing if the request has no body. */
+  /** Omitted if the request has no body. */
   readonly request?: Codec<unknown>;
-  /** Missing if the reply has no body. An error has the body too, except for those of `isBodiless` (rpc_error.ts). */
+  /** Omitted if the reply has no body. Most error replies include the body too: see `isBodiless` in rpc_error.ts. */
   readonly reply?: Codec<unknown>;
-  /** For a reply that is JSON in a text. The schema is loaded late, so that `serf members` starts without it. */
+  /** The schema of a JSON reply. It is loaded lazily, so that `serf members` can start without it. */
   readonly result?: () => Promise<Schema>;
 }
 
-/** @param field the name under which the reply has the JSON. */
+/** Defines a reply that carries a JSON string. @param field the name of the field that holds the string. */
 function json<T>(
   result: () => Promise<Schema<T>>,
   field = "Result",
@@ -58,7 +61,7 @@ function json<T>(
 }
 
 const JSON_FLAG = json(async () => (await import("../base/schema.ts")).FLAG);
-/** What a roll-out and a rollback have in common. */
+/** The request fields shared by rollouts and rollbacks. */
 const ROLLOUT_FIELDS = {
   filterNodes: ["FilterNodes", list(text)],
   filterTags: ["FilterTags", map(text)],
@@ -66,7 +69,7 @@ const ROLLOUT_FIELDS = {
   dryRun: ["DryRun", flag],
   user: ["User", text],
 } as const;
-/** Lines for the user. */
+/** Messages to show to the user. */
 const NOTES = single("Notes", list(text));
 
 export const RPC_COMMANDS = {
@@ -77,7 +80,7 @@ export const RPC_COMMANDS = {
   "join": {
     role: "admin",
     request: record({ addresses: ["Existing", list(text)], replay: ["Replay", flag] }),
-    /** The number of contacted addresses. */
+    /** The number of addresses successfully contacted. */
     reply: single("Num", int),
   },
   "leave": { role: "admin" },
@@ -94,9 +97,9 @@ export const RPC_COMMANDS = {
     reply: record({ coordinate: ["Coord", coordinate], isKnown: ["Ok", flag] }),
   },
   "stream": { role: "guest", request: STREAM },
-  /** The log level, in upper or lower case. The log has the commands and the output of handlers. */
+  /** Takes a case-insensitive log level. Guests are excluded because the log contains handler commands and output. */
   "monitor": { role: "read", request: single("LogLevel", text) },
-  /** The number of the request that started the stream or monitor. */
+  /** Takes the sequence number of the request that started the stream or monitor. */
   "stop": { role: "guest", request: single("Stop", uint64OrBig) },
   "event": {
     role: "write",
@@ -114,7 +117,7 @@ export const RPC_COMMANDS = {
     since: "1.0.0",
     ...json(async () => (await import("../report/report.ts")).REPORT, "Report"),
   },
-  /** True to check many links between members, false to check only a few. */
+  /** Set `All` to test many links between members instead of just a few. */
   "diagnose": {
     role: "guest",
     since: "1.0.0",
@@ -122,8 +125,8 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../doctor/finding.ts")).DIAGNOSIS, "Diagnosis"),
   },
   /**
-   * The ages of the oldest and of the newest wanted entry, in milliseconds, a member or "", and whether the client
-   * skips incidents of a kind that it does not know.
+   * `Begin` and `End` are the ages of the oldest and newest entries to return, in milliseconds. `Member` is a member
+   * name, or "" for all members. `SkipsUnknown` means that the client ignores incident kinds it does not recognize.
    */
   "history": {
     role: "guest",
@@ -136,7 +139,7 @@ export const RPC_COMMANDS = {
     }),
     ...json(async () => (await import("../history/schema.ts")).CLUSTER_HISTORY, "History"),
   },
-  /** A refused reload has an error, and its reasons in `faults`. */
+  /** If the agent rejects the new config, it replies with an error and lists the reasons in `faults`. */
   "reload": {
     role: "admin",
     since: "1.2.0",
@@ -149,7 +152,10 @@ export const RPC_COMMANDS = {
     request: single("Off", flag),
     reply: NOTES,
   },
-  /** Like `drain`, for single services and copies. An older agent would ignore a further field of `drain`. */
+  /**
+   * Like `drain`, but for individual services or service instances. This is a separate command because older agents
+   * would silently ignore a new field in `drain`.
+   */
   "drain-services": {
     role: "admin",
     since: "1.3.0",
@@ -157,21 +163,21 @@ export const RPC_COMMANDS = {
     request: record({ isOff: ["Off", flag], targets: ["Services", list(text)] }),
     reply: NOTES,
   },
-  /** The name of a service, or "" for all. */
+  /** Takes a service name, or "" for all services. */
   "services": {
     role: "guest",
     since: "1.3.0",
     request: single("Name", text),
     ...json(async () => (await import("../report/services.ts")).SERVICES, "Services"),
   },
-  /** The reply has the key. */
+  /** Requires `admin` because the reply contains the cluster's encryption key. */
   "invitation": {
     role: "admin",
     since: "1.3.0",
     ...json(async () => (await import("../agent/invitation.ts")).INVITATION),
   },
 
-  /** Announces the files of the next `rollout` on this connection. A size is 0 if it is unknown. */
+  /** Declares the files for the next `rollout` on this connection. A size of 0 means unknown. */
   "upload-begin": {
     role: "write",
     since: "1.5.0",
@@ -184,14 +190,14 @@ export const RPC_COMMANDS = {
       `upload of ${files.length === 1 ? "1 file" : `${files.length} files`}`,
     ...JSON_FLAG,
   },
-  /** Adds bytes to a file. Another name begins the next file. */
+  /** Appends bytes to a file. Sending a different name starts the next file. */
   "upload": {
     role: "write",
     since: "1.5.0",
     request: record({ name: ["Name", text], content: ["Content", bytes] }),
     ...JSON_FLAG,
   },
-  /** Plans a roll-out, and starts nothing. */
+  /** Plans a rollout without starting it. */
   "rollout": {
     role: "write",
     since: "1.3.0",
@@ -204,7 +210,7 @@ export const RPC_COMMANDS = {
       `rollout ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
-  /** Stops the roll-outs of the name, unless it is a dry run, and plans the way back. */
+  /** Plans a rollback. Unless this is a dry run, it first stops any rollouts with the given name. */
   "rollback": {
     role: "write",
     since: "1.5.0",
@@ -213,7 +219,10 @@ export const RPC_COMMANDS = {
       `rollback ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
-  /** Starts, follows or stops the roll-out that this client has planned. Its id finds it after a restart, and finds an automatic rollback. */
+  /**
+   * Starts, follows or stops the rollout that this client planned. The ID lets the client find the rollout again after
+   * a restart, or follow an automatic rollback.
+   */
   "rollout-progress": {
     role: "guest",
     roleOf: ({ stop }: { stop: boolean }) => stop ? "write" : "guest",
@@ -221,7 +230,7 @@ export const RPC_COMMANDS = {
     request: record({ known: ["Known", int], stop: ["Stop", flag], id: ["ID", int] }),
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PROGRESS),
   },
-  /** Follows a roll-out that `deployed` has named. */
+  /** Follows a rollout listed by the `deployed` command. */
   "rollout-watch": {
     role: "guest",
     since: "1.4.0",
@@ -236,7 +245,7 @@ export const RPC_COMMANDS = {
       `rollout-stop ${request.kill ? "-kill " : ""}${describe(request)}`,
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_STOPPED),
   },
-  /** The name is "" for all. */
+  /** An empty name selects all deployments. */
   "deployed": {
     role: "guest",
     since: "1.4.0",
@@ -249,7 +258,7 @@ export const RPC_COMMANDS = {
     request: record({ name: ["Name", text], member: ["Member", text] }),
     ...json(async () => (await import("../deploy/model/inventory.ts")).RUN_LOG),
   },
-  /** For `serf app`. The reply is false if the handler with this command has not run for the name. */
+  /** Used by `serf app`. Returns false if the handler identified by `Command` has not run for this deployment name. */
   "deployed-forget": {
     role: "admin",
     since: "1.7.0",
@@ -261,7 +270,7 @@ export const RPC_COMMANDS = {
     since: "1.3.0",
     ...json(async () => (await import("../deploy/model/inventory.ts")).RETAINED),
   },
-  /** A command of its own, because an older agent would ignore a further field of `event`. */
+  /** This is a separate command because older agents would silently ignore a new field in `event`. */
   "retain": {
     role: "write",
     since: "1.3.0",
@@ -269,7 +278,7 @@ export const RPC_COMMANDS = {
     audit: (request: AuditedRequest, describe) => `retain ${describe(request)}`,
     ...JSON_FLAG,
   },
-  /** The reply is false if there is no such value. */
+  /** Returns false if there is no retained value with this name. */
   "retained-delete": { role: "write", since: "1.3.0", request: single("Name", text), ...JSON_FLAG },
 } satisfies Readonly<Record<string, CommandSpec>>;
 
@@ -286,7 +295,7 @@ export type RequestOf<Name extends RpcCommand> = Commands[Name] extends { reques
 /** The body of a command's reply; undefined if it has none. */
 export type ReplyOf<Name extends RpcCommand> = Commands[Name] extends { reply: Codec<infer T> } ? T
   : undefined;
-/** The value in a reply with JSON. */
+/** The decoded result of a command that replies with JSON. */
 export type ResultOf<Name extends RpcCommand> = Commands[Name] extends { result(): Promise<Schema<infer T>> }
   ? T
   : never;

@@ -1,4 +1,4 @@
-/** Handles the RPC commands for roll-outs and retained values. */
+/** Handles the RPC commands for rollouts and retained values. */
 import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
 import { versionOf } from "../deploy/model/payload_version.ts";
@@ -8,7 +8,7 @@ import type { RpcBackend } from "./rpc_backend.ts";
 import type { RpcSession, SessionAttachment } from "./rpc_session.ts";
 import type { Handlers } from "./served_commands.ts";
 
-/** The rollout and the upload of one client. Both are abandoned when the client disconnects. */
+/** A client's rollout and upload. Both are abandoned when the client disconnects. */
 class DeployAttachment implements SessionAttachment {
   /** The rollout that the client planned most recently. */
   rollout: Rollout | undefined = undefined;
@@ -19,7 +19,7 @@ class DeployAttachment implements SessionAttachment {
     return this.rollout !== undefined || this.upload !== undefined;
   }
 
-  /** An upload in progress buffers one piece. */
+  /** An active upload buffers one piece of a file at a time. */
   get bufferedBytes(): number {
     return this.upload?.isOver === false ? PIECE_BYTES : 0;
   }
@@ -96,7 +96,7 @@ export const DEPLOY_HANDLERS = {
   "retained-delete": ({ context }, name) => context.backend.deployments.retained.delete(name),
 } satisfies Partial<Handlers>;
 
-/** Replaces the upload of a session. */
+/** Starts a new upload, closing the session's previous one. */
 function beginUpload(
   session: RpcSession,
   { name, dryRun }: { name: string; dryRun: boolean },
@@ -107,7 +107,10 @@ function beginUpload(
   return attachment.upload;
 }
 
-/** Replaces the roll-out of a session. The audit log has called a dry run so, and therefore it cannot be started. */
+/**
+ * Plans a rollout, replacing the session's previous one. A dry-run plan is not stored, so that a client cannot start a
+ * rollout that the audit log recorded as a dry run.
+ */
 async function plan(
   session: RpcSession,
   isDryRun: boolean,

@@ -1,12 +1,9 @@
-/** Opens the connection of a client to an agent. */
+/** Connects an RPC client to an agent over TCP or a Unix socket. */
 import { parsePort, splitHostPort, unixPath } from "../base/host_port.ts";
 import type { Platform, StreamConnection } from "../platform/platform.ts";
 import { RpcError } from "./rpc_error.ts";
 
-/**
- * The maximum time to open a TCP connection. It does not include the time to resolve the host name. The login has a
- * separate limit of the same length.
- */
+/** The TCP connect timeout, excluding hostname resolution. Login has a separate timeout of the same length. */
 export const CONNECT_TIMEOUT_MS = 10_000;
 
 export function dial(
@@ -20,7 +17,7 @@ export function dial(
   return platform.dialStream(host, port, CONNECT_TIMEOUT_MS, canceled);
 }
 
-/** Parses the address of an agent. @throws {RpcError} with Go's text, such as `dial tcp: missing address`. */
+/** Parses an agent address. @throws {RpcError} with the same message as Go, such as `dial tcp: missing address`. */
 function parseDialAddress(address: string): { host: string; port: number } {
   if (address === "") throw new RpcError("dial tcp: missing address");
   try {

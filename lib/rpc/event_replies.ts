@@ -1,17 +1,17 @@
-/** Replies to the `event` requests of one client, in their order, each after the first send of its event. */
+/** Replies to a client's `event` requests in order. Each reply is held until its event has been sent at least once. */
 import { errorText } from "../base/error_text.ts";
 import type { Seq } from "./headers.ts";
 
 export interface EventReply {
   readonly seq: Seq;
-  /** Empty after a success; undefined until the event is sent. */
+  /** The error message, or "" on success. Undefined while the event is waiting to be sent. */
   error: string | undefined;
 }
 
-/** The requests that arrive together do not wait for each other, so that their events are sent together. */
+/** Lets requests that arrive together run concurrently, so that their events can be sent in one batch. */
 export class EventReplies {
   readonly #send: (replies: readonly EventReply[]) => void;
-  /** The session reads no further requests until these are answered. So they are those of one chunk. */
+  /** Limited to one chunk's worth of requests, because the session stops reading until they are answered. */
   readonly #waiting: EventReply[] = [];
   #idle: PromiseWithResolvers<void> | undefined = undefined;
   #isFlushing = false;
@@ -20,12 +20,12 @@ export class EventReplies {
     this.#send = send;
   }
 
-  /** Resolves when all requests are answered. Undefined if none waits. */
+  /** Resolves when all requests have been answered. Undefined if none are pending. */
   get idle(): Promise<void> | undefined {
     return this.#idle?.promise;
   }
 
-  /** @param start sends the event, and calls `done` after its first send. It throws if the event is refused. */
+  /** @param start sends the event and calls `done` once it has gone out. Throws if the event is rejected. */
   add(seq: Seq, start: (done: () => void) => void): void {
     const reply: EventReply = { seq, error: undefined };
     try {
@@ -41,11 +41,11 @@ export class EventReplies {
     this.#idle ??= Promise.withResolvers();
   }
 
-  /** The replies of events that were sent together share one write. */
+  /** Defers the flush, so that the replies for a batch of events go out in a single write. */
   #flushSoon(): void {
     if (this.#isFlushing || this.#idle === undefined) return;
     this.#isFlushing = true;
-    // Deno's queueMicrotask() takes longer.
+    // In Deno, this is faster than queueMicrotask().
     void Promise.resolve().then(() => {
       const count = this.#waiting.findIndex(({ error }) => error === undefined);
       this.#isFlushing = false;

@@ -1,5 +1,6 @@
 /**
- * The RPC command `stream`: sends coalesced member and user events to clients, and queries that the clients can answer.
+ * Implements the `stream` RPC command, which sends clients coalesced member and user events, as well as queries that
+ * they can answer.
  */
 import { acceptsEvent, type EventFilter } from "../handlers/event_filter.ts";
 import { sourceOf } from "../handlers/event_source.ts";
@@ -16,20 +17,21 @@ import type { RecordSink, RecordSource } from "./record_queue.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 
 const GAP = encodedGap();
-/** Short user events share buffers of this size. It is small, because one waiting record keeps its whole buffer. */
+/** Small user events share buffers of this size. Keep it small: one queued record keeps its entire buffer alive. */
 const CHUNK_BYTES = 2048;
 
-/** A client's `stream` request, which asks for events. */
+/** An event subscription, created by a client's `stream` request. */
 export class EventStream implements RecordSource {
   queued = 0;
   isStopped = false;
-  /** True if the newest record of this stream is the notice of a gap. */
+  /** True if the last record queued for this stream was a gap marker. */
   #endsWithGap = false;
 
   /**
-   * @param pendingQueries stores the queries that the client can answer. All streams of a connection share this object.
-   * @param canRespond true if the client's role allows responses to queries.
-   * @param extras the records and fields that the client has asked for. Other clients do not know them.
+   * @param pendingQueries the queries that the client can answer, shared by all streams on the connection.
+   * @param canRespond true if the client's role allows it to respond to queries.
+   * @param extras the optional records and fields that the client requested. They are opt-in because other clients do
+   *   not understand them.
    */
   constructor(
     readonly seq: Seq,
@@ -51,7 +53,7 @@ export class EventStream implements RecordSource {
     return false;
   }
 
-  /** Tells the client that events are missing here. A notice that still waits stands for all losses after it. */
+  /** Queues a gap marker to tell the client that events were lost. One unsent marker covers consecutive losses. */
   signalGap(): void {
     if (!this.extras.wantsGaps || this.#endsWithGap && this.queued > 0) return;
     this.#endsWithGap = true;
@@ -60,15 +62,15 @@ export class EventStream implements RecordSource {
 }
 
 /**
- * Sends events to the streams of all clients. Listens to the agent only while there are streams. Encodes each member
- * event and user event only once, and once more with its sender.
+ * Fans events out to all client streams. It subscribes to the agent only while at least one stream is open. Each member
+ * or user event is encoded once for all streams, plus a second time if any stream wants the sender's name.
  */
 export class EventHub {
   readonly #backend: RpcBackend;
   readonly #encoder: MemberEncoder;
   readonly #scratch = new MsgpackWriter(256, "new");
   readonly #slab = new Slab(CHUNK_BYTES);
-  /** The streams of all clients. The server limits the number of clients, and the number of streams of each client. */
+  /** All open streams. Bounded by the server's limits on clients and on streams per client. */
   readonly #streams = new Set<EventStream>();
   #unsubscribe: (() => void)[] = [];
 
@@ -87,7 +89,7 @@ export class EventHub {
     ];
   }
 
-  /** Stops sending events to `stream`. Queued events are not sent either. */
+  /** Stops sending events to `stream`, including any that are already queued. */
   remove(stream: EventStream): void {
     stream.isStopped = true;
     this.#streams.delete(stream);
@@ -115,7 +117,7 @@ export class EventHub {
     if (dropped > 0) this.#backend.losses.onStreamDrop(event, dropped);
   }
 
-  /** The agent has missed user events. It does not know their names, so each filter for user events is affected. */
+  /** Called when the agent misses user events. Their names are unknown, so every user event stream is notified. */
   #onGap(): void {
     for (const stream of this.#streams) {
       if (stream.filters.some(({ kind }) => kind === "user" || kind === "*")) stream.signalGap();
@@ -123,7 +125,7 @@ export class EventHub {
   }
 
   /**
-   * Sends a query to one stream. If a client has two streams, it receives the query twice, with two identifiers.
+   * Sends a query to one stream. A client with two streams receives the query twice, with different IDs.
    * @returns false if the query was dropped because the client reads too slowly.
    */
   #offerQuery(stream: EventStream, query: QueryEvent): boolean {

@@ -1,44 +1,41 @@
 /**
- * Finds the complete MessagePack values in a stream of bytes. The protocol does not send the length of a value, so the
- * decoder measures each value. If a value is incomplete, the decoder continues at the same position when more bytes
- * arrive. So a client that sends single bytes causes little work.
+ * Splits a byte stream into complete MessagePack values. The RPC protocol has no length prefix, so the decoder scans
+ * each value to find its end. If a value is incomplete, scanning resumes where it left off when more data arrives. This
+ * keeps decoding cheap even if a client sends one byte at a time.
  *
  * ```
  * decoder.push(chunk);
  * while (decoder.next(bytesMax)) handle(decoder.bytes, decoder.start, decoder.end);
  * decoder.retain(); // before the chunk is reused
  * ```
- * A value is refused as soon as its headers announce more than `bytesMax` bytes. This limits the size of the buffer.
+ * To bound the buffer size, a value is rejected as soon as its headers declare more than `bytesMax` bytes.
  */
 import { WireError } from "../base/errors.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { containedValues, measureValue } from "../wire/msgpack_scan.ts";
 
-/** A buffer that is larger than this is freed when all its bytes are read. */
+/** A buffer larger than this is freed once it has been fully read. */
 const KEPT_BYTES_MAX = 4096;
 
 /** Finds the complete MessagePack values in received bytes. Do not use a decoder after {@linkcode next} has thrown. */
 export class FrameDecoder {
-  /** The buffer with the current value. Valid until the next call of {@linkcode push} or {@linkcode retain}. */
+  /** The buffer that holds the current value. Valid until the next call to {@linkcode push} or {@linkcode retain}. */
   bytes: Uint8Array = NO_BYTES;
-  /** The position in `bytes` at which the current value starts. The value can be incomplete. */
+  /** The offset in `bytes` where the current value starts. The value may be incomplete. */
   start = 0;
-  /** The position in `bytes` at which the current value ends. */
+  /** The offset in `bytes` where the current value ends. */
   end = 0;
 
-  /**
-   * The buffer that keeps unread bytes after {@linkcode retain}. `bytes` is either this buffer or the last received
-   * chunk.
-   */
+  /** Holds the unread bytes after {@linkcode retain}. `bytes` is either this buffer or the last chunk received. */
   #own: Uint8Array = NO_BYTES;
   /** The number of received bytes in `bytes`. */
   #filled = 0;
   /**
-   * The position in `bytes` at which the next value to measure starts. This position can be after the received bytes,
-   * because the header of a string already contains the string's length.
+   * The offset in `bytes` of the next value to scan. It can be past the end of the received data, because a string's
+   * header is enough to skip the whole string.
    */
   #measured = 0;
-  /** The number of values that must still be measured to find the end of the current value. */
+  /** The number of nested values left to scan before the current value is complete. */
   #unmeasured = 0;
   /** True if the value at `start` is incomplete. */
   #isOpen = false;
@@ -57,7 +54,7 @@ export class FrameDecoder {
     return this.#isOpen ? this.start : this.end;
   }
 
-  /** Adds received bytes. @param chunk must not change until the next call of {@linkcode retain} or this method. */
+  /** Adds received bytes. @param chunk must not change until the next call to {@linkcode retain} or this method. */
   push(chunk: Uint8Array): void {
     if (this.unreadBytes === 0) return this.#adopt(chunk, chunk.length, this.#unreadStart);
     this.#keep(chunk.length);
@@ -66,8 +63,9 @@ export class FrameDecoder {
   }
 
   /**
-   * Copies the unread part of the last chunk, so that the caller can reuse the chunk. Frees a large empty buffer.
-   * @param expectsLarge true to keep that buffer, because further large values follow.
+   * Copies the unread part of the last chunk, so that the caller can reuse the chunk. Also frees the internal buffer if
+   * it is large and empty.
+   * @param expectsLarge true to keep the buffer because more large values are expected.
    */
   retain(expectsLarge = false): void {
     if (!expectsLarge && this.unreadBytes === 0 && this.#own.length > KEPT_BYTES_MAX) {
@@ -77,11 +75,11 @@ export class FrameDecoder {
   }
 
   /**
-   * Finds the next complete value, and discards the previous one.
+   * Discards the previous value and finds the next one.
    *
    * @param bytesMax the maximum size of a value.
-   * @returns true if there is a complete value. It is in `bytes`, from `start` to `end`.
-   * @throws {WireError} for a longer value, and for a byte that begins no value.
+   * @returns true if a complete value is available in `bytes`, from `start` to `end`.
+   * @throws {WireError} if the value is too large or has an invalid type byte.
    */
   next(bytesMax: number): boolean {
     if (!this.#isOpen) {
@@ -95,7 +93,7 @@ export class FrameDecoder {
       if (size === 0) return false;
       this.#measured += size;
       this.#unmeasured += containedValues - 1;
-      // Each value that is not measured yet has at least one byte.
+      // Each value that has not been scanned yet takes at least one byte.
       if (this.#measured - this.start + this.#unmeasured > bytesMax) {
         throw new WireError(`the message exceeds ${bytesMax} bytes`, this.#measured - this.start);
       }
@@ -106,10 +104,7 @@ export class FrameDecoder {
     return true;
   }
 
-  /**
-   * Moves the unread bytes to the buffer `#own`, and makes room for `roomBytes` more bytes. Does nothing if the bytes
-   * are already there and the room is sufficient.
-   */
+  /** Ensures that the unread bytes are in `#own`, with room for another `roomBytes` bytes after them. */
   #keep(roomBytes: number): void {
     const from = this.#unreadStart;
     const size = this.#filled - from;

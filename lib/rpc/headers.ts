@@ -1,22 +1,22 @@
 /**
- * The headers of the RPC protocol (interfaces.md 3.1). The bodies are in messages.ts. Their encoders and decoders are
- * written by hand, which is faster, because every request, reply and record has a header.
+ * Encodes and decodes RPC headers (interfaces.md 3.1). The codecs are handwritten for speed, because every request,
+ * reply and record has a header. The bodies are defined in messages.ts.
  *
  * ```
  * request   {Command: str, Seq: u64}   then, for most commands, a body
  * response  {Error: str, Seq: u64}     then, for some commands, a body; Error "" means success
  * record    {Error: "", Seq: u64}      then a body; Seq is the number of the request that started the stream
  * ```
- * A header or a body is a map with Go's field names, an array with the fields in Go's order, or nil. A missing field is
- * 0, false or empty.
+ * A header or body can be a map keyed by the Go field names, an array in the Go field order, or nil. Missing fields
+ * default to 0, false or empty.
  */
 import type { MsgpackReader } from "../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import { StructFields } from "../wire/struct_fields.ts";
 
 /**
- * A request's number, from 0 to 2^64-1. The client chooses it, and the reply contains it. Numbers above 2^53-1 are a
- * bigint.
+ * A request's sequence number, from 0 to 2^64-1. The client chooses it and the reply echoes it. Values above 2^53-1 are
+ * represented as bigints.
  */
 export type Seq = number | bigint;
 
@@ -45,10 +45,10 @@ export function decodeRequestHeader(reader: MsgpackReader, into: RequestHeader):
   }
 }
 
-/** The header of a response, or of a record that a stream sends. */
+/** The header of a response or stream record. */
 export interface ResponseHeader {
   seq: Seq;
-  /** "" if the request has succeeded. */
+  /** The error message, or "" on success. */
   error: string;
 }
 
@@ -56,7 +56,7 @@ const RESPONSE_HEADER = new StructFields("Seq", "Error");
 /** The first bytes of all successful responses and all records: `82 a5 Error a0 a3 Seq`. */
 const SUCCESS = new MsgpackWriter(16, "new").mapHeader(2).string("Error").string("").string("Seq").copy();
 
-/** Appends a response header. @param error "" if the request has succeeded. */
+/** Appends a response header. @param error the error message, or "" on success. */
 export function encodeResponseHeader(writer: MsgpackWriter, seq: Seq, error: string): void {
   if (error === "") writer.raw(SUCCESS);
   else writer.mapHeader(2).string("Error").string(error).string("Seq");

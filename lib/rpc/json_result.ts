@@ -1,13 +1,13 @@
-/** Reads the replies that are JSON in a text. */
+/** Decodes RPC replies that carry their result as a JSON string. */
 import { repair, type Schema } from "../base/schema.ts";
 import { RpcError } from "./rpc_error.ts";
 
-/** The client bounds the size of the whole reply. */
+/** No limits are needed here, because the client already caps the size of the whole reply. */
 const NO_LIMITS = { entries: Infinity, textLength: Infinity };
 
 /**
- * Returns a value that fits the schema. A field that an older agent does not send is 0, false or empty.
- * @throws {RpcError} if the reply is something else altogether.
+ * Parses a reply and coerces it to the schema. Fields that an older agent omits default to 0, false or empty.
+ * @throws {RpcError} if the reply is not valid JSON or has the wrong top-level type.
  */
 export function decodeResult(command: string, schema: Schema, text: string): unknown {
   const value = parsed(text);

@@ -1,11 +1,11 @@
-/** The result of a client's request about encryption keys. Unlike other replies, it counts after an error too. */
+/** Extracts the result of an encryption key request. Unlike most RPC replies, its body is useful even on failure. */
 import type { KeyReply } from "./messages.ts";
 import { RpcError } from "./rpc_error.ts";
 
 /** `error` is "" if the request succeeded on all members. */
 export type KeyRequestResult = KeyReply & { readonly error: string };
 
-/** Waits for the reply to a request about keys. */
+/** Waits for the reply to a key request. */
 export async function keyResult(answered: Promise<KeyReply>): Promise<KeyRequestResult> {
   try {
     return { ...await answered, error: "" };

@@ -1,4 +1,4 @@
-/** Logs in with a token from the agent's `token_dir`, for clients that were given none. */
+/** Logs an RPC client in with a token from the agent's `token_dir`, when the user did not supply a token. */
 import {
   comparableAddress,
   findToken,
@@ -13,10 +13,11 @@ import { RpcErrorText } from "./rpc_error.ts";
 export type { TokenHost };
 
 /**
- * Like {@linkcode RpcClient.connect}. Sends no token if this user can read none, or if another agent has written it.
+ * Like {@linkcode RpcClient.connect}, but reads the token from disk. No token is sent if the current user cannot read
+ * one, or if it belongs to a different agent.
  *
- * The token is read before the connection is made. An agent writes it only while it holds its address, so a program that
- * has taken the address in the agent's absence never receives a valid one.
+ * The token is read before connecting. An agent writes its token only while it is bound to its address, so a program
+ * that takes over the address while the agent is down never receives a valid token.
  */
 export async function connectWithFoundToken(
   platform: DialPlatform,
@@ -25,7 +26,7 @@ export async function connectWithFoundToken(
   canceled?: AbortSignal,
 ): Promise<RpcClient> {
   const connect = (found: FoundToken | undefined) => {
-    // The peer decides, because a name such as `localhost` can lead to another program at ::1.
+    // Check the actual peer address, because a name such as `localhost` could lead to another program on ::1.
     const tokenFor = (peer: string) =>
       found && found.address === comparableAddress(peer, host) ? found.token : "";
     return RpcClient.connect(platform, address, tokenFor, canceled);
@@ -33,17 +34,17 @@ export async function connectWithFoundToken(
   const before = findToken(host);
   const client = await connect(before);
   if (tokenDirectory(host) === undefined) return client;
-  // An agent that is starting answers only after it has written its files.
+  // During startup, an agent writes its token files before it replies, so read them again after the reply.
   const refusal = await loginResult(client, canceled);
   const after = findToken(host);
   const isRenewed = after?.token !== before?.token;
   if (canceled?.aborted || !isRenewed && refusal !== RpcErrorText.invalidToken) return client;
   client.close();
-  // A refused token that is still there is left from an agent that was killed.
+  // If the rejected token is still on disk, it was left behind by an agent that was killed.
   return await connect(isRenewed ? after : undefined);
 }
 
-/** Resolves to the text of the error, or to "". */
+/** Resolves to the login error message, or to "" on success. */
 async function loginResult(client: RpcClient, canceled: AbortSignal | undefined): Promise<string> {
   const close = () => client.close();
   canceled?.addEventListener("abort", close);

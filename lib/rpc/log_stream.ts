@@ -1,15 +1,16 @@
+/** Implements the `monitor` RPC command, which streams the agent's log to a client. */
 import type { LogLevel } from "../base/ports.ts";
 import type { Seq } from "./headers.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
 import type { LogSource } from "./rpc_backend.ts";
 
 /**
- * The start of the notices about dropped data. The server logs such a notice when it drops an event, a log line or a
- * query result, and when it disconnects a client to save memory.
+ * The prefix of the warning that the server logs when it drops an event, log line or query result, or disconnects a
+ * client to free memory.
  */
 export const DROP_NOTICE = "agent.ipc: Dropping ";
 
-/** The RPC command `monitor`: sends the agent's log lines to one client. */
+/** A log subscription, created by a client's `monitor` request. */
 export class LogStream implements RecordSource {
   queued = 0;
   isStopped = false;
@@ -20,12 +21,12 @@ export class LogStream implements RecordSource {
     this.#sink = sink;
   }
 
-  /** Sends recent log lines, then new ones. Call this method after the reply to the `monitor` request. */
+  /** Sends recent log lines, followed by new ones. Call this after replying to the `monitor` request. */
   start(logs: LogSource, level: LogLevel): void {
     this.#unsubscribe = logs.subscribe(level, (line) => this.#onLine(line));
   }
 
-  /** Stops sending log lines. Queued lines are not sent either. */
+  /** Stops sending log lines, including any that are already queued. */
   stop(): void {
     this.isStopped = true;
     this.#unsubscribe?.();
@@ -33,8 +34,7 @@ export class LogStream implements RecordSource {
 
   #onLine(line: string): void {
     if (this.#sink.offer(this, line)) return;
-    // When a log line is dropped, the server logs a notice. When a notice is dropped, the server logs nothing. Without
-    // this rule, the notices would fill the log.
+    // Don't warn if the dropped line is itself a drop warning, or the warnings would flood the log.
     if (!line.includes(DROP_NOTICE)) this.#sink.reportDrop("logs");
   }
 }

@@ -1,16 +1,13 @@
 /**
- * Encodes members for the RPC protocol. The encoded bytes of a member are reused until its `revision` changes, because
- * copying bytes is ten times as fast as encoding.
+ * Encodes members for the RPC protocol. Each member's encoding is cached until its `revision` changes, because copying
+ * bytes is ten times as fast as encoding.
  */
 import { compareBytewise } from "../base/go_text.ts";
 import { Slab } from "../base/slab.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, type MemberEvent } from "../serf/members/member.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 
-/**
- * The size of a buffer that several encoded members share. It is small, because a single remaining member keeps the
- * whole buffer in memory.
- */
+/** Encoded members share buffers of this size. Keep it small: one remaining member keeps its entire buffer alive. */
 const CHUNK_BYTES = 1024;
 
 interface KeptMember {
@@ -18,26 +15,26 @@ interface KeptMember {
   bytes: Uint8Array;
 }
 
-/** Encodes members. All clients of a server share one encoder and its encoded bytes. */
+/** Encodes members. All of a server's clients share one encoder and its cache. */
 export class MemberEncoder {
-  /** The encoded bytes of members. An entry is garbage-collected together with its member. */
+  /** Cached encodings. Each entry is garbage-collected along with its member. */
   readonly #kept = new WeakMap<ListedMember, KeptMember>();
   readonly #scratch = new MsgpackWriter(256, "new");
   readonly #slab = new Slab(CHUNK_BYTES);
 
-  /** Appends the reply with these members: `{Members: [...]}`. */
+  /** Appends a reply body that lists the members: `{Members: [...]}`. */
   encodeList(writer: MsgpackWriter, members: readonly ListedMember[]): void {
     writer.mapHeader(1).string("Members").arrayHeader(members.length);
     for (let i = 0; i < members.length; i++) writer.raw(this.#encoded(members[i]!));
   }
 
-  /** Encodes a member event for the command `stream`. @returns a new array. */
+  /** Encodes a member event for the `stream` command. @returns a new array. */
   encodeEvent(event: MemberEvent): Uint8Array {
     const writer = this.#scratch;
     writer.reset().mapHeader(2).string("Event").string(event.type).string("Members").arrayHeader(
       event.members.length,
     );
-    // Each event has its own copies of the members. So their encoded bytes could not be reused, and are not stored.
+    // Bypass the cache: each event has its own copies of the members, so the entries would never be reused.
     for (const member of event.members) encodeMember(writer, member);
     return writer.copy();
   }

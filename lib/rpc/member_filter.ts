@@ -1,9 +1,9 @@
 /**
- * The filter of the RPC command `members-filtered`. It adds `^` and `$` to each expression, without parentheses. So
- * `a|b` means "begins with a, or ends with b". Scripts rely on that.
+ * Implements the filter for the `members-filtered` RPC command. Each expression is wrapped in `^` and `$` without
+ * parentheses, so `a|b` means "starts with a, or ends with b". Scripts rely on this behavior.
  *
- * An expression without special characters matches only a value with the same text. All other expressions are RE2.
- * Their size and their processor time are limited. If they have used too much time, requests with RE2 expressions wait.
+ * An expression with no special characters is compared as a literal string. Anything else is compiled as RE2, with
+ * limits on size and CPU time. When the CPU budget runs out, requests that use RE2 are delayed.
  */
 import { CLIENT_LIMITS, ExpressionBudget, isLiteral } from "../support/regex/re2_engine.ts";
 import { errorText } from "../base/error_text.ts";
@@ -13,7 +13,7 @@ import { type ListedMember, MEMBER_STATUS_NAMES } from "../serf/members/member.t
 import type { MembersFilter } from "./messages.ts";
 import { RpcError } from "./rpc_error.ts";
 
-/** After this time, the filter interrupts its work, so that other work can run. */
+/** The filter yields after running for this long, so that it does not block other work. */
 const SLICE_MS = 10;
 
 type Matcher = (text: string) => boolean;
@@ -26,10 +26,7 @@ export class MemberFilter {
     this.#budget = new ExpressionBudget(clock, CLIENT_LIMITS);
   }
 
-  /**
-   * The time that the caller must wait before the next step of the generator that {@linkcode select} returned. 0 means
-   * no wait.
-   */
+  /** How long the caller must wait before resuming the generator returned by {@linkcode select}. May be 0. */
   get waitMs(): number {
     return this.#budget.waitMs;
   }
@@ -76,7 +73,7 @@ export class MemberFilter {
   }
 }
 
-/** True if all expressions of a request are plain words. */
+/** True if every expression in the request is a literal string. */
 export function isLiteralRequest(request: MembersFilter): boolean {
   for (const expression of request.tags.values()) if (!isLiteral(expression)) return false;
   return isLiteral(request.status) && isLiteral(request.name);
@@ -88,7 +85,7 @@ function comparePlain(expression: string): Matcher {
 
 /** The compiled expressions of one request. */
 class CompiledFilter {
-  readonly #tags: [name: string, matches: Matcher][] = []; // The size of a request limits the length.
+  readonly #tags: [name: string, matches: Matcher][] = []; // Bounded by the request size limit.
   readonly #status: Matcher | undefined;
   readonly #name: Matcher | undefined;
 

@@ -1,8 +1,8 @@
 /**
- * The records of the RPC protocol, and the longer bodies of commands.ts (interfaces.md 3.3, 3.4). The second name of each
- * field is that in Go. A missing field is 0, false or empty.
+ * Defines the RPC stream records, and the larger request and reply bodies used in commands.ts (interfaces.md 3.3, 3.4).
+ * The quoted field names are the Go names. Missing fields default to 0, false or empty.
  *
- * Decoded payloads are valid only until the received bytes are overwritten.
+ * Decoded payloads are valid only until the receive buffer is overwritten.
  */
 import { WireError } from "../base/errors.ts";
 import { type Coordinate, emptyCoordinate } from "../coordinate/coordinate.ts";
@@ -48,7 +48,7 @@ const duration: Codec<number | bigint> = {
   },
 };
 
-/** A coordinate, or undefined if it is not known. Then all numbers are 0, and the vector is nil. */
+/** A network coordinate. An unknown coordinate (undefined) is encoded as all zeros with a nil vector. */
 export const coordinate: Codec<Coordinate | undefined> = {
   none: emptyCoordinate,
   read: (reader) => decodeCoordinate(reader),
@@ -61,22 +61,22 @@ export const coordinate: Codec<Coordinate | undefined> = {
 
 const MEMBER = record({
   name: ["Name", text],
-  /** The IP address in 4 or 16 bytes. An IPv4 address can also have 16 bytes. */
+  /** The IP address, as 4 or 16 bytes. IPv4 addresses may use either form. */
   addr: ["Addr", { ...bytes, read: (reader) => bytes.read(reader).slice() }],
   port: ["Port", uint(0xffff)],
   tags: ["Tags", map(text)],
   /** `none`, `alive`, `leaving`, `left` or `failed`. */
   status: ["Status", text],
-  /** The oldest and the newest version of memberlist's protocol that the member supports, and the version in use. */
+  /** The member's minimum, maximum and current memberlist protocol versions. */
   protocolMin: ["ProtocolMin", uint(0xff)],
   protocolMax: ["ProtocolMax", uint(0xff)],
   protocolCur: ["ProtocolCur", uint(0xff)],
-  /** The oldest and the newest version of Serf's protocol that the member supports, and the version in use. */
+  /** The member's minimum, maximum and current Serf protocol versions. */
   delegateMin: ["DelegateMin", uint(0xff)],
   delegateMax: ["DelegateMax", uint(0xff)],
   delegateCur: ["DelegateCur", uint(0xff)],
 });
-/** A member in the reply of an agent. */
+/** A member as returned by an agent. */
 export type RpcMember = Of<typeof MEMBER>;
 /** Agents encode this reply with member_encoding.ts, which is faster. */
 export const MEMBERS = single("Members", list(MEMBER));
@@ -86,25 +86,25 @@ const keyReply = (keys: typeof keyCounts) =>
   record({
     /** Messages by node name: an error, a warning, or a note that the node did not respond. Most nodes have none. */
     messages: ["Messages", map(text)],
-    /** The keys in base64, each with the number of nodes that have it. Empty except in the reply to `list-keys`. */
+    /** Maps each base64 key to the number of nodes that have it. Only `list-keys` fills this in. */
     keys: ["Keys", keys],
-    /** The number of nodes that should respond, of nodes that reported an error, and of nodes that responded. */
+    /** How many nodes were expected to respond, how many reported an error, and how many responded. */
     nodeCount: ["NumNodes", int],
     errorCount: ["NumErr", int],
     responseCount: ["NumResp", int],
   });
-/** The reply to a request that changes keys. Its map of keys is nil. */
+/** The request and reply for commands that change keys. `Keys` is nil in the reply. */
 export const KEY_CHANGE = {
   request: single("Key", text),
   reply: keyReply({ ...keyCounts, write: (w) => w.nil() }),
 };
 export const KEY_LIST = keyReply(keyCounts);
-/** The reply to a request about keys. */
+/** The reply to an encryption key request. */
 export type KeyReply = Of<typeof KEY_CHANGE.reply>;
 
 /** RE2 expressions that a member must match. */
 export const MEMBERS_FILTER = record({
-  /** An expression for the value of each tag, by the name of the tag. A missing tag counts as "". */
+  /** Maps each tag name to the expression that its value must match. A missing tag is treated as "". */
   tags: ["Tags", map(text)],
   /** The expression for the status, such as `alive`; "" accepts every status. */
   status: ["Status", text],
@@ -116,21 +116,21 @@ export type MembersFilter = Of<typeof MEMBERS_FILTER>;
 export const STREAM = record({
   /** Event types, separated by commas; "" for all events. */
   types: ["Type", text],
-  /** True if the client wants a GAP_RECORD where events are missing. HashiCorp's agents do not know this field. */
+  /** True to receive a GAP_RECORD wherever events were lost. Not supported by HashiCorp's agents. */
   wantsGaps: ["Gaps", optional(flag)],
-  /** True if the client wants the field `From` in user events and queries. HashiCorp's agents do not know this field. */
+  /** True to receive the `From` field in user events and queries. Not supported by HashiCorp's agents. */
   wantsSenders: ["Senders", optional(flag)],
-  /** True if the client wants the field `Request` in queries. HashiCorp's agents do not know this field. */
+  /** True to receive the `Request` field in queries. Not supported by HashiCorp's agents. */
   wantsRequests: ["Requests", optional(flag)],
 });
-/** What a client wants in a stream, beyond that which HashiCorp's agents send. */
+/** The stream options that are extensions to HashiCorp's protocol. */
 export type StreamExtras = Omit<Of<typeof STREAM>, "types">;
 
 export const RESPONSE = record({
   /** The identifier that the agent sent with the query. */
   id: ["ID", uint64OrBig],
   payload: ["Payload", bytes],
-  /** If present, the client will not respond. The text is the reason for the sender of a request, or "". */
+  /** If present, the client declines to respond. For a request, a non-empty value tells the sender why. */
   decline: ["Decline", optional(text)],
 });
 
@@ -144,13 +144,16 @@ export const QUERY = record({
   name: ["Name", text],
   payload: ["Payload", payload],
   /**
-   * True if the client also wants records of two more types: `asked` with the names of the members that the query
-   * is for, and `decline` for each member that will not respond. HashiCorp's agents do not know this field.
+   * True to receive two extra record types: `asked`, which lists the members that the query targets, and `decline`,
+   * sent for each member that will not respond. Not supported by HashiCorp's agents.
    */
   progress: ["Progress", optional(flag)],
-  /** True for a request to one member. If there is no response, `done` has the reason in `lost`, if it is known. */
+  /**
+   * True for a request to a single member. If no response arrives, the `lost` field of the `done` record gives the
+   * reason, when known.
+   */
   isRequest: ["Request", optional(flag)],
-  /** True if the client sends many queries at once, and paces them. HashiCorp's agents do not know this field. */
+  /** True if the client is sending a burst of queries and pacing them itself. Not supported by HashiCorp's agents. */
   isBurst: ["Burst", optional(flag)],
 });
 /** A query without its timeout. */
@@ -166,10 +169,10 @@ export const PING_ALL: RpcQuery = {
   relayFactor: 0,
 };
 
-/** A record of the command `monitor`: a line of the log. */
+/** A `monitor` record, which holds one log line. */
 export const LOG_RECORD = single("Log", text);
 
-/** A user event, as a record of the command `stream`. */
+/** The `stream` record for a user event. */
 export const USER_EVENT_RECORD = record({
   type: ["Event", text],
   lTime: ["LTime", uint64],
@@ -179,10 +182,10 @@ export const USER_EVENT_RECORD = record({
   from: ["From", optional(text)],
 });
 
-/** A record of the command `stream` that stands for one or more missing events. Its value is `gap`. */
+/** The `stream` record that marks one or more missing events. Its `Event` field is `gap`. */
 export const GAP_RECORD = single("Event", text);
 
-/** A query, as a record of the command `stream`. The client's response must contain the identifier. */
+/** The `stream` record for a query. The client must include the ID in its response. */
 export const QUERY_EVENT_RECORD = record({
   type: ["Event", text],
   id: ["ID", int],
@@ -190,20 +193,20 @@ export const QUERY_EVENT_RECORD = record({
   name: ["Name", text],
   payload: ["Payload", payload],
   from: ["From", optional(text)],
-  /** An agent that sends this field, also as false, knows the field `Decline` of the command `respond`. */
+  /** If this field is present, whether true or false, the agent supports `Decline` in the `respond` command. */
   isRequest: ["Request", optional(flag)],
 });
 
-/** A record of the command `query`, such as an ack or a response. */
+/** A record returned by the `query` command, such as an ack or a response. */
 export const QUERY_RECORD = record({
   /**
-   * `ack`, `response`, `done`, `asked`, `decline`, or an unknown type of a later version. The last record of each query
-   * has the type `done`. Only clients that set `progress` receive `asked` and `decline`.
+   * `ack`, `response`, `done`, `asked`, `decline`, or a type added in a later version. Every query ends with a `done`
+   * record. Only clients that set `progress` receive `asked` and `decline`.
    */
   type: ["Type", text],
   /**
-   * The name of the node that the record is about. "" if the type is `done` or `asked`. HashiCorp's agents can also
-   * send acks and responses with the name "". The caller must ignore these acks and responses.
+   * The name of the node that the record refers to. Empty in `done` and `asked` records. HashiCorp's agents may also
+   * send acks and responses with an empty name, which the caller must ignore.
    */
   from: ["From", text],
   /** An empty payload is encoded as nil. HashiCorp's agents do the same. */
@@ -211,9 +214,9 @@ export const QUERY_RECORD = record({
     ...bytes,
     write: (writer, value) => writer.bytes(value.length === 0 ? null : value),
   }],
-  /** The names of the members that the query is for. Only records of the type `asked` have this field. */
+  /** The names of the members that the query targets. Present only in `asked` records. */
   names: ["Names", optional(list(text))],
-  /** The members whose responses were lost, each with the reason. Only a record of the type `done` can have this field. */
+  /** Maps each member whose response was lost to the reason. Present only in `done` records. */
   lost: ["Lost", optional(map(text))],
 });
 export type QueryRecord = Of<typeof QUERY_RECORD>;

@@ -1,4 +1,4 @@
-/** Finds the agent of a cluster on this host by the name of the cluster, for commands and for the library's client. */
+/** Looks up an agent on this host by cluster name. Used by the CLI and the client library. */
 import {
   DEFAULT_CLUSTER,
   DEFAULT_RPC_ADDRESS,
@@ -13,14 +13,14 @@ import {
 } from "../access/clusters.ts";
 import type { TokenHost } from "../access/token_files.ts";
 
-/** The chosen cluster is unknown or stopped, or the choice is contradictory. */
+/** Thrown if the selected cluster is unknown or stopped, or if the settings that select it conflict. */
 export class ClusterError extends Error {}
 
 export { DEFAULT_RPC_ADDRESS, hasServiceUnit };
 
 export interface LocalAgent {
   readonly address: string;
-  /** Finds the tokens of this agent. */
+  /** Used to look up this agent's tokens. */
   readonly host: TokenHost;
 }
 
@@ -29,8 +29,10 @@ export class StoppedClusterError extends ClusterError {
 }
 
 /**
- * The configured address is never tried: while the agent is stopped, another one can listen there.
- * @throws {StoppedClusterError} @throws {ClusterError} if the host has no such cluster.
+ * Finds a cluster's running agent. This never falls back to the address in the agent's config, because another agent
+ * could be listening there while this one is stopped.
+ * @throws {StoppedClusterError} if the agent is not running.
+ * @throws {ClusterError} if the host has no such cluster.
  */
 export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
   const address = addressOf(cluster, host);
@@ -43,7 +45,10 @@ export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
   return { address, host: withTokenDirectory(host, runtimeDirectory(cluster)) };
 }
 
-/** A plain agent publishes no address if it is older, or if it is no service. */
+/**
+ * Returns the agent's published address. The default cluster falls back to the default address, because older agents
+ * and agents that do not run as a service do not publish one.
+ */
 function addressOf(cluster: string, host: TokenHost): string | undefined {
   const published = isClusterName(cluster) ? publishedAddress(cluster, host) : undefined;
   if (published !== undefined || cluster !== DEFAULT_CLUSTER) return published;
@@ -65,15 +70,17 @@ export function withTokenDirectory(host: TokenHost, directory: string): TokenHos
   return { files: host.files, env: (name) => name === "SERF_TOKEN_DIR" ? directory : host.env(name) };
 }
 
-/** The named clusters that a client may have meant, if nothing answers at its address. "" if there are none. */
+/** Lists the named clusters to suggest when nothing answers at `address`. Returns "" if there are none. */
 export function clustersInsteadOf(address: string, host: TokenHost): string {
   return address === DEFAULT_RPC_ADDRESS ? runningClusters(host).join(", ") : "";
 }
 
 /**
- * The handlers of a named cluster have `SERF_CLUSTER` and `SERF_RPC_ADDR`. If a script changes one of them, nothing tells
- * which one is meant. A name that no service has belongs to an agent that was set up with `-dir`.
- * @returns undefined if the name is not set, or if the address counts. @throws {ClusterError} if they name different agents.
+ * Returns the cluster selected by the environment. Handlers in a named cluster get both `SERF_CLUSTER` and
+ * `SERF_RPC_ADDR`, so if a script changes only one, there is no way to tell which agent it means. A cluster name with
+ * no matching service belongs to an agent that was set up with `-dir`.
+ * @returns undefined if `SERF_CLUSTER` is not set, or if the address should be used instead.
+ * @throws {ClusterError} if the two variables point to different agents.
  */
 export function clusterOfVariables(host: TokenHost): string | undefined {
   const cluster = host.env("SERF_CLUSTER") || undefined;

@@ -1,16 +1,16 @@
 /**
- * Sends replies and records to one client. Records are events, log lines and query results.
+ * Sends replies and records to one RPC client. A record is an event, a log line or a query result.
  *
  * ```
  * compose(write) --> replies -------+
  *                                   +--> the connection's send queue --> client
  * offer(record) --> record queue ---+
  * ```
- * Replies and records are written whole, so they never interleave.
+ * Each reply or record is written in one piece, so their bytes never interleave.
  *
- * The outbox becomes full when more than {@linkcode SEND_QUEUE_BYTES_MAX} bytes wait in the send queue. It stays full
- * until the send queue is empty. While the outbox is full, the session handles no requests, and records wait in the
- * record queue. If the record queue is full too, new records are dropped.
+ * The outbox becomes full when the send queue exceeds {@linkcode SEND_QUEUE_BYTES_MAX}, and stays full until that queue
+ * is empty. Meanwhile, the session stops handling requests, and records wait in the record queue. If the record queue
+ * fills up too, new records are dropped.
  */
 import type { StreamConnection } from "../platform/platform.ts";
 import { encodeResponseHeader } from "./headers.ts";
@@ -25,9 +25,9 @@ import {
 } from "./record_queue.ts";
 import type { RpcContext } from "./rpc_context.ts";
 
-/** The number of bytes in the connection's send queue above which the outbox becomes full. */
+/** The outbox becomes full when the connection's send queue exceeds this many bytes. */
 const SEND_QUEUE_BYTES_MAX = 1 << 18;
-/** The size at which buffered output is written, in bytes. Less is written when there is nothing more to add. */
+/** Buffered output is written when it reaches this many bytes, or when there is nothing more to add. */
 const WRITE_BYTES = 1 << 16;
 
 /** Sends replies, events, log lines and query results to one client. */
@@ -45,7 +45,7 @@ export class Outbox implements RecordSink {
 
   /**
    * @param onDrained called when the outbox is no longer full, before queued records are sent.
-   * @param onGrown called after data was added to a queue, because {@linkcode bufferedBytes} can then be greater.
+   * @param onGrown called after data is queued, which may have increased {@linkcode bufferedBytes}.
    */
   constructor(
     connection: StreamConnection,
@@ -64,12 +64,12 @@ export class Outbox implements RecordSink {
     return this.#connection.queuedBytes + this.#queue.bytes;
   }
 
-  /** The number of bytes that were sent to the client so far. */
+  /** The number of bytes sent to the client so far. */
   get sentBytes(): number {
     return this.#writtenBytes - this.#connection.queuedBytes;
   }
 
-  /** True while too much data waits for the client. During this time, the session handles no requests. */
+  /** True while too much data is queued for the client. The session stops handling requests until the queue drains. */
   get isFull(): boolean {
     return this.#drained !== undefined;
   }
@@ -80,8 +80,8 @@ export class Outbox implements RecordSink {
   }
 
   /**
-   * Calls `write`, which appends complete replies to {@linkcode RpcContext.replies}. Then sends the replies. Records
-   * are sent later. If `write` calls this method again, the outer call sends all replies.
+   * Calls `write` to append complete replies to {@linkcode RpcContext.replies}, and then sends them. Records are sent
+   * later. If calls are nested, the outermost call sends all the replies.
    */
   compose(write: () => void): void {
     if (this.#isComposing) return write();
@@ -96,9 +96,9 @@ export class Outbox implements RecordSink {
   }
 
   /**
-   * Sends the buffered replies if their total size is at least {@linkcode WRITE_BYTES}. Sends the records too
-   * if many wait, because each request of a chunk can cause one. Call this method within {@linkcode compose} after each
-   * reply.
+   * Call this after each reply inside {@linkcode compose}. It flushes the buffered replies once they reach
+   * {@linkcode WRITE_BYTES}. It also flushes records if many are queued, because every request in a chunk may produce
+   * one.
    */
   onReplyComposed(): void {
     const hasMany = this.#queue.length >= QUEUED_RECORDS_MAX / 2;
@@ -109,8 +109,7 @@ export class Outbox implements RecordSink {
   offer(source: RecordSource, body: RecordBody): boolean {
     if (this.#isClosed) return true;
     if (!this.#queue.hasRoom(source, body)) {
-      // Many records at the same moment can fill the queue, even if the client is fast. So send the queued records, and
-      // then check the queue again.
+      // A burst of records can fill the queue even if the client is fast, so flush the queue and check again.
       if (!this.#isComposing) this.#sendRecords();
       if (!this.#queue.hasRoom(source, body)) return false;
     }
@@ -130,7 +129,7 @@ export class Outbox implements RecordSink {
     log.dropped(what, this.#connection.remote);
   }
 
-  /** Discards queued records and later output. Does not affect the connection's send queue. */
+  /** Discards queued records and any future output. Does not affect the connection's send queue. */
   close(): void {
     this.#isClosed = true;
     this.#queue.clear();
@@ -149,13 +148,11 @@ export class Outbox implements RecordSink {
     replies.reset();
   }
 
-  /**
-   * Sends the queued records later, in a microtask. So records that are queued at the same moment need only one write.
-   */
+  /** Sends the queued records in a microtask, so that records queued together go out in a single write. */
   #scheduleRecords(): void {
     if (this.#isSendScheduled || this.#drained !== undefined) return;
     this.#isSendScheduled = true;
-    // Deno's queueMicrotask() takes longer.
+    // In Deno, this is faster than queueMicrotask().
     void Promise.resolve().then(() => {
       this.#isSendScheduled = false;
       this.#sendRecords();

@@ -1,3 +1,4 @@
+/** Tracks the queries that were streamed to an RPC client, so that the client can respond to them by ID. */
 import type { Clock } from "../base/ports.ts";
 import type { QueryEvent } from "../serf/events.ts";
 import type { Seq } from "./headers.ts";
@@ -8,10 +9,7 @@ import type { Seq } from "./headers.ts";
  */
 export const PENDING_QUERIES_MAX = 1024;
 
-/**
- * The queries that a client has received in its streams and can still answer. Their identifiers are only valid on the
- * client's connection.
- */
+/** The queries that a client can still answer. Their IDs are valid only on that client's connection. */
 export class PendingQueries {
   readonly #clock: Clock;
   // The queries by identifier, in ascending order. At most PENDING_QUERIES_MAX entries.
@@ -22,7 +20,7 @@ export class PendingQueries {
     this.#clock = clock;
   }
 
-  /** The identifier of the next query. The first one is 1. A query in two streams gets two identifiers. */
+  /** The ID of the next query. IDs start at 1. A query sent to two streams gets two IDs. */
   get nextId(): number {
     return this.#nextId;
   }
@@ -45,7 +43,7 @@ export class PendingQueries {
     return undefined;
   }
 
-  /** Removes a query to which the client will not respond, or not again. */
+  /** Removes a query that the client has declined or finished answering. */
   release(id: Seq): void {
     this.#queries.get(id)?.release();
     this.#queries.delete(id);

@@ -1,4 +1,4 @@
-/** Handles the RPC commands about user events, queries and keys. */
+/** Handles the RPC commands for user events, queries and encryption keys. */
 import { isLiteral } from "../support/regex/re2_engine.ts";
 import { errorText } from "../base/error_text.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
@@ -31,9 +31,9 @@ export const QUERY_HANDLERS = {
     if (pending === undefined) return void session.reply(seq, RpcErrorText.noSuchQuery);
     if (decline && pending.isRequest) pending.reportUnsent?.(decline.slice(0, REASON_LENGTH_MAX));
     const error = decline === undefined ? errorOf(() => pending.respond(payload)) : "";
-    // Many answered requests must not push out one that takes long.
+    // Release finished requests now, so that they cannot pile up and evict a slow request that is still pending.
     if (decline !== undefined || pending.isRequest && error === "") session.pendingQueries.release(id);
-    // HashiCorp's agents use this text for all queries, not only for those about keys.
+    // HashiCorp's agents use this message for all queries, not just key queries.
     session.reply(seq, error === "" ? "" : `failed to respond to key query: ${error}`);
   },
 
@@ -45,7 +45,7 @@ export const QUERY_HANDLERS = {
   "list-keys": (session, seq) => replyKeys(session, seq, "list-keys", (keys, done) => keys.list(done)),
 } satisfies Partial<Handlers>;
 
-/** @returns the error's text, or "" for success. */
+/** @returns the error message, or "" on success. */
 function startQuery(
   session: RpcSession,
   seq: Seq,
@@ -56,13 +56,13 @@ function startQuery(
     if (session.queries.size >= QUERIES_MAX) throw new Error(`More than ${QUERIES_MAX} queries`);
     const onEnd = (ended: QueryStream) => session.queries.delete(ended);
     const stream = new QueryStream(seq, session.outbox, session.context.clock, progress, onEnd);
-    // Outbox.compose() sends the reply to this request before any result of the query.
+    // Outbox.compose() ensures that the reply to this request is sent before any query results.
     stream.begin(session.context.backend.query(name, payload?.slice() ?? null, params, stream));
     session.queries.add(stream);
   });
 }
 
-/** Replies with an error if a filter of the query is an invalid regular expression, or a too large one. */
+/** Starts the query, or replies with an error if a filter's regular expression is invalid or too large. */
 async function checkAndStart(
   session: RpcSession,
   seq: Seq,
@@ -72,7 +72,7 @@ async function checkAndStart(
   session.resume(() => session.reply(seq, fault || startQuery(session, seq, request)));
 }
 
-/** Replies to a request about keys. The reply has a body even after an error. */
+/** Replies to an encryption key request. The reply includes a body even if the request fails. */
 async function replyKeys(
   session: RpcSession,
   seq: Seq,
@@ -89,7 +89,7 @@ async function replyKeys(
   session.resume(() => reply.write(session.reply(seq, result.error), result));
 }
 
-/** Runs `work`. @returns the error's text, or "" for success. */
+/** Runs `work`. @returns the error message, or "" on success. */
 function errorOf(work: () => void): string {
   try {
     work();

@@ -1,3 +1,4 @@
+/** Implements the result stream of the `query` RPC command. */
 import { NO_BYTES } from "../base/bytes.ts";
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
@@ -8,18 +9,18 @@ import { QUERY_RECORD, type QueryRecord } from "./messages.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
 
 /**
- * The minimum time from the last result to `done`, for clients that send no `Progress`. HashiCorp's client puts acks and
- * responses into two channels, and `done` closes both. Its `serf query` stops at the first closed one, and so loses the
- * results that it has not read yet.
+ * The minimum delay between the last result and `done`, for clients that omit `Progress`. HashiCorp's client puts acks
+ * and responses on two channels, and closes both on `done`. HashiCorp's `serf query` exits as soon as it sees a closed
+ * channel, losing any results that it has not read yet.
  */
 const DONE_GAP_MS = 50;
 
-/** A buffer for encoding the results of all queries. It is used for one result at a time. */
+/** Only one result is encoded at a time, so all queries can share the writer. */
 const writer = new MsgpackWriter(256, "new");
 
 /**
- * The RPC command `query`: sends the acks and responses of members to the client. If the client reads too slowly, some
- * acks and responses are dropped. The last record, `done`, is always sent.
+ * Forwards a query's acks and responses to the client. Some are dropped if the client reads too slowly, but the final
+ * `done` record is always sent.
  */
 export class QueryStream implements RecordSource, QuerySink {
   queued = 0;
@@ -32,9 +33,9 @@ export class QueryStream implements RecordSource, QuerySink {
   #doneTimer: Timer | undefined;
 
   /**
-   * @param progress true to also tell the client which members are asked, and which will not respond. Undefined if
-   *   the request lacks this field.
-   * @param onEnd called when the query has ended.
+   * @param progress true to also report which members were asked and which declined. Undefined if the request omitted
+   *   this field.
+   * @param onEnd called when the query ends.
    */
   constructor(
     readonly seq: Seq,

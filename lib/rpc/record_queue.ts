@@ -1,33 +1,30 @@
-/** Queues events, log lines and query results for one client. */
+/** Queues events, log lines and query results for one RPC client. */
 import type { Seq } from "./headers.ts";
 
 /**
- * The maximum number of queued records per stream, monitor or query. Further records are dropped. HashiCorp's agents
+ * The maximum number of queued records per stream, monitor or query. Excess records are dropped. HashiCorp's agents
  * have the same limit for streams and monitors.
  */
 export const QUEUED_RECORDS_MAX = 512;
 /**
- * The maximum number of queued bytes per connection. For log lines, characters are counted instead of bytes. The limit
- * is enough for 512 log lines of 8 KiB: a `monitor` request queues the 512 most recent lines at once.
+ * The maximum number of queued bytes per connection (log lines are measured in characters). This leaves room for 512
+ * lines of 8 KiB, because a `monitor` request starts by queuing the 512 most recent lines.
  */
 const QUEUED_BYTES_MAX = 5 << 20;
-/** The estimated memory that a record needs besides its body, in bytes. */
+/** The estimated memory overhead per record, in bytes. */
 const RECORD_OVERHEAD_BYTES = 32;
 
 /** A request for which the agent sends several records: `stream`, `monitor` or `query`. */
 export interface RecordSource {
   /** The sequence number of the request. Each record contains it. */
   readonly seq: Seq;
-  /** The number of records of this request that wait in the queue. Only {@linkcode RecordQueue} changes this field. */
+  /** The number of records queued for this request. Only {@linkcode RecordQueue} changes this field. */
   queued: number;
-  /** True if the queued records of this request must not be sent any more. */
+  /** True if this request's queued records should be discarded instead of sent. */
   isStopped: boolean;
 }
 
-/**
- * The content of a record. An array contains the encoded content, and several connections can share it. A string is a
- * log line, which is encoded when it is sent.
- */
+/** Either an encoded record body, which connections can share, or a log line, which is encoded when it is sent. */
 export type RecordBody = Uint8Array | string;
 
 export interface QueuedRecord {
@@ -36,18 +33,17 @@ export interface QueuedRecord {
 }
 
 /**
- * A first-in, first-out queue of events, log lines and query results.
+ * A FIFO queue of events, log lines and query results.
  *
- * At most {@linkcode QUEUED_RECORDS_MAX} records for each request, and {@linkcode QUEUED_BYTES_MAX} bytes in total. Two
- * kinds of records can exceed these limits: a record that is added to an empty queue, and the last record of each
- * query or of a stream that has a gap.
+ * It holds up to {@linkcode QUEUED_RECORDS_MAX} records per request and {@linkcode QUEUED_BYTES_MAX} bytes in total.
+ * These limits do not apply to a query's final record, a stream's gap marker, or a record added to an empty queue.
  */
 export class RecordQueue {
   #records: QueuedRecord[] = [];
   #head = 0;
   #bytes = 0;
 
-  /** The estimated memory that the queued records need, in bytes. */
+  /** The estimated memory used by the queued records, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -61,7 +57,7 @@ export class RecordQueue {
   }
 
   hasRoom(source: RecordSource, body: RecordBody): boolean {
-    if (this.isEmpty) return true; // so that a record above the limit can be sent, too
+    if (this.isEmpty) return true; // so that even an oversized record can be sent
     return source.queued < QUEUED_RECORDS_MAX && this.#bytes + costOf(body) <= QUEUED_BYTES_MAX;
   }
 
@@ -72,7 +68,7 @@ export class RecordQueue {
     this.#records.push({ source, body });
   }
 
-  /** Removes the oldest record. Skips records of stopped requests. @returns the record; undefined if none is left. */
+  /** Removes and returns the oldest record, skipping records for stopped requests. Returns undefined if none remain. */
   shift(): QueuedRecord | undefined {
     while (this.#head < this.#records.length) {
       const record = this.#records[this.#head++]!;
@@ -90,7 +86,7 @@ export class RecordQueue {
     this.#bytes = 0;
   }
 
-  /** Frees the records that {@linkcode shift} has returned, if they are at least half of the array or all of it. */
+  /** Frees the records consumed by {@linkcode shift} once they make up at least half of the array. */
   #compact(): void {
     if (this.#head * 2 < this.#records.length || this.#head < 32 && !this.isEmpty) return;
     this.#records = this.#records.slice(this.#head);
@@ -104,11 +100,11 @@ function costOf(body: RecordBody): number {
 
 /** Sends the records of streams, monitors and queries to a client. */
 export interface RecordSink {
-  /** Queues a record. @returns false if the queue is full. Then the record is dropped. */
+  /** Queues a record. @returns false if the record was dropped because the queue is full. */
   offer(source: RecordSource, body: RecordBody): boolean;
-  /** Queues the last record of a query, or the notice of a gap, even if the queue is full. */
+  /** Queues a query's final record or a gap marker, even if the queue is full. */
   offerLast(source: RecordSource, body: RecordBody): void;
-  /** Counts a dropped record, and logs it at a bounded rate. */
+  /** Counts a dropped record and logs a rate-limited warning. */
   reportDrop(what: DroppedKind): void;
 }
 

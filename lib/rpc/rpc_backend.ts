@@ -19,21 +19,21 @@ import type { ListedMember } from "../serf/members/member.ts";
 import type { QuerySink, RunningQuery } from "../serf/queries/query_collector.ts";
 import type { QueryParams } from "../serf/queries/query_sender.ts";
 
-/** The log lines that the RPC command `monitor` sends. */
+/** Supplies the log lines for the `monitor` RPC command. */
 export interface LogSource {
   /**
-   * Calls `listener` for each recent log line, oldest first, and then for each new log line. Skips lines below `level`.
-   * A line has no indent and no line end: `2026/11/23 03:44:02 [INFO] agent: Serf agent starting`. Exception: a line
-   * with a script's output can contain line ends.
+   * Calls `listener` for each recent log line, oldest first, and then for each new one. Lines below `level` are
+   * skipped. Lines have no indentation or trailing newline: `2026/11/23 03:44:02 [INFO] agent: Serf agent starting`.
+   * However, a line that includes script output may contain newlines.
    * @returns a function that removes the listener.
    */
   subscribe(level: LogLevel, listener: (line: string) => void): () => void;
 }
 
 /**
- * Lists and changes the encryption keys of all members. `key` is in base64.
+ * Lists and changes the encryption keys on all members. `key` is base64-encoded.
  *
- * A method that throws an error has contacted no member. The client receives the text of the error.
+ * If a method throws, no member was contacted, and the error message is sent to the client.
  */
 export interface KeyCommands {
   install(key: string, done: (result: KeyResult) => void): void;
@@ -42,7 +42,7 @@ export interface KeyCommands {
   list(done: (result: KeyResult) => void): void;
 }
 
-/** What the RPC server needs from the agent. If a promise rejects, the client receives the text of the error. */
+/** What the RPC server needs from the agent. If a promise rejects, the error message is sent to the client. */
 export interface RpcBackend {
   /** The logger for lines that begin with `agent.ipc:` or `agent.audit:`. */
   readonly logger: Logger;
@@ -53,32 +53,32 @@ export interface RpcBackend {
   readonly serf: Senders;
   /** Returns all members in a stable order. Returns the same object for a member until the member is removed. */
   members(): readonly ListedMember[];
-  /** @returns the number of contacted addresses. Rejects with a JoinError if no address could be contacted. */
+  /** @returns the number of addresses contacted. Rejects with a JoinError if none could be contacted. */
   join(addresses: readonly string[], replay: boolean): Promise<number>;
-  /** Makes the agent leave the cluster. Resolves after the leave. The RPC server then calls {@linkcode shutdown}. */
+  /** Leaves the cluster, and resolves once the agent has left. The RPC server then calls {@linkcode shutdown}. */
   leave(): Promise<void>;
-  /** Changes the status of a failed node to left; with `prune`, removes the node. Succeeds for an unknown node, too. */
+  /** Marks a failed node as left, or removes it if `prune` is set. Succeeds even if the node is unknown. */
   forceLeave(node: string, prune: boolean): Promise<void>;
-  /** Removes the agent's tags `remove`. Then adds or changes the tags `set`. */
+  /** Deletes the tags listed in `remove`, then adds or updates the tags in `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
-  /** `drain` takes services out, all without a target, or gives them back. It returns what the user should know. */
+  /** `drain` drains or restores the target services (all if `targets` is empty), and returns messages for the user. */
   readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
   readonly deployments: Pick<Deployments, "forget" | "plan" | "planRollback" | "rollout" | "survey"> & {
     readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
     readonly files: Pick<Deployments["files"], "upload">;
   };
-  /** Reads the configuration files again. Resolves also if the agent refuses them. */
+  /** Reloads the config files. Resolves even if the agent rejects the new config. */
   reload(): Promise<ReloadResult>;
   /** Returns the statistics by section. Returns the same object for a section until one of its values changes. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Returns what the agent knows about the cluster and about itself. */
   report(): Promise<AgentReport>;
-  /** @param name of one service; "" for all. */
+  /** @param name a service name, or "" for all services. */
   services(name: string): Promise<Services>;
   /**
-   * Searches for problems in the cluster.
-   * @param all true to check many links between members, false to check only a few.
-   * @param options with `forGuest`, the rules see no output of handlers and checks, so no finding can quote it.
+   * Looks for problems in the cluster.
+   * @param all true to test many links between members instead of just a few.
+   * @param options set `forGuest` to hide handler and health check output, so that findings cannot quote it.
    */
   diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis>;
   /** Returns what happened in the cluster, as this agent and others saw it. */
@@ -92,19 +92,19 @@ export interface RpcBackend {
   onEvent(listener: (event: SerfEvent) => void): () => void;
   /**
    * Broadcasts a user event.
-   * @param payload the caller can change the array after the call.
-   * @param done called once, after the first send of the event to another member.
-   * @throws {SizeLimitError} if the event is too large. The client receives the text of the error.
+   * @param payload may be modified by the caller once this method returns.
+   * @param done called once, when the event is first sent to another member.
+   * @throws {SizeLimitError} if the event is too large. The error message is sent to the client.
    */
   userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done: () => void): void;
   /**
    * Sends a query to all members that match the filters.
-   * @throws {Error} if the query was not sent. The client receives the text of the error.
+   * @throws {Error} if the query could not be sent. The error message is sent to the client.
    */
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery;
   readonly keys: KeyCommands;
-  /** @throws {Error} if a host with the key could not join. The client receives the text of the error. */
+  /** @throws {Error} if the agent has no key or does not enforce encryption. The client gets the error message. */
   invitation(): Invitation;
-  /** Starts to shut down the agent, and returns at once. Idempotent. */
+  /** Starts shutting down the agent and returns immediately. Idempotent. */
   shutdown(): void;
 }

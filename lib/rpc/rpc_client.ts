@@ -1,8 +1,8 @@
 /**
- * The client side of the RPC protocol, for the command line. Most commands load this file, so it is small.
+ * The RPC client used by the CLI. Most commands load this file, so keep it small.
  *
- * A request does not wait for the replies to earlier requests. The agent answers all requests in order. Only the
- * login has a timeout, because the cluster can need a long time for other requests.
+ * Requests are pipelined: the client does not wait for earlier replies, and the agent answers in order. Only login has
+ * a timeout, because other requests may have to wait a long time for the cluster.
  */
 import { WireError } from "../base/errors.ts";
 import { unixPath } from "../base/host_port.ts";
@@ -42,10 +42,10 @@ import { decodeValueMap, type RpcValue } from "./rpc_value.ts";
 /** The maximum size of one reply, in bytes. It is enough for a list of three million members. */
 const REPLY_BYTES_MAX = 1 << 29;
 
-/** The error text of a request if the connection closes before the agent answers. */
+/** The error message for a request that is still unanswered when the connection closes. */
 export const CLIENT_CLOSED = "client closed";
 
-/** The fields of one event, by name, as the agent sends them after a `stream` request. `Event` is the event's type. */
+/** The fields of an event received from a `stream` request, keyed by name. The `Event` field holds the event type. */
 export type EventRecord = ReadonlyMap<string, RpcValue>;
 
 /** Decodes the body of a reply or record. @param bytes the buffer from which `reader` reads. */
@@ -66,11 +66,11 @@ export class RpcClient {
   readonly #decoder = new FrameDecoder();
   readonly #reader = new MsgpackReader();
   readonly #writer = new MsgpackWriter(256, "new");
-  /** One entry for each caller that waits for a reply. The key is the number of the request. */
+  /** The requests awaiting a reply, keyed by sequence number. */
   readonly #pending = new Map<Seq, Pending>();
   /**
-   * The functions that decode the records of streams, monitors and queries. The key is the number of the request. An
-   * entry remains after `stop`, because more records can arrive.
+   * The record decoders for streams, monitors and queries, keyed by sequence number. Entries are kept after `stop`,
+   * because more records may still arrive.
    */
   readonly #streams = new Map<Seq, Decode<void>>();
   // The library runs on Node.js 20, which has no Promise.withResolvers().
@@ -80,7 +80,7 @@ export class RpcClient {
     this.#onClosed = resolve;
   });
   #lastSeq = 0;
-  /** The number of the last request that belongs to the login. */
+  /** The sequence number of the last request sent during login. */
   #loginSeq: Seq = 0;
   #isClosed = false;
 
@@ -92,7 +92,7 @@ export class RpcClient {
    * authentication token`, or with `read tcp 127.0.0.1:7373: i/o timeout`.
    */
   readonly accepted: Promise<void>;
-  /** True if the login has sent a token. */
+  /** True if the client sent a token when logging in. */
   readonly hasToken: boolean;
 
   private constructor(connection: StreamConnection, authKey: string, clock: Clock) {
@@ -100,18 +100,18 @@ export class RpcClient {
     this.hasToken = authKey !== "";
     void this.#readAll();
     this.accepted = this.#logIn(authKey, clock);
-    // A failed login closes the connection. Then all requests fail, so the caller need not check `accepted`.
+    // A failed login closes the connection and fails all requests, so callers do not have to check `accepted`.
     this.accepted.catch(() => this.close());
   }
 
   /**
-   * Connects to an agent, and starts the login. The caller can send requests before the login is complete.
+   * Connects to an agent and starts logging in. The caller can send requests before login completes.
    *
-   * @param address `host:port` or `unix:PATH`; the port is required.
-   * @param authKey the agent's RPC token; "" if it has none. A function chooses it by the address that was reached.
-   * @param canceled ends the attempt to connect.
-   * @throws {Error} `dial tcp 127.0.0.1:7373: connect: connection refused`, `dial tcp: address x: missing port in
-   *   address`.
+   * @param address `host:port` or `unix:PATH`. The port is required.
+   * @param authKey the RPC token ("" for none), or a function that picks a token based on the peer address.
+   * @param canceled aborts the connection attempt.
+   * @throws {Error} with a message such as `dial tcp 127.0.0.1:7373: connect: connection refused` or
+   *   `dial tcp: address x: missing port in address`.
    */
   static async connect(
     platform: DialPlatform,
@@ -125,8 +125,8 @@ export class RpcClient {
   }
 
   /**
-   * Sends a command that replies with JSON.
-   * @throws {RpcError} `Unsupported command` if the agent is older or HashiCorp's. It then closes the connection.
+   * Sends a command and decodes its JSON reply.
+   * @throws {RpcError} `Unsupported command` from an older or HashiCorp agent, which then closes the connection.
    */
   async ask<Name extends JsonCommand>(command: Name, request: RequestOf<Name>): Promise<ResultOf<Name>> {
     const [text, schema, { decodeResult }] = await Promise.all([
@@ -137,12 +137,12 @@ export class RpcClient {
     return decodeResult(command, schema, text as string) as ResultOf<Name>;
   }
 
-  /** Returns all members, in the order of the agent's reply. */
+  /** Returns all members, in the order the agent listed them. */
   members(): Promise<readonly RpcMember[]> {
     return this.#call("members", undefined);
   }
 
-  /** Returns the members that match all expressions of the filter. */
+  /** Returns the members that match every expression in the filter. */
   membersFiltered(filter: MembersFilter): Promise<readonly RpcMember[]> {
     return this.#call("members-filtered", filter);
   }
@@ -167,14 +167,14 @@ export class RpcClient {
     return this.#call("force-leave", { node, prune });
   }
 
-  /** Changes the agent's tags. First removes tags, then sets tags. */
+  /** Deletes the agent's tags listed in `remove`, then adds or updates the tags in `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
     return this.#call("tags", { set, remove });
   }
 
   /**
-   * Makes the agent read its configuration files again. Resolves also if the agent refuses them.
-   * @throws {RpcError} `Unsupported command` if the agent is older or HashiCorp's. It then closes the connection.
+   * Tells the agent to reload its config files. Resolves even if the agent rejects the new config.
+   * @throws {RpcError} `Unsupported command` from an older or HashiCorp agent, which then closes the connection.
    */
   reload(): Promise<ReplyOf<"reload">> {
     return this.#call("reload", undefined).catch((error) => {
@@ -183,7 +183,7 @@ export class RpcClient {
     });
   }
 
-  /** Takes services of the agent out, all without a target, or gives them back. @returns lines for the user. */
+  /** Drains or restores the target services, or all services if `targets` is empty. @returns messages for the user. */
   drain(isOn: boolean, targets: readonly string[] = []): Promise<ReplyOf<"drain">> {
     return targets.length === 0
       ? this.#call("drain", !isOn)
@@ -208,12 +208,12 @@ export class RpcClient {
     return this.ask("invitation", undefined);
   }
 
-  /** @param name of one service; "" for all. */
+  /** @param name a service name, or "" for all services. */
   services(name: string): Promise<ResultOf<"services">> {
     return this.ask("services", name);
   }
 
-  /** Returns the agent's statistics: sections of names and values. */
+  /** Returns the agent's statistics as name-value pairs, grouped by section. */
   stats(): Promise<ReadonlyMap<string, ReadonlyMap<string, string>>> {
     return this.#call("stats", undefined);
   }
@@ -231,7 +231,7 @@ export class RpcClient {
     return this.ask("diagnose", all);
   }
 
-  /** Finds out what happened in the cluster. Takes at most 1.5 s. */
+  /** Returns the cluster's history for the given period. Takes at most 1.5 s. */
   history(period: HistoryPeriod): Promise<ResultOf<"history">> {
     return this.ask("history", { ...period, skipsUnknown: true });
   }
@@ -243,9 +243,9 @@ export class RpcClient {
   }
 
   /**
-   * Starts to receive events. The first events can arrive before the returned promise resolves.
-   * @param filter event types, separated by commas; "" for all events.
-   * @returns the number for {@linkcode stop}.
+   * Subscribes to events. The first events may arrive before the returned promise resolves.
+   * @param filter a comma-separated list of event types, or "" for all events.
+   * @returns the sequence number to pass to {@linkcode stop}.
    */
   stream(filter: string, onRecord: (record: EventRecord) => void, extras: StreamExtras = {}): Promise<Seq> {
     const request = { types: filter, ...extras };
@@ -253,10 +253,10 @@ export class RpcClient {
   }
 
   /**
-   * Starts to receive the agent's log: recent lines, then new ones. The first lines can arrive before the returned
-   * promise resolves.
-   * @param level the lowest level to receive, in upper or lower case.
-   * @returns the number for {@linkcode stop}.
+   * Streams the agent's log: recent lines first, then new ones. The first lines may arrive before the returned promise
+   * resolves.
+   * @param level the lowest log level to receive (case-insensitive).
+   * @returns the sequence number to pass to {@linkcode stop}.
    */
   monitor(level: string, onLine: (line: string) => void): Promise<Seq> {
     return this.#begin("monitor", level, (reader) => onLine(LOG_RECORD.read(reader)));
@@ -278,7 +278,7 @@ export class RpcClient {
     timeoutNs: bigint,
     onRecord: (record: QueryRecord) => void,
   ): Promise<void> {
-    // With the field `progress`, the agent sends `done` without a pause. HashiCorp's agents ignore the field.
+    // Always include `progress`, so that the agent sends `done` without a delay. HashiCorp's agents ignore the field.
     const request = { ...query, timeoutNs, progress: query.progress ?? false };
     const seq = this.#lastSeq + 1;
     await this.#begin("query", request, (reader) => {
@@ -293,7 +293,7 @@ export class RpcClient {
     return this.#call("respond", { id, payload, decline });
   }
 
-  /** Installs an encryption key on all members. @param key in base64. */
+  /** Installs a base64-encoded encryption key on all members. */
   installKey(key: string): Promise<KeyRequestResult> {
     return keyResult(this.#call("install-key", key));
   }
@@ -387,8 +387,7 @@ export class RpcClient {
         this.#decoder.retain();
       }
     } catch (error) {
-      // A protocol error only closes the connection. Any other error is thrown, because it is a bug in this class or in
-      // a callback.
+      // A protocol error just closes the connection. Anything else is a bug in this class or a callback, so rethrow it.
       if (!(error instanceof WireError || error instanceof RpcError)) throw error;
     } finally {
       this.close();

@@ -1,4 +1,4 @@
-/** The objects that all connections of an RPC server share. */
+/** The state shared by all connections to an RPC server. */
 import type { AccessTokens } from "../access/access_tokens.ts";
 import { AuditLog } from "../access/audit_log.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";
@@ -16,7 +16,7 @@ import type { DroppedKind } from "./record_queue.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 import { StatsEncoder } from "./stats_encoding.ts";
 
-/** Counts what has happened since the RPC server was created. */
+/** Running totals since the RPC server was created. */
 export interface RpcCounters {
   clientsAccepted: number;
   /** Connections that were refused or closed because there were too many. */
@@ -25,15 +25,15 @@ export interface RpcCounters {
   clientsDropped: number;
   /** All requests, successful or not. */
   commands: number;
-  /** Malformed requests. The server has closed the connections that sent them. */
+  /** Malformed requests. Each one causes the server to close the connection. */
   malformed: number;
   eventsDropped: number;
   logsDropped: number;
-  /** Dropped records of queries, such as acks and responses. */
+  /** Dropped query results, such as acks and responses. */
   resultsDropped: number;
 }
 
-/** Writes the RPC server's log lines (interfaces.md 7). Limits the rate of lines that clients can cause. */
+/** Writes the RPC server's log messages (interfaces.md 7), and rate-limits the ones that clients can trigger. */
 export class RpcLog {
   readonly #logger: Logger;
   readonly #accepts: LogLimiter;
@@ -92,8 +92,8 @@ export class RpcLog {
 }
 
 /**
- * The objects that all connections of an RPC server share. A session must use the writers and the reader within one
- * synchronous call, and send what it has written before the call ends.
+ * The state shared by all connections to an RPC server. Because the reader and writers are shared, a session must
+ * finish using them, and send what it wrote, within a single synchronous call.
  */
 export class RpcContext {
   readonly replies = new MsgpackWriter(4096, "new");
@@ -104,7 +104,7 @@ export class RpcContext {
   readonly events: EventHub;
   readonly budget: ClientBudget;
   readonly memberFilter: MemberFilter;
-  /** For the filters of queries. */
+  /** Validates the regular expressions in query filters. */
   readonly expressions: FilterCheck;
   readonly log: RpcLog;
   readonly audit: AuditLog;

@@ -1,18 +1,18 @@
-/** The errors of the RPC protocol, and their texts. */
+/** The RPC error class and the protocol's standard error messages. */
 
 /**
- * Thrown when an RPC request fails. `message` is a fixed text of the protocol, the agent's error text, or a text of the
- * client, such as `client closed`.
+ * Thrown when an RPC request fails. `message` is a standard protocol error, an error from the agent, or a client-side
+ * error such as `client closed`.
  */
 export class RpcError extends Error {
   override readonly name = "RpcError";
   /** The body of the agent's reply, if the reply has one. */
   reply: unknown = undefined;
-  /** The first version that has the command; undefined if all agents have it. */
+  /** The version that introduced the command, or undefined if all agents support it. */
   since: string | undefined = undefined;
 }
 
-/** The fixed error texts of the protocol. Clients can compare errors with them (interfaces.md 3.2). */
+/** The protocol's standard error messages. Clients can match on these exact strings (interfaces.md 3.2). */
 export const RpcErrorText = {
   handshakeRequired: "Handshake required",
   unsupportedVersion: "Unsupported IPC version",
@@ -28,15 +28,15 @@ export const RpcErrorText = {
 } as const;
 
 /**
- * True if a reply with this error never has a body. For all other errors, the command decides: the reply has a body if
- * a successful reply to the command has one.
+ * True if a reply with this error never has a body. Any other error reply has a body whenever a successful reply to the
+ * same command would have one.
  */
 export function isBodiless(error: string): boolean {
   return error === RpcErrorText.authRequired || error === RpcErrorText.handshakeRequired ||
     error === RpcErrorText.unsupportedCommand;
 }
 
-/** True if the agent does not know the command. It then closes the connection. */
+/** True if the agent did not recognize the command. The agent closes the connection after this error. */
 export function isUnsupported(error: unknown): error is RpcError {
   return error instanceof RpcError && error.message === RpcErrorText.unsupportedCommand;
 }

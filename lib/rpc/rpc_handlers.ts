@@ -1,8 +1,8 @@
 /**
- * The handlers of most RPC commands. The handlers for events, queries and keys are in query_handlers.ts, and those for
- * reports in report_handlers.ts.
+ * Handles most RPC commands. The rest are in query_handlers.ts (events, queries and keys), report_handlers.ts and
+ * deploy_handlers.ts.
  *
- * A handler encodes the reply in one step, so no event or log line can get between its parts.
+ * Each handler encodes its reply in one step, so that an event or log line cannot end up in the middle of it.
  */
 import { errorText } from "../base/error_text.ts";
 import { parseEventFilters } from "../handlers/event_filter.ts";
@@ -27,12 +27,12 @@ import { type Handlers, servedCommands } from "./served_commands.ts";
 /** The maximum number of event streams per connection. HashiCorp's agents have no limit. */
 const STREAMS_MAX = 1024;
 /**
- * The maximum number of addresses in a `join` request. Each address causes a connection attempt, and perhaps a line in
- * the error text.
+ * The maximum number of addresses in a `join` request. Each address costs a connection attempt and may add a line to
+ * the error message.
  */
 const JOIN_ADDRESSES_MAX = 1024;
 
-/** The section `event_handlers` of the statistics for clients without the role `admin`. */
+/** Replaces the `event_handlers` stats section for clients without the `admin` role. */
 const NO_HANDLERS = {};
 
 const HANDLERS: Handlers = {
@@ -112,9 +112,8 @@ const HANDLERS: Handlers = {
     }),
 
   /**
-   * Replies with the agent's statistics. Only for the role `admin`, they include the commands of event handlers,
-   * because the commands can contain secrets. But every token can read the log, which has the commands that fail or are
-   * slow.
+   * Replies with the agent's statistics. Event handler commands can contain secrets, so only the `admin` role sees them
+   * here. Note that failed or slow commands still appear in the log, which any client with a token can read.
    */
   stats(session, seq) {
     const { backend, stats } = session.context;
@@ -164,7 +163,7 @@ const HANDLERS: Handlers = {
     }
   },
 
-  /** Stops the stream or monitor with the number in the request. An unknown number is not an error. */
+  /** Stops the stream or monitor with the given sequence number. An unknown number is not an error. */
   stop(session, seq, stopped) {
     if (session.monitor?.seq === stopped) session.stopMonitor();
     const stream = session.streams.get(stopped);
@@ -209,7 +208,7 @@ async function replyWhenDone(session: RpcSession, seq: Seq, work: Promise<void>)
   session.resume(() => session.reply(seq, error));
 }
 
-/** Resolves to the text of the error, or to "" if `work` succeeds. */
+/** Resolves to the error message, or to "" if `work` succeeds. */
 function outcomeOf(work: Promise<void>): Promise<string> {
   return work.then(() => "", errorText);
 }

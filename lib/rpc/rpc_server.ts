@@ -1,4 +1,4 @@
-/** Accepts the clients of an agent's RPC server. */
+/** The agent's RPC server. It accepts client connections and runs a session for each one. */
 import type { AccessTokens } from "../access/access_tokens.ts";
 import type { Clock } from "../base/ports.ts";
 import type { StreamConnection, StreamListener } from "../platform/platform.ts";
@@ -10,19 +10,19 @@ import { SERVED_COMMANDS } from "./rpc_handlers.ts";
 import { RpcSession, type ServedCommand } from "./rpc_session.ts";
 
 /**
- * If at most one client in 16 is unauthenticated, a full server disconnects an authenticated client for a new one. See
- * client_eviction.ts.
+ * One connection in 16 is reserved for unauthenticated clients. As long as they stay within that share, a full server
+ * makes room by evicting an authenticated client. See client_eviction.ts.
  */
 const CLIENTS_PER_UNAUTHENTICATED = 16;
 
 export interface RpcServerOptions {
   readonly access: AccessTokens;
   /**
-   * The maximum number of connections, including closed connections that still use system resources. A further client
-   * replaces another one (client_eviction.ts). For a short time, there can be a few connections more.
+   * The maximum number of connections, including closed ones that still hold system resources. At the limit, each new
+   * client evicts an existing one (see client_eviction.ts). The limit may briefly be exceeded by a few connections.
    */
   readonly clientsMax: number;
-  /** The commands that the server knows. @default {all} */
+  /** The commands that the server supports. @default {all} */
   readonly commands?: readonly RpcCommand[];
 }
 
@@ -60,7 +60,7 @@ export class RpcServer {
     void this.#acceptAll();
   }
 
-  /** Stops listening, and closes all connections. Replies that are not sent yet are lost. Idempotent. */
+  /** Stops listening and closes all connections. Unsent replies are lost. Idempotent. */
   close(): void {
     this.#listener.close();
     for (const session of this.#sessions) session.close();
@@ -79,7 +79,7 @@ export class RpcServer {
 
   /**
    * Disconnects clients until there is room for one more.
-   * @returns false if no client is left: all connections are closed, but still use system resources.
+   * @returns false if every slot is taken by a closed connection that still holds system resources.
    */
   #makeRoom(): boolean {
     const { clientsMax } = this.#options;
@@ -102,7 +102,7 @@ export class RpcServer {
     this.#sessions.add(session);
     await session.run();
     this.#sessions.delete(session);
-    // The closed connection can still use a file descriptor and memory, so it is counted until both are released.
+    // A closed connection may still hold a file descriptor and memory, so keep counting it until both are released.
     this.#unreleased++;
     await client.released();
     this.#unreleased--;

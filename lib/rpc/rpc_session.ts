@@ -1,5 +1,5 @@
 /**
- * One connection of the RPC server.
+ * Serves one client connection to the RPC server.
  *
  * ```
  * state             event                                       next state
@@ -15,10 +15,10 @@
  * any               client closes its side of the connection    closing
  * any               server closes the connection                closed
  * ```
- * Requests are handled one after another, and answered in the same order. If too much unsent data is queued, the
- * session handles the next request only after the client has read all of it.
+ * Requests are handled one at a time and answered in order. If too much unsent data builds up, the session waits for
+ * the client to read all of it before handling the next request.
  *
- * If a client is not allowed to use a command, the session replies with an error, and ignores the body of the request.
+ * If the client is not allowed to use a command, the session replies with an error and ignores the request body.
  */
 import type { AccessToken } from "../access/access_tokens.ts";
 import { refusalText } from "../access/audit_log.ts";
@@ -42,20 +42,20 @@ import type { QueryStream } from "./query_stream.ts";
 import type { RpcContext } from "./rpc_context.ts";
 import { RpcErrorText } from "./rpc_error.ts";
 
-/** The maximum size of a request's header, and also of its body, in bytes. HashiCorp's agents have no limit. */
+/** The maximum size of a request header or body, in bytes. HashiCorp's agents have no limit. */
 export const REQUEST_BYTES_MAX = 1 << 20;
 /** The maximum size of a request from a client that is not authenticated yet, in bytes. */
 export const EARLY_REQUEST_BYTES_MAX = 1 << 16;
-/** The time that a client has to read the last replies of a session. Then the server closes the connection. */
+/** How long the server waits for a client to read its final replies before closing the connection. */
 const LINGER_MS = 2_000;
 
 type SessionState = "new" | "unauthenticated" | "ready" | "closing" | "closed";
-/** The kind of the next value that the client sends. */
+/** What the session expects the client to send next. */
 type Expected = "header" | "body" | "ignored body";
 
 /** A command with its handler. */
 export interface ServedCommand extends CommandSpec {
-  /** The audit log's text for this request. Undefined if the request is not logged. */
+  /** Returns the audit log entry for a request, or undefined if the request is not audited. */
   auditText(request: unknown): string | undefined;
   handle(session: RpcSession, seq: Seq, request: unknown): void | Promise<void>;
 }
@@ -71,9 +71,7 @@ export interface SessionAttachment {
 }
 
 export class RpcSession implements BudgetedClient, EvictableClient {
-  /**
-   * The client's event streams. The key is the number of the request. At most STREAMS_MAX entries (rpc_handlers.ts).
-   */
+  /** The client's event streams, keyed by sequence number. At most STREAMS_MAX entries (rpc_handlers.ts). */
   readonly streams = new Map<Seq, EventStream>();
   attachment: SessionAttachment | undefined = undefined;
   monitor: LogStream | undefined;
@@ -94,19 +92,16 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   readonly #account: ClientAccount;
   readonly #handleRequests = () => this.#handleBufferedRequests();
   #state: SessionState = "new";
-  /** The client's token, which determines its rights. Undefined until the state is `ready`. */
+  /** The client's token, which determines its permissions. Undefined until the state is `ready`. */
   #token: AccessToken | undefined;
   #delaysRevocation = false;
   #expected: Expected = "header";
   #command: ServedCommand | undefined;
-  /** Resolves when the current request is handled. Undefined if no request is being handled. */
+  /** Resolves when the current request completes. Undefined if no request is in progress. */
   #pending: Promise<void> | undefined;
-  /**
-   * True while the session waits until the client has read all queued data. After that, the session handles the next
-   * request.
-   */
+  /** True while request handling is paused until the client reads all queued data. */
   #isWaitingForOutbox = false;
-  /** True if the last header is handled only after the replies to the events before it. */
+  /** True if the current header is on hold until the earlier `event` requests have been answered. */
   #isHeaderDeferred = false;
   #receivedBytes = 0;
   #lastRequest: number;
@@ -154,7 +149,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get isBusy(): boolean {
-    // Otherwise, guests with streams would push out each new client before it has sent its token.
+    // Guests never count as busy. Otherwise, guests with open streams could get every new client evicted before it
+    // sends its token.
     if (this.isGuest) return false;
     return this.streams.size > 0 || this.monitor !== undefined ||
       this.queries.size > 0 || this.attachment?.isBusy === true ||
@@ -204,26 +200,26 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     this.outbox.compose(this.#handleRequests);
   }
 
-  /** Changes the state after a valid handshake: to `ready`, or to `unauthenticated` if the client must send a token. */
+  /** After a valid handshake, moves to the `ready` state, or to `unauthenticated` if the client must send a token. */
   onHandshake(): void {
     this.#token = this.context.access.initial;
     this.#state = this.#token === undefined ? "unauthenticated" : "ready";
   }
 
-  /** Gives the client the rights of a token, and changes the state to `ready`. */
+  /** Grants the client the token's permissions, and moves to the `ready` state. */
   onAuthenticated(token: AccessToken): void {
     this.#token = token;
     this.#state = "ready";
   }
 
-  /** Closes the connection if the client's token is not configured any more. */
+  /** Closes the connection if the client's token is no longer valid. */
   onTokensReplaced(): void {
     if (this.#isRevoked && !this.#delaysRevocation) this.close();
   }
 
   /**
-   * Runs a handler that can replace the tokens. If the client's token is revoked meanwhile, the client still receives
-   * the reply. Then the connection is closed, and no further request is handled.
+   * Runs a handler that may replace the access tokens. If the client's own token is revoked in the process, the client
+   * still gets its reply. The session then closes without handling any more requests.
    */
   async replyBeforeRevocation(handle: () => Promise<void>): Promise<void> {
     this.#delaysRevocation = true;
@@ -274,9 +270,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   /**
-   * False after the session has begun to close, and after a write to the client has failed. The session then handles no
-   * more requests. Without this check, thousands of requests of a disconnected client could block the agent for
-   * minutes.
+   * False once the session starts closing or a write to the client fails. No more requests are handled after that.
+   * Otherwise, thousands of buffered requests from a disconnected client could block the agent for minutes.
    */
   get isOpen(): boolean {
     return this.#state !== "closing" && this.#state !== "closed" && !this.#connection.isClosed;
@@ -287,7 +282,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
       const chunk = await this.#connection.read();
       if (chunk === null) return this.#onEndOfStream();
       this.onBytes(chunk);
-      // Also after the session was closed, wait for the current request, because its error must be caught.
+      // Wait for the current request even if the session has closed, so that any error it throws is caught.
       for (;;) {
         this.#pending ??= this.eventReplies.idle;
         if (this.#pending === undefined && !(this.isOpen && this.outbox.isFull)) break;
@@ -303,9 +298,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     return this.attachment?.bufferedBytes ?? 0;
   }
 
-  /**
-   * Waits until the current request is handled. If there is no current request, waits until the outbox is not full.
-   */
+  /** Waits for the current request to complete or, if there is none, for the outbox to drain. */
   async #waitUntilFree(): Promise<void> {
     if (this.#pending === undefined) {
       this.#isWaitingForOutbox = true;

@@ -1,20 +1,18 @@
-/** Decodes MessagePack values of any type, for records with fields that the client does not know. */
+/** Decodes arbitrary MessagePack values, for RPC records whose fields the client does not know in advance. */
 import { WireError } from "../base/errors.ts";
 import type { GoValue } from "../base/go_literal.ts";
 import type { MsgpackReader } from "../wire/msgpack_reader.ts";
 
-/** A decoded value. Integers above 2^53-1 are a bigint. Maps keep the order of the input. */
+/** A decoded value. Integers above 2^53-1 become bigints. Maps preserve the input order. */
 export type RpcValue = GoValue;
 
-/**
- * The maximum depth of nested lists and maps. A list of members with tags, the deepest known value, has four levels.
- */
+/** The maximum nesting depth of lists and maps. The deepest known value, a member list with tags, has four levels. */
 const DEPTH_MAX = 16;
 
 /**
  * Decodes one MessagePack value. Byte arrays are copied.
- * @param bytes the buffer from which `reader` reads.
- * @throws {WireError} for incomplete values, extension types, map keys other than strings, and too deep nesting.
+ * @param bytes the buffer that `reader` reads from.
+ * @throws {WireError} on truncated values, extension types, non-string map keys or excessive nesting.
  */
 export function decodeValue(reader: MsgpackReader, bytes: Uint8Array, depth = 0): RpcValue {
   const head = bytes[reader.position] ?? 0xc1;
@@ -35,8 +33,8 @@ export function decodeValue(reader: MsgpackReader, bytes: Uint8Array, depth = 0)
 }
 
 /**
- * Decodes a map. nil counts as an empty map.
- * @throws {WireError} for a value that is not a map, and for an invalid value in the map.
+ * Decodes a map, treating nil as an empty map.
+ * @throws {WireError} if the value is not a map or contains an invalid value.
  */
 export function decodeValueMap(reader: MsgpackReader, bytes: Uint8Array, depth = 0): Map<string, RpcValue> {
   const map = new Map<string, RpcValue>();

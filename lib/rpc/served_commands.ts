@@ -1,4 +1,4 @@
-/** Joins the table of commands with their handlers. */
+/** Pairs each command in the RPC command table with its handler. */
 import { errorText } from "../base/error_text.ts";
 import { guestView } from "../base/guest_view.ts";
 import { auditText } from "../deploy/model/payload_version.ts";
@@ -13,14 +13,14 @@ import {
 import type { Seq } from "./headers.ts";
 import type { RpcSession, ServedCommand } from "./rpc_session.ts";
 
-/** Sends its reply itself. */
+/** A handler that writes its own reply. */
 type Handler<Request> = (session: RpcSession, seq: Seq, request: Request) => void | Promise<void>;
-/** Returns its result. If it throws, the client receives the text of the error. */
+/** A handler whose return value is sent as JSON. If it throws, the client receives the error message. */
 type JsonHandler<Request, Result> = (session: RpcSession, request: Request) => Result | Promise<Result>;
 
 /**
- * The handlers of all commands. A handler is not called for a malformed or refused request, so such a request changes
- * nothing. The session handles the next request after the handler has returned, or after its promise has resolved.
+ * One handler per command. Malformed or denied requests never reach a handler, so they have no effect. The session
+ * moves on to the next request once the handler returns or its promise resolves.
  */
 export type Handlers = {
   readonly [Name in RpcCommand]: Name extends JsonCommand ? JsonHandler<RequestOf<Name>, ResultOf<Name>>

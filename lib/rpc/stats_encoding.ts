@@ -1,11 +1,11 @@
 /**
- * Encodes the reply to the RPC command `stats`. A section is encoded again only if it is another object than in the
- * previous reply.
+ * Encodes the reply to the `stats` RPC command. Each section's encoding is cached for as long as the agent keeps
+ * returning the same object for that section.
  */
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import { map, text } from "../wire/record.ts";
 
-/** A group of statistics: values by name. */
+/** A group of statistics, keyed by name. */
 type Section = Readonly<Record<string, string>>;
 const SECTION = map(text);
 
@@ -14,7 +14,7 @@ interface KeptSection {
   bytes: Uint8Array;
 }
 
-/** Encodes the agent's statistics. A server has one encoder, which keeps the encoded bytes for all clients. */
+/** Encodes the agent's statistics. All of a server's clients share one encoder and its cache. */
 export class StatsEncoder {
   /** At most one entry for each section of the statistics. */
   readonly #kept = new Map<string, KeptSection>();
