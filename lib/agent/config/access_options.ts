@@ -1,4 +1,4 @@
-/** The options that say who may use the agent. They are a part of agent_options.ts. */
+/** Access control options. Part of the option table in agent_options.ts. */
 import { option } from "./agent_option.ts";
 
 export const ACCESS = {

@@ -33,10 +33,10 @@ export async function resolveHostPort(
 }
 
 /**
- * Resolves the configured address to advertise. Without a port, the port is that of `bind` if the agent listens at this
- * address, and else {@linkcode DEFAULT_PORT}, because another host can forward its port to the agent.
+ * Resolves the configured advertise address. If the agent listens on that address, the port defaults to the bind port.
+ * Otherwise it defaults to {@linkcode DEFAULT_PORT}, because another host may be forwarding that port to the agent.
  * @param bind the address of the gossip sockets.
- * @throws {Error} the errors of {@linkcode resolveHostPort}.
+ * @throws {Error} the same errors as {@linkcode resolveHostPort}.
  */
 export async function resolveAdvertised(
   text: string,
@@ -44,7 +44,7 @@ export async function resolveAdvertised(
   platform: Pick<Platform, "resolveHost" | "interfaces">,
 ): Promise<HostPort> {
   const endpoint = await resolveHostPort(text, platform);
-  // The system has not chosen a port yet if the port of `bind` is 0. See chooseAdvertised().
+  // A bind port of 0 means that the OS has yet to assign one. See chooseAdvertised().
   if (!lacksPort(text) || bind.port === 0 || bind.port === endpoint.port) return endpoint;
   const own = isWildcard(bind.host) ? platform.interfaces().map(({ host }) => host) : [bind.host];
   return own.some((host) => normal(host) === normal(endpoint.host))
@@ -53,8 +53,7 @@ export async function resolveAdvertised(
 }
 
 /**
- * Resolves the `host:port` at which a server listens. The port is mandatory. An empty host means every network
- * interface.
+ * Resolves the `host:port` for a server to listen on. The port is required. An empty host means all interfaces.
  * @throws {Error} `listen tcp: address x: missing port in address`, ...
  */
 export async function resolveListenAddress(text: string, platform: Platform): Promise<HostPort> {
@@ -68,11 +67,11 @@ export async function resolveListenAddress(text: string, platform: Platform): Pr
 }
 
 /**
- * Chooses the address of the gossip sockets: the configured one, or an address of the configured network interface.
- *
+ * Chooses the bind address for gossip: either the configured address or one on the configured network interface.
  * @param notice receives `Using interface 'x' address 'y'` if the interface determines the address.
- * @throws {ConfigError} `Invalid bind address: ...`, `Interface 'x' has no addresses`, `Interface 'x' has no 'y'
- *   address`, `Failed to find usable address for interface 'x'`, `Failed to get interface addresses: ...`.
+ * @throws {ConfigError} `Invalid bind address: ...`, `Interface 'x' has no addresses`,
+ *   `Interface 'x' has no 'y' address`, `Failed to find usable address for interface 'x'`,
+ *   `Failed to get interface addresses: ...`.
  */
 export async function chooseBind(
   settings: Pick<AgentSettings, "bind" | "interfaceName">,
@@ -84,7 +83,7 @@ export async function chooseBind(
   if (name === "") return bind;
   const interfaces = orExplain("Failed to get interface addresses", () => platform.interfaces());
   const own = interfaces.filter(({ interfaceName, label }) => interfaceName === name || label === name);
-  // An address with a label may be a floating one, so it is the last choice.
+  // Labeled addresses may be floating IPs, so try them last.
   const hosts = [...own.filter(({ label }) => !label), ...own.filter(({ label }) => label)]
     .map(({ host }) => normal(host));
   if (hosts.length === 0) throw new ConfigError(`Interface '${name}' has no addresses`);
@@ -101,15 +100,16 @@ export async function chooseBind(
 }
 
 /**
- * Chooses the address to advertise:
+ * Chooses the address to advertise. In order of preference:
  *
- * - the configured address, if there is one;
- * - else the bound address, if the agent is bound to one interface;
- * - else a private address of this host (see also {@linkcode keepEarlierAddress}). An IPv4 address then has 16 bytes (v4-mapped), as in HashiCorp's agents.
+ * - The configured advertise address.
+ * - The bound address, unless it is a wildcard.
+ * - One of this host's private addresses (see also {@linkcode keepEarlierAddress}). In this case, IPv4 addresses use
+ *   the 16-byte v4-mapped form, as in HashiCorp's agent.
  *
  * @param bound the address of the gossip sockets. Its port is never 0.
- * @param warn receives a warning if the chosen address can be wrong.
- * @param optionFor writes the option that advertises a host, for the error.
+ * @param warn called if the chosen address might be wrong.
+ * @param optionFor formats the advertise option that the error message suggests.
  * @throws {Error} `Failed to get final advertise address: ...`.
  */
 export async function chooseAdvertised(
@@ -144,13 +144,12 @@ export async function chooseAdvertised(
 }
 
 /**
- * Prevents a move to an address with a label, such as `eth0:1`. That address may be a floating one, and versions before
- * 1.8.0 preferred other addresses to it, so an upgrade would move the member.
- *
+ * Keeps a member from switching to a labeled address, such as one on `eth0:1`, which may be a floating IP. Versions
+ * before 1.8.0 preferred unlabeled addresses, so an upgrade would otherwise change the member's address.
  * @param chosen the result of {@linkcode chooseAdvertised}.
- * @param earlier returns the address that the snapshot has for this member.
- * @param notice receives a line if the member does not get `chosen`, or has no earlier address that prevents a move.
- * @returns the earlier address if the host still has it, and otherwise `chosen`.
+ * @param earlier returns this member's address from the snapshot.
+ * @param notice called if `chosen` is overridden, or if it is labeled and there is no earlier address to keep.
+ * @returns the earlier address if `chosen` is labeled and the host still has the earlier one; otherwise `chosen`.
  */
 export function keepEarlierAddress(
   { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
@@ -179,9 +178,9 @@ export function keepEarlierAddress(
 }
 
 /**
- * Like HashiCorp's agent, {@linkcode chooseAdvertised} can take the address of a bridge for containers.
- * @param address its result.
- * @returns what is wrong with that choice, and what to do. Undefined if it is no bridge, or the configuration names it.
+ * Detects whether {@linkcode chooseAdvertised} picked a container bridge address, as HashiCorp's agent also can.
+ * @param address the chosen address.
+ * @returns the problem and how to fix it, or undefined if the address is not on a bridge or was set explicitly.
  */
 export async function bridgeFault(
   { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
@@ -198,7 +197,10 @@ export async function bridgeFault(
   return `${address.host} is on ${bridge}, a bridge for containers, which other hosts usually cannot reach. ${advice}`;
 }
 
-/** Names the best address that is not on a bridge for containers. It may be public, so only the user can choose it. */
+/**
+ * Suggests the best address that is not on a container bridge. The address may be public, so the decision to use it is
+ * left to the user.
+ */
 function adviceOnAddress(
   interfaces: readonly InterfaceAddress[],
   defaultInterface: string | undefined,
@@ -215,13 +217,13 @@ function adviceOnAddress(
   return `This host has ${host} on ${interfaceName}. If other members reach it there, use ${option}${key}`;
 }
 
-/** Shells take brackets for a pattern. */
+/** Formats the `-advertise` flag. IPv6 addresses are quoted, because shells treat brackets as a glob pattern. */
 function advertiseFlag(host: string): string {
   return host.startsWith("[") ? `-advertise='${host}'` : `-advertise=${host}`;
 }
 
 /**
- * Checks that the configured address to advertise has a host.
+ * Checks that the configured advertise address includes a host.
  * @throws {Error} `Failed to get final advertise address: ...`.
  */
 export function checkAdvertised(advertise: HostPort | undefined): void {

@@ -9,35 +9,35 @@ import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Secrets, TokenField } from "./secrets.ts";
 
 /**
- * The arguments of `serf agent`. At a reload (SIGHUP), the agent reads the files again and merges them with these
+ * The arguments to `serf agent`. On reload (SIGHUP), the agent rereads the config files and merges them with these
  * arguments.
  */
 export interface CommandLine extends ConfigLayer {
-  /** The paths of configuration files and directories, in the order of the command line. */
+  /** Paths of config files and directories, in command-line order. */
   readonly configPaths?: readonly string[];
 }
 
 /**
- * The merged values of the defaults, the files and the command line. Addresses, keys, log level and profile are still
- * strings. The options are described in {@link ./agent_options.ts}.
+ * The result of merging the defaults, the config files and the command line. Addresses, keys, log level and profile are
+ * still strings. The options are described in {@link ./agent_options.ts}.
  */
 export interface AgentSettings
   extends Omit<ConfigValues, "role" | "eventHandlers" | "reconnectTimeoutByTag" | TokenField>, Secrets {
   /** The paths of the configuration files that were read. */
   readonly configFiles: readonly string[];
-  /** Also contains the tag `role`, with the value of the option `role`. */
+  /** Includes a `role` tag if the `role` option is set. */
   readonly tags: ReadonlyMap<string, string>;
-  /** The name of the level in upper case, such as `INFO`. */
+  /** The uppercase level name, such as `INFO`. */
   readonly logLevel: string;
   readonly eventHandlers: readonly EventHandler[];
   readonly reconnectTimeoutByTag: readonly TagTimeout[];
 }
 
-/** What a reload has done. Each text is a line for the user. */
+/** The outcome of a reload. Each string is a line to show to the user. */
 export interface ReloadResult {
-  /** Why the agent has kept its old configuration. Empty if it has applied the new one. */
+  /** Errors that made the agent keep its old configuration. Empty if the reload succeeded. */
   readonly faults: readonly string[];
-  /** Warnings, such as the changed options that need a restart. */
+  /** Warnings, for example that a changed option requires a restart. */
   readonly notes: readonly string[];
 }
 
@@ -48,7 +48,7 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** Options of memberlist that a reload can change. */
+/** The memberlist options that can change on reload. */
 export type LiveOptions = Timings & Pick<MemberlistOptions, "allowedNetworks">;
 
 /** The validated configuration. The host names in `bind` and `advertise` are resolved to IP addresses. */
@@ -76,6 +76,6 @@ export interface AgentConfig extends
   readonly profile: ProfileName;
   /** The options that a reload can change. Timings that are not configured come from the profile. */
   readonly live: LiveOptions;
-  /** The permissions of the Unix socket for RPC, as a number: 0o660 for "0660". */
+  /** Permissions for the RPC Unix socket, as a number: "0660" becomes 0o660. */
   readonly rpcSocketMode: number;
 }

@@ -1,9 +1,9 @@
-/** The properties that describe an option of the agent. */
+/** Types and a helper function for declaring agent options. */
 
 /**
- * The type of an option's value. It determines the syntax, and how the values from several configuration files are
- * merged (config_layer.ts). `positive` is an integer. If it is 0 or less, the option counts as not set. `handlers`
- * is a list of event handlers (handler_spec.ts), and `checks` a list of checks (check_spec.ts).
+ * An option's value type, which determines its syntax and how values from multiple config files are merged (see
+ * config_layer.ts). `positive` is an integer that is treated as unset if it is 0 or less. `handlers` is a list of event
+ * handlers (handler_spec.ts), and `checks` is a list of health checks (check_spec.ts).
  */
 export type OptionType =
   | "text"
@@ -16,44 +16,41 @@ export type OptionType =
   | "checks"
   | "map";
 
-/** An option of the agent. agent_options.ts lists all options. */
+/** Describes one agent option. See agent_options.ts for the full list. */
 export interface AgentOption {
-  /**
-   * The key in a configuration file. `mdns.interface` is the key `interface` of the object `mdns`. Undefined if the
-   * option exists only as a flag.
-   */
+  /** The config file key. A dot indicates nesting, as in `mdns.interface`. Undefined for flag-only options. */
   readonly key?: string;
   /** The flag, without its dash. Undefined if the option exists only in configuration files. */
   readonly flag?: string;
   /** The text after the flag's name in the help, such as `=127.0.0.1:7373` or ` key=value`. */
   readonly hint?: string;
   readonly type: OptionType;
-  /** The default; for a duration, in milliseconds. Undefined means "", 0, false, or an empty list or object. */
+  /** The default value (in milliseconds for durations). Undefined means "", 0, false, or an empty list or object. */
   readonly default?: string | number | true;
   /** The unit of a number, such as `bytes`. */
   readonly unit?: string;
-  /** The lowest and the highest value that can be set, in the syntax of a configuration file. */
+  /** The minimum and maximum allowed values, written as they would be in a config file. */
   readonly range?: readonly [least: string | number, most: string | number];
-  /** The values that a shell offers for completion. */
+  /** The values to offer in shell completion. */
   readonly values?: readonly string[] | "file" | "directory" | "cluster";
   /** True if a reload (SIGHUP) can change the option. */
   readonly reload?: true;
   readonly secret?: true;
   /**
-   * The first version of HashiCorp's agent that accepts the option. false: no version accepts it. Undefined: all
-   * versions since 0.9.4 accept it.
+   * The first version of HashiCorp's agent that accepts the option. False if no version does, and undefined if every
+   * version since 0.9.4 does.
    */
   readonly since?: string | false;
   /**
-   * The description for users. If the option has a flag, `serf agent -h` prints this text, so it refers to other options
-   * by their flags where possible.
+   * The user-facing description. `serf agent -h` prints it for options that have a flag, so those descriptions should
+   * refer to other options by flag name where possible.
    */
   readonly about: string;
 }
 
 /**
- * Creates an option. The return type contains literals such as `"int"`, because config_layer.ts derives the type of the
- * option's value from them.
+ * Declares an option. The return type preserves literal types such as `"int"`, which config_layer.ts uses to derive the
+ * option's value type.
  */
 export function option<const Facts extends Omit<AgentOption, "about">>(
   facts: Facts & UnknownKeys<Facts>,
@@ -62,5 +59,5 @@ export function option<const Facts extends Omit<AgentOption, "about">>(
   return { ...facts, about };
 }
 
-/** Causes a type error if the name of a property is misspelt. */
+/** Turns a misspelled property name into a type error. */
 type UnknownKeys<Facts> = { readonly [Name in Exclude<keyof Facts, keyof AgentOption>]: never };

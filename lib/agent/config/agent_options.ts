@@ -1,7 +1,6 @@
 /**
- * The table of the agent's options. The flags, the keys of configuration files, the defaults, the help, the manual and
- * docs/configuration.md are derived from it. This file imports no other part of the agent, because `serf agent -h`
- * needs only the table.
+ * The table of agent options. The flags, config file keys, defaults, help text, manual and docs/configuration.md are
+ * derived from it. This file imports no other part of the agent, because `serf agent -h` needs only the table.
  */
 import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../transfer/file_set.ts";
 import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
@@ -144,7 +143,7 @@ const NETWORK = {
   ),
 };
 
-/** The options with defaults that depend on the option `profile`. */
+/** Options whose defaults depend on the `profile` option. */
 const TIMINGS = {
   probeIntervalMs: option(
     { key: "probe_interval", type: "duration", range: ["100ms", "1m"], reload: true, since: false },
@@ -205,8 +204,8 @@ const ENCRYPTION = {
   ),
 };
 
-// Do not change the order of the durations, here and in the next groups. decodeConfig() reports only the first invalid
-// duration, which must be the same as in HashiCorp's agents.
+// Do not reorder the duration options in this group or the ones below. decodeConfig() reports only the first invalid
+// duration, and it must report the same one as HashiCorp's agent.
 const MEMBERS = {
   reconnectIntervalMs: option(
     { key: "reconnect_interval", type: "duration", default: SERF_DEFAULTS.reconnectIntervalMs, reload: true },
@@ -354,7 +353,7 @@ const WITHOUT_EFFECT = {
   msgpackNewTime: option({ key: "msgpackusenewtimeformat", type: "bool", since: "0.10.2" }, "Has no effect."),
 };
 
-/** The options, grouped under the titles of docs/configuration.md. */
+/** The options, grouped by their headings in docs/configuration.md. */
 export const OPTION_GROUPS: readonly (readonly [title: string, options: Record<string, AgentOption>])[] = [
   ["This node", NODE],
   ["Network", NETWORK],

@@ -1,4 +1,4 @@
-/** Decodes the text of a configuration file: a JSON object. Unknown keys and values of a wrong type are errors. */
+/** Decodes a JSON config file. Unknown keys and values of the wrong type are errors. */
 import { parseGoDuration } from "../../base/go_duration.ts";
 import { compareBytewise, goQuote } from "../../base/go_text.ts";
 import type { OptionType } from "./agent_option.ts";
@@ -9,7 +9,7 @@ import { errorText } from "../../base/error_text.ts";
 import { goKindName, goTypeName, goValueText } from "../../base/go_format.ts";
 import { decodeFirstValue, isObject, type JsonObject } from "../../base/go_json.ts";
 
-/** For each type of option, a description of a valid value. Error texts contain it. */
+/** Describes the expected value for each option type. Used in error messages. */
 const VALID_VALUE_TEXTS: Readonly<Record<OptionType, string>> = {
   text: "a string",
   bool: "true or false",
@@ -22,41 +22,43 @@ const VALID_VALUE_TEXTS: Readonly<Record<OptionType, string>> = {
   map: "an object",
 };
 
-/** The names of the types in Go's error texts. */
+/** Type names as they appear in Go's error messages. */
 const GO_TYPES = { text: "string", duration: "string", bool: "bool", int: "int", positive: "int" } as const;
 
-/** The keys with values that must not appear in an error text. The arguments of a command can contain secrets. */
+/**
+ * Keys whose values must never appear in error messages. Includes `join_command`, because its arguments may contain
+ * secrets.
+ */
 const SECRET_KEYS = new Set(
   OPTION_ENTRIES.filter(([field, { secret }]) => secret === true || field === "joinCommand")
     .map(([, { key }]) => key),
 );
 
-/** An unknown key or a wrong value in a configuration file. */
+/** An unknown key or invalid value in a config file. */
 export interface ConfigFault {
   /** The path of the key, such as `log_level`, `mdns.interface`, `tags[zone]` or `event_handlers[0]`. */
   readonly key: string;
   /** What the value must be, such as `a string`. Undefined if the key is unknown. */
   readonly wanted: string | undefined;
-  /** What is wrong with the value, if `wanted` does not say it. */
+  /** What is wrong with the value, when `wanted` is not enough to explain it. */
   readonly reason?: string;
-  /** The error text of HashiCorp's agent. It is the same for all unknown keys of one JSON object. */
+  /** The error message that HashiCorp's agent would print. All unknown keys in a JSON object share one message. */
   readonly text: string;
 }
 
 export interface DecodedConfig {
-  /** The options with a valid value. */
+  /** The options that were decoded successfully. */
   readonly layer: ConfigLayer;
-  /** Unknown keys and values of a wrong type. */
+  /** Unknown keys and values of the wrong type. */
   readonly faults: readonly ConfigFault[];
   /** Invalid durations, in the order of the options in agent_options.ts. */
   readonly durationFaults: readonly ConfigFault[];
 }
 
 /**
- * Decodes the first JSON value in the text of a file, and ignores the text after this value. The value must be an
- * object or null.
- * @throws {Error} with the same text as HashiCorp's agent: `EOF`, `1 error(s) decoding: ...`, `time: invalid duration
- *   "abc"`.
+ * Decodes the first JSON value in a config file and ignores anything after it. The value must be an object or null.
+ * @throws {Error} with the same message as HashiCorp's agent: `EOF`, `1 error(s) decoding: ...`,
+ *   `time: invalid duration "abc"`.
  */
 export function decodeConfig(json: string): ConfigLayer {
   const { layer, faults, durationFaults } = findConfigFaults(json);
@@ -69,7 +71,7 @@ export function decodeConfig(json: string): ConfigLayer {
 }
 
 /**
- * Like {@linkcode decodeConfig}, but returns unknown keys and wrong values instead of throwing an error.
+ * Like {@linkcode decodeConfig}, but returns unknown keys and invalid values instead of throwing an error.
  * @throws {Error} if the text does not begin with a JSON object or null.
  */
 export function findConfigFaults(json: string): DecodedConfig {
@@ -81,7 +83,7 @@ export function findConfigFaults(json: string): DecodedConfig {
   return decoder as DecodedConfig;
 }
 
-/** Collects the values and the faults of one file. */
+/** Collects the decoded values and errors for one file. */
 class ConfigDecoder {
   readonly layer: Partial<Record<OptionField, ConfigValue>> = {};
   readonly faults: ConfigFault[] = [];
@@ -99,7 +101,10 @@ class ConfigDecoder {
     this.#refuseRest("", keys);
   }
 
-  /** Decodes the options in one JSON object. @param prefix the start of their keys: "" or `mdns.`. */
+  /**
+   * Decodes the options in one JSON object.
+   * @param prefix the object's key prefix: "" or `mdns.`.
+   */
   #decodeObject(prefix: string, keys: KeySet): void {
     for (const [field, { key, type }] of OPTION_ENTRIES) {
       if (key === undefined || key.slice(0, key.indexOf(".") + 1) !== prefix) continue;
@@ -122,7 +127,10 @@ class ConfigDecoder {
     }
   }
 
-  /** Adds a wrong value to `faults`. @param text the end of the error text of HashiCorp's agent, after the key. */
+  /**
+   * Records an invalid value in `faults`.
+   * @param text the part of HashiCorp's error message that follows the key.
+   */
   #refuse(key: string, type: OptionType, text: string, separator = " "): void {
     this.faults.push({ key, wanted: VALID_VALUE_TEXTS[type], text: `'${key}'${separator}${text}` });
   }
@@ -135,8 +143,8 @@ class ConfigDecoder {
   }
 
   /**
-   * Converts a JSON value to the type of its option. If the value is wrong, the method adds an entry to `faults`, and
-   * the result must not be used.
+   * Converts a JSON value to the option's type. An invalid value is recorded in `faults`, in which case the result must
+   * not be used.
    */
   #decodeValue(type: OptionType, name: string, value: unknown): ConfigValue {
     if (type === "list" || type === "handlers" || type === "checks") {
@@ -159,7 +167,7 @@ class ConfigDecoder {
     return this.#decodeScalar(type, name, value);
   }
 
-  /** Decodes an entry of a list. A handler or a check that is an object stays as it is, until all files are read. */
+  /** Decodes a list entry. Handler and check objects are left unparsed until all files have been read. */
   #decodeEntry(type: OptionType, name: string, value: unknown): string | JsonObject {
     if (type !== "list" && isObject(value)) return value;
     if (type !== "checks") return this.#decodeItem(name, value);
@@ -167,7 +175,7 @@ class ConfigDecoder {
     return {};
   }
 
-  /** Decodes a string in a list or an object. null counts as "". */
+  /** Decodes a string in a list or an object. Treats null as "". */
   #decodeItem(name: string, value: unknown): string {
     return value === null ? "" : this.#decodeScalar("text", name, value) as string;
   }
@@ -175,7 +183,7 @@ class ConfigDecoder {
   #decodeScalar(type: keyof typeof GO_TYPES, name: string, value: unknown): string | boolean | number {
     const goType = GO_TYPES[type];
     if (goType === "int" && typeof value === "number") {
-      // HashiCorp's agents accept a number outside this range, but then use a wrong value.
+      // HashiCorp's agent accepts numbers outside this range, but ends up with the wrong value.
       if (value < -(2 ** 63) || value >= 2 ** 63) {
         this.#refuse(name, type, `is out of range: ${goValueText(value)}`);
       }
@@ -194,7 +202,7 @@ class ConfigDecoder {
   }
 }
 
-/** Says what is wrong with a duration, such as `"30" has no unit`. */
+/** Explains why a duration is invalid, for example `"30" has no unit`. */
 function durationFault(text: string): string {
   const shown = goQuote(text);
   if (/^[0-9.]+$/.test(text)) return `${shown} has no unit. For seconds, write ${goQuote(`${text}s`)}`;
@@ -213,8 +221,8 @@ class KeySet {
   }
 
   /**
-   * Removes a key from {@linkcode left}. If no key is exactly equal, the search is case-insensitive.
-   * @param key in lower case.
+   * Removes a key from {@linkcode left}. Falls back to a case-insensitive match if there is no exact one.
+   * @param key must be lowercase.
    * @returns the key's value; undefined if the key is absent or its value is null.
    */
   take(key: string): unknown {

@@ -1,4 +1,4 @@
-/** Reads configuration files, and directories with such files. */
+/** Reads config files and config directories. */
 import { FileError } from "../../base/errors.ts";
 import type { Files } from "../../platform/platform.ts";
 import { decodeConfig } from "./config_decoder.ts";
@@ -8,12 +8,12 @@ import { findDroppedText } from "./dropped_text.ts";
 import { hasSecret, isWorldReadable, readableSecretText } from "./secrets.ts";
 
 /**
- * The endings of the files that are read in a directory. HashiCorp's agents read only `.json` files, so `.serf` files can
- * contain options that only this agent knows.
+ * The file extensions that are loaded from a config directory. HashiCorp's agent reads only `.json` files, so `.serf`
+ * files can hold options that it doesn't support.
  */
 const ENDING = /\.(?:json|serf)$/;
 
-/** Endings that people take for these: `KEY.JSON`, and `a.json.txt` as Windows' editor saves it. */
+/** Also matches near misses, such as `KEY.JSON`, or `a.json.txt` as saved by Windows Notepad. */
 const SIMILAR_ENDING = /\.(?:json|serf)(?:\.txt)?$/i;
 
 /**
@@ -22,16 +22,16 @@ const SIMILAR_ENDING = /\.(?:json|serf)(?:\.txt)?$/i;
  */
 const LEFTOVER = /^\.[_#]/;
 
-/** The start of a snapshot file. Snapshots that end in `.serf` are common, and are no configuration. */
+/** Matches the start of a snapshot. Snapshots are often named `*.serf`, but must not be read as config files. */
 const SNAPSHOT = /^(?:(?:alive|not-alive|clock|event-clock|query-clock|coordinate): |leave(?:\n|$))/;
 
-/** The start of a history file. People give it either ending, because its lines are JSON. */
+/** Matches the start of a history file. It contains JSON lines, so users may name it `*.json` or `*.serf`. */
 const HISTORY = /^serf-history \d+\n/;
 
-/** The content of a snapshot before its first line is written. After a power failure, it can consist of zeros. */
+/** Matches a snapshot that has not been written to yet. After a power failure, it may be filled with zero bytes. */
 const EMPTY = /^[\s\0]*$/;
 
-/** A file at a path of the configuration: its text, or why there is none. */
+/** The result of reading a config file: its contents, an error, or the reason it was skipped. */
 export type ConfigFile =
   & { readonly file: string }
   & (
@@ -39,16 +39,16 @@ export type ConfigFile =
     | { readonly error: ConfigFileError }
     | {
       readonly skipped: string;
-      /** True if the user probably expects that the file is read. */
+      /** True if the user probably expected the file to be read. */
       readonly isMistake: boolean;
     }
   );
 
 /**
- * Reads files and directories in the given order. In a directory, it reads the `*.json` and `*.serf` files in bytewise
- * order, without subdirectories.
- * @param notice receives warnings, for example about each file with a secret that every user can read.
- * @param onRead receives the path of each file whose options are in the result.
+ * Reads files and directories in the given order. Within a directory, `*.json` and `*.serf` files are read in bytewise
+ * order, and subdirectories are ignored.
+ * @param notice receives warnings, for example about world-readable files that contain secrets.
+ * @param onRead receives the path of each file that was loaded.
  * @throws {ConfigError} `Error reading 'P': ...`, `Error decoding 'P': ...`.
  */
 export function readConfigPaths(
@@ -76,7 +76,7 @@ export function readConfigPaths(
   return merged;
 }
 
-/** Reads the file at a path, or the files in the directory at this path. Reads each file once, because it can be a pipe. */
+/** Reads a config file, or all config files in a directory. Each file is read only once, as it may be a pipe. */
 export function readConfigFiles(path: string, files: Files): ConfigFile[] {
   if (!isDirectory(path, files)) return [readConfigFile(path, files)];
   let names: string[];
@@ -90,7 +90,7 @@ export function readConfigFiles(path: string, files: Files): ConfigFile[] {
     .filter((name) => SIMILAR_ENDING.test(name))
     .map((name) => readDirectoryEntry(`${directory}/${name}`, name, files));
   if (found.length === 0) {
-    // After an installation, the directory has only an example.
+    // Don't warn on a fresh install, where the directory contains only an example file.
     const isMistake = names.some((name) => !name.endsWith(".example"));
     found.push({ file: path, skipped: "has no *.json or *.serf file", isMistake });
   }
@@ -118,7 +118,7 @@ function readConfigFile(file: string, files: Files): ConfigFile {
   try {
     return { file, json: files.readText(file) };
   } catch (error) {
-    // HashiCorp's agents read the file while they decode it, and report a failed read as a failure to decode.
+    // HashiCorp's agent reads and decodes in one step, so it reports read errors as decoding errors.
     const verb = error instanceof FileError && error.operation === "read" ? "decoding" : "reading";
     return { file, error: fileError(`Error ${verb} '${file}'`, error) };
   }

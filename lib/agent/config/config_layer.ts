@@ -1,13 +1,13 @@
 /**
- * A layer has the values from one source of the configuration: the defaults, a file, or the command line. How layers
- * are merged depends on the type of the option. See interfaces.md 2.2.
+ * Defines and merges config layers. A layer holds the values from one source: the defaults, a file or the command line.
+ * The merge rules depend on each option's type. See interfaces.md 2.2.
  */
 import type { JsonObject } from "../../base/go_json.ts";
 import type { AgentOption, OptionType } from "./agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "./agent_options.ts";
 import type { HandlerSpec } from "./handler_spec.ts";
 
-/** The TypeScript type for each type of option. Durations are in milliseconds. They can be fractional or negative. */
+/** Maps each option type to its TypeScript type. Durations are in milliseconds and may be fractional or negative. */
 interface ValueTypes {
   text: string;
   bool: boolean;
@@ -16,14 +16,14 @@ interface ValueTypes {
   duration: number;
   list: readonly string[];
   handlers: readonly HandlerSpec[];
-  /** They are parsed later, so that an agent without checks does not load their code. */
+  /** Parsed later, so that agents without health checks never load the health check code. */
   checks: readonly JsonObject[];
   map: ReadonlyMap<string, string>;
 }
 
 export type ConfigValue = ValueTypes[OptionType];
 
-/** A value for every option, under the names of {@linkcode AGENT_OPTIONS}. */
+/** A value for every option, with the same keys as {@linkcode AGENT_OPTIONS}. */
 export type ConfigValues = {
   readonly [Field in OptionField]: ValueTypes[(typeof AGENT_OPTIONS)[Field]["type"]];
 };
@@ -51,13 +51,13 @@ export const DEFAULTS = Object.fromEntries(
 ) as ConfigValues;
 
 /**
- * Merges `later` over `earlier`. The result for each type of option:
+ * Merges `later` over `earlier`, according to each option's type:
  *
- * - `list`, `handlers`, `checks`: the entries of both, the earlier ones first;
- * - `map`: the entries of both. If both have a key, the later value;
- * - `positive`: the later value if it is above 0, else the earlier one;
- * - bools with the default true: the later value;
- * - others: the later value. But "", false and 0 count as not set, and the earlier value stays.
+ * - `list`, `handlers`, `checks`: the later entries are appended.
+ * - `map`: the entries are combined, and the later value wins for duplicate keys.
+ * - `positive`: the later value wins if it is greater than 0.
+ * - Booleans that default to true: the later value always wins.
+ * - Everything else: the later value wins unless it is "", false or 0, which are treated as unset.
  */
 export function mergeLayers<Earlier extends ConfigLayer>(earlier: Earlier, later: ConfigLayer): Earlier {
   const merged: Partial<Record<OptionField, ConfigValue | undefined>> = { ...earlier };

@@ -1,7 +1,7 @@
 /**
- * Reads, merges and validates the configuration. See interfaces.md 2.4. The checks of a start run in this order: flags,
- * files, host name, handlers, interface, intervals, `history_path`, log level, syslog, addresses, key, profile, tags
- * file, keyring file, sockets, mDNS, RPC, `start_join`.
+ * Reads, merges and validates the configuration. See interfaces.md 2.4. At startup, validation runs in this order:
+ * flags, files, host name, handlers, interface, intervals, `history_path`, log level, syslog, addresses, key, profile,
+ * tags file, keyring file, sockets, mDNS, RPC, `start_join`.
  */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE } from "../../access/clusters.ts";
 import type { AddressFamily } from "../../base/address.ts";
@@ -22,19 +22,19 @@ import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { LOG_FORMATS, LOG_LEVEL_NAMES, type LogFormat, parseLogLevel } from "../log/log_format.ts";
 
-/** Prints a line for the user, with `==> ` before it. */
+/** Prints a line for the user, prefixed with `==> `. */
 export type Notice = (line: string) => void;
 
-/** The lowest allowed value of `retry_interval` and of `broadcast_timeout`. It replaces a lower configured value. */
+/** Minimum for `retry_interval` and `broadcast_timeout`. Lower values are raised to this one. */
 const INTERVAL_MS_MIN = 1_000;
 
-/** The longest `dns_domain`, in characters. A whole name has at most 253. */
+/** Maximum length of `dns_domain`. A full DNS name is limited to 253 characters. */
 const DOMAIN_CHARS_MAX = 128;
 
 /**
  * Merges the defaults, the configuration files and the command line, and checks some of the options.
  * {@linkcode resolveConfig} and `startSerf` check the others.
- * @param notice receives warnings. The agent starts in spite of them.
+ * @param notice receives warnings, which don't prevent startup.
  * @throws {ConfigError} if an option is invalid, or a file cannot be read.
  */
 export function readSettings(commandLine: CommandLine, platform: Platform, notice: Notice): AgentSettings {
@@ -45,7 +45,7 @@ export function readSettings(commandLine: CommandLine, platform: Platform, notic
 }
 
 /**
- * Converts merged options to settings. Checks some of the options, and reads the files with secrets.
+ * Converts the merged options to settings, validating some of them and reading any secret files.
  * @param notice receives warnings.
  * @throws {ConfigError} if an option is invalid.
  */
@@ -118,9 +118,9 @@ function requireClusterName(name: string): string {
 }
 
 /**
- * Finds other files of the agent at the path of the snapshot. For the tags and the keys, it only warns: released versions
- * accept such a configuration, and the snapshot leaves an existing file unchanged.
- * @throws {ConfigError} if the history has that path.
+ * Checks that no other agent file uses the snapshot's path. A clash with the tags file or keyring file is only a
+ * warning, because released versions allow it and the snapshot does not overwrite an existing file.
+ * @throws {ConfigError} if the history file uses the snapshot's path.
  */
 function checkSnapshotPath(
   { snapshotPath, historyPath, tagsFile, keyringFile }: AgentSettings,
@@ -139,9 +139,8 @@ function checkSnapshotPath(
 }
 
 /**
- * Checks further settings, and resolves the host names in `bind` and `advertise`. Serf's options, such as size limits,
- * are checked later (agent_start.ts).
- *
+ * Validates additional settings and resolves the host names in `bind` and `advertise`. Serf's options, such as size
+ * limits, are checked later (agent_start.ts).
  * @param notice receives `Using interface ...`.
  * @throws {ConfigError} if an option is invalid.
  */
@@ -184,7 +183,7 @@ function parseMode(text: string): number {
   return parseInt(text, 8);
 }
 
-/** False for an empty address. `-join=$PEER` gives one if the variable is not set. */
+/** False for an empty address, which is what `-join=$PEER` produces when the variable is unset. */
 function isGiven(address: string): boolean {
   return address.trim() !== "";
 }
@@ -225,7 +224,8 @@ function checkRanges(values: Omit<ConfigValues, "role">): void {
 }
 
 /**
- * Returns the log level with this name. @param level in upper case. @throws {ConfigError} when there is no such level.
+ * Looks up a log level by its uppercase name.
+ * @throws {ConfigError} if there is no such level.
  */
 export function requireLogLevel(level: string): LogLevel {
   const known = parseLogLevel(level);
@@ -239,7 +239,7 @@ export function requireLogFormat(format: string): LogFormat {
   throw new ConfigError(`Invalid log format: ${format}. Valid formats are: ${LOG_FORMATS.join(", ")}`);
 }
 
-/** @returns the domain in lower case, without a dot at its end. */
+/** @returns the domain in lowercase, without a trailing dot. */
 function requireDomain(text: string): string {
   const domain = text.replace(/\.$/, "");
   const isValid = domain.length <= DOMAIN_CHARS_MAX &&

@@ -1,4 +1,4 @@
-/** The options of the DNS server, as a part of the table in agent_options.ts. */
+/** DNS server options. Part of the option table in agent_options.ts. */
 import { option } from "./agent_option.ts";
 
 export const DNS = {

@@ -1,7 +1,7 @@
 /**
- * Finds the parts of a configuration file that an agent does not use, although the file is valid for HashiCorp's agent:
- * the text after the first JSON value, all but the last value of a repeated key, an empty key or token, numbers that
- * count as other numbers, and characters in another encoding.
+ * Finds parts of a config file that HashiCorp's agent accepts but that don't take effect as written: text after the
+ * first JSON value, duplicate keys, empty encryption keys or tokens, numbers that are truncated or ignored, and
+ * characters that are not valid UTF-8.
  */
 import type { AgentOption } from "./agent_option.ts";
 import type { OptionField } from "./agent_options.ts";
@@ -15,11 +15,11 @@ export interface DroppedText {
   readonly line: number;
   readonly key?: string;
   readonly text: string;
-  /** True if the agent must not start, because it would lose a secret or another protection. */
+  /** True if the agent must refuse to start, because a secret or another security setting would be ignored. */
   readonly isFault: boolean;
 }
 
-/** The options that protect an agent, but are not secret themselves. */
+/** Security options whose values are not secret. */
 const PROTECTIONS: readonly OptionField[] = [
   "allowedNetworks",
   "encryptKeyFile",
@@ -36,12 +36,15 @@ const PROTECTING = OPTION_ENTRIES
 const PROTECTING_KEYS = PROTECTING.flatMap(([, { key }]) => key ?? []);
 
 /**
- * Matches a comment, if only the ends of objects and lists come before it in its line. Elsewhere, a key in base64 could
- * contain `//`.
+ * Matches a comment that starts a line or follows only closing brackets and commas. Anywhere else, `//` could be part
+ * of a base64 key.
  */
 const COMMENT = /^[ \t}\],]*(?:(?:#|\/\/).*|\/\*[^]*?\*\/)/gm;
 
-/** Returns the parts without an effect, in the order of the file. @param json begins with a valid JSON value. */
+/**
+ * Returns the parts of a config file that have no effect.
+ * @param json must start with a valid JSON value.
+ */
 export function findDroppedText(json: string, lines: KeyLines = new KeyLines(json)): DroppedText[] {
   const dropped = lines.repeated.map(({ key, line, laterLine, isSame }): DroppedText => ({
     line,
@@ -50,7 +53,7 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
     isFault: !isSame && PROTECTING_KEYS.includes(key.replace(/\..*/s, "").toLowerCase()),
   }));
   for (const place of lines.empty) {
-    // A template leaves an empty value if its variable is not set. Agents start with it, as with HashiCorp's.
+    // Templates produce an empty value when a variable is unset. HashiCorp's agent still starts, so only warn.
     if (!PROTECTING_KEYS.includes(place.key.toLowerCase())) continue;
     dropped.push({ ...place, text: "is empty, so it has no effect. Set it, or remove it", isFault: false });
   }
@@ -78,15 +81,15 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
   return dropped;
 }
 
-/** True if `rest` sets an option to a value that the first JSON value does not set. */
+/** True if the ignored text, `rest`, gives the option a different value than `first` does. */
 function isLost(option: AgentOption, first: string, rest: string): boolean {
   const dropped = valueOf(option, rest);
   return dropped !== "" && dropped !== valueOf(option, first);
 }
 
 /**
- * Returns the value of an option in a text that need not be JSON: the name can have other quotes or none, and it can be
- * the flag's name. Returns "" if there is no value.
+ * Extracts an option's value from text that may not be valid JSON. Accepts the config key or the flag name, with any
+ * kind of quotes or none. Returns "" if no value is found.
  */
 function valueOf({ key, flag }: AgentOption, text: string): string {
   const names = [key, flag].flatMap((name) => name?.replace(/[-_]/g, "[-_]?") ?? []).join("|");

@@ -1,8 +1,8 @@
-/** Finds a file that an editor has saved in another encoding than UTF-8. */
+/** Detects files that were saved in an encoding other than UTF-8. */
 
 /**
- * Files are decoded as UTF-8, so each such letter has become U+FFFD.
- * @returns the first line with one, counted from 1, and the warning; undefined if there is none.
+ * Looks for U+FFFD, which replaces invalid bytes when a file is decoded as UTF-8.
+ * @returns the 1-based number of the first affected line and a warning, or undefined if no line is affected.
  */
 export function findForeignEncoding(
   text: string,

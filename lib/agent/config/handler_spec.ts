@@ -1,4 +1,4 @@
-/** The two forms of an event handler in the configuration: a string and an object. See handlers.md. */
+/** Parses event handler definitions, which can be written as strings or objects. See handlers.md. */
 import { parseGoDuration } from "../../base/go_duration.ts";
 import { isObject, type JsonObject } from "../../base/go_json.ts";
 import {
@@ -25,13 +25,13 @@ import {
 export type HandlerSpec = string | JsonObject;
 
 /**
- * The highest value of `parallel`. Each running script needs two pipes, and an agent often has only 1024 file
+ * The upper limit for `parallel`. Each running script needs two pipes, and an agent often has only 1024 file
  * descriptors.
  */
 const PARALLEL_MAX = 64;
 const RETRIES_MAX = 10_000;
 
-/** The keys of an event handler object, in the order of docs/configuration.md. */
+/** The keys of an event handler object, in the order they appear in docs/configuration.md. */
 export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   command: {
     type: "string",
@@ -175,7 +175,7 @@ export const HANDLER_KEYS: ObjectKeys<EventHandler> = {
   },
 };
 
-/** The defaults of an event handler's keys. */
+/** Default settings for an event handler. */
 const DEFAULTS: EventHandler = {
   script: "",
   filters: parseEventFilters("*")!,
@@ -187,15 +187,15 @@ const DEFAULTS: EventHandler = {
 };
 
 /**
- * Converts an event handler from its form in the configuration.
- * @throws {ConfigError} For a string: `Invalid event script: Event 'foo' invoking 'x'`. For an object: `Invalid event
- *   handler 'x': unknown key 'tag'. Did you mean 'tags'?`
+ * Parses an event handler definition from the configuration.
+ * @throws {ConfigError} For a string: `Invalid event script: Event 'foo' invoking 'x'`. For an object:
+ *   `Invalid event handler 'x': unknown key 'tag'. Did you mean 'tags'?`
  */
 export function parseEventHandler(spec: HandlerSpec): EventHandler {
   return typeof spec === "string" ? parseString(spec) : parseObject(spec);
 }
 
-/** Parses `FILTERS=SCRIPT`. The first `=` is the separator. Without filters, the script runs at every event. */
+/** Parses `FILTERS=SCRIPT`. The first `=` is the separator. Without filters, the script runs for every event. */
 function parseString(spec: string): EventHandler {
   const split = spec.indexOf("=");
   const filterText = spec.slice(0, Math.max(0, split));
@@ -207,8 +207,8 @@ function parseString(spec: string): EventHandler {
 }
 
 /**
- * Finds a handler that is valid, but probably not what the user means.
- * @returns the warning, or undefined.
+ * Checks for a handler that is valid but probably not what the user intended.
+ * @returns a warning, or undefined if the handler looks fine.
  */
 export function findHandlerMistake(spec: HandlerSpec): string | undefined {
   if (typeof spec !== "string") return findObjectMistake(parseObject(spec));
@@ -225,21 +225,24 @@ export function findHandlerMistake(spec: HandlerSpec): string | undefined {
   if (split >= 0 && spec.slice(split + 1).trim() === "") {
     return `'${spec}' has no command after the equals sign`;
   }
-  // A space before a path or a flag belongs to a command. Other names of events can have spaces.
+  // Event names may contain spaces, but a space before a path or flag suggests a misplaced command.
   if (/\s(?:,|$|-|\S*\/)|(?:^|[,:])\s/.test(filters)) {
     return `the filter '${filters}' has a space, so it matches only events with a space in their name`;
   }
   return findListInName(parseEventFilters(filters) ?? []);
 }
 
-/** Finds several events that count as one name, such as `user:deploy,stop` or `user:deploy;user:stop`. */
+/**
+ * Detects a list of events that would be parsed as a single name, such as `user:deploy,stop` or
+ * `user:deploy;user:stop`.
+ */
 function findListInName(filters: readonly EventFilter[]): string | undefined {
   const list = filters.find(({ name }) => /[,|]|[\s;](?:user:|query:|member-)/.test(name));
   return list &&
     `'${list.name}' counts as the name of one event. For several, write user:a,user:b without spaces`;
 }
 
-/** Finds an empty command, and an event or a tag that begins or ends with a space: nearly always a mistake. */
+/** Detects likely mistakes: an empty command, or an event or tag with leading or trailing whitespace. */
 function findObjectMistake({ script, filters, tags }: EventHandler): string | undefined {
   if (script.trim() === "") return "an empty event handler has no effect";
   const words = [...filters.map(({ name }) => name), ...[...tags].flat()];
@@ -280,7 +283,10 @@ function parseObject(spec: JsonObject): EventHandler {
   return handler;
 }
 
-/** One text can have several filters, as in a handler that is a string. Other commas belong to the name of an event. */
+/**
+ * Parses an `events` entry, which may be a comma-separated list of filters, as in the string form of a handler. If it
+ * is not a valid list, the commas are treated as part of the event name.
+ */
 function filtersOf(value: unknown): EventFilter[] {
   const text = String(value);
   const filters = text === "" ? undefined : parseEventFilters(text);
@@ -297,7 +303,7 @@ function durationOf(value: unknown): number {
   try {
     durationMs = parseGoDuration(String(value));
   } catch {
-    // The duration is still 0, so the next check fails.
+    // Leave the duration at 0, which the check below rejects.
   }
   check(durationMs > 0, 'a duration such as "30s"');
   return durationMs;

@@ -1,4 +1,4 @@
-/** The options for joining a cluster, as a part of the table in agent_options.ts. */
+/** Options for joining a cluster. Part of the option table in agent_options.ts. */
 import { option } from "./agent_option.ts";
 
 export const JOINING = {

@@ -1,12 +1,12 @@
-/** Finds the line of each key and each list item in the text of a configuration file, and the keys that are set twice. */
+/** Finds the line number of every key and list item in a config file, and detects duplicate keys. */
 
-/** Matches a line end, a string, a punctuation mark, or a number, true, false or null. */
+/** Matches one token: a newline, string, punctuation mark, number, true, false or null. */
 const TOKEN = /\n|"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 
 /** Matches the text of an empty value. */
 const EMPTY = /^(?:""|null|\[\s*\]|\{\s*\})$/;
 
-/** An object or a list that has not ended yet. */
+/** An object or list whose closing bracket has not been reached yet. */
 interface Container {
   readonly name: string;
   readonly isList: boolean;
@@ -16,23 +16,23 @@ interface Container {
   expectsKey: boolean;
   /** The keys of this object, with their lines and values. */
   readonly keys: Map<string, KeyPlace>;
-  /** The key whose value this container is. */
+  /** The location of this container's key in the parent object. */
   readonly place: KeyPlace | undefined;
   readonly start: number;
 }
 
 interface KeyPlace {
   readonly line: number;
-  /** The text of the value. */
+  /** The value's source text. */
   value?: string;
 }
 
-/** A key that the same object sets again later. The agent uses only the last value. */
+/** A key that appears again later in the same object. The agent uses only the last value. */
 export interface RepeatedKey {
-  /** Such as `tags.zone`. */
+  /** The key's path, such as `tags.zone`. */
   readonly key: string;
   readonly line: number;
-  /** The line of the next value. */
+  /** The line where the key next appears. */
   readonly laterLine: number;
   /** True if nothing is lost: both values are the same, or the first one is empty. */
   readonly isSame: boolean;
@@ -40,16 +40,16 @@ export interface RepeatedKey {
 
 /** Maps each key and each list item of a configuration file to its line. */
 export class KeyLines {
-  // At most two entries for each key and each list item: one with the original name, one with the name in lower case.
+  // Holds up to two entries per key or list item: its original name and its lowercase name.
   readonly #lines = new Map<string, number>();
-  // At most one entry for each key of the file.
+  // Holds at most one entry per key in the file.
   readonly #repetitions: [name: string, earlier: KeyPlace, later: KeyPlace][] = [];
   /** The keys of the outermost object. */
   #outer: ReadonlyMap<string, KeyPlace> = new Map();
   /** The offset of the text after the first JSON value. */
   readonly end: number = 0;
 
-  /** @param json begins with a valid JSON value. */
+  /** @param json must start with a valid JSON value. */
   constructor(json: string) {
     const open: Container[] = [];
     let line = 1;
@@ -100,16 +100,15 @@ export class KeyLines {
   }
 
   /**
-   * Returns the line of a key, counted from 1; undefined if the file does not have the key.
-   * @param key such as `log_level`, `mdns.interface`, `tags[zone]` or `event_handlers[0]`. The search is
-   *   case-insensitive.
+   * Returns a key's 1-based line number, or undefined if the key is not in the file.
+   * @param key a case-insensitive path, such as `log_level`, `mdns.interface`, `tags[zone]` or `event_handlers[0]`.
    */
   of(key: string): number | undefined {
     const name = `.${key.replace(/\[([^]*)\]$/, ".$1")}`;
     return this.#lines.get(name) ?? this.#lines.get(name.toLowerCase());
   }
 
-  /** The keys that an object of the file sets several times. */
+  /** Keys that appear more than once in the same object. */
   get repeated(): RepeatedKey[] {
     return this.#repetitions.map(([name, earlier, later]) => ({
       key: name.slice(1),
@@ -119,14 +118,14 @@ export class KeyLines {
     }));
   }
 
-  /** The keys of the outermost object with an empty value: `""`, `null`, `[]` or `{}`. */
+  /** Top-level keys with an empty value: `""`, `null`, `[]` or `{}`. */
   get empty(): { readonly key: string; readonly line: number }[] {
     return [...this.#outer]
       .filter(([, { value }]) => EMPTY.test(value ?? ""))
       .map(([key, { line }]) => ({ key, line }));
   }
 
-  /** The keys of the outermost object whose value is a number. */
+  /** Top-level keys with a numeric value. */
   get numbers(): { readonly key: string; readonly line: number; readonly value: number }[] {
     return [...this.#outer]
       .filter(([, { value }]) => /^-?\d/.test(value ?? ""))

@@ -1,4 +1,4 @@
-/** The options of memberlist that a reload can change. */
+/** Resolves the memberlist options that can change on reload. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { parseNetwork } from "../../base/ip_network.ts";
 import { type ProfileName, PROFILES, type Timings } from "../../memberlist/options.ts";
@@ -22,10 +22,10 @@ export function resolveLiveOptions(
 }
 
 /**
- * For each timing that is not set, takes the value of the profile. If the probe interval is shorter than in the
- * profile, the profile's probe timeout is shortened in the same ratio.
- * @param settings a timing that is not set has the value 0.
- * @throws {ConfigError} if the timeout of a probe is not shorter than the interval.
+ * Fills in unset timings from the profile. If the probe interval is shorter than the profile's, the default probe
+ * timeout is scaled down proportionally.
+ * @param settings the configured timings, where 0 means unset.
+ * @throws {ConfigError} if the probe timeout is not shorter than the probe interval.
  */
 function resolveTimings(settings: Timings, profile: ProfileName): Timings {
   const preset = PROFILES[profile];

@@ -1,17 +1,20 @@
-/** Finds numbers in a configuration file that an agent accepts, as HashiCorp's does, but does not use as written. */
+/**
+ * Warns about numbers in a config file that don't take effect as written. They are still accepted, as they are by
+ * HashiCorp's agent.
+ */
 import { LONG_MESSAGE_BYTES_MAX } from "../../serf/options.ts";
 import { OPTION_ENTRIES } from "./config_layer.ts";
 
 /** The largest payload of a UDP datagram over IPv4. */
 const DATAGRAM_BYTES_MAX = 65_507;
 
-/** The sizes whose maximum is no error. */
+/** Effective upper limits for size options. Exceeding one causes a warning, not an error. */
 const SIZES_MAX: Readonly<Record<string, number>> = {
   query_size_limit: LONG_MESSAGE_BYTES_MAX,
   query_response_size_limit: DATAGRAM_BYTES_MAX,
 };
 
-/** Returns the warning about a number, if it needs one. @param key in any case. */
+/** Returns a warning if the number won't take effect as written. `key` is case-insensitive. */
 export function findNumberMistake(key: string, value: number): string | undefined {
   const option = OPTION_ENTRIES.find(([, option]) => option.key === key.toLowerCase())?.[1];
   if (option?.type !== "int" && option?.type !== "positive") return undefined;

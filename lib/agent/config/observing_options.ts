@@ -1,4 +1,4 @@
-/** The options for the log and the metrics, as a part of the table in agent_options.ts. */
+/** Logging and metrics options. Part of the option table in agent_options.ts. */
 import { option } from "./agent_option.ts";
 
 export const OBSERVING = {

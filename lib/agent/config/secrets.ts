@@ -1,4 +1,4 @@
-/** Reads the secrets of the configuration, and finds files with secrets that every user can read. */
+/** Loads the configured secrets, and detects world-readable files that contain secrets. */
 import { shellCommand } from "../../base/shell_command.ts";
 import type { Files, Platform } from "../../platform/platform.ts";
 import { AccessTokens } from "../../access/access_tokens.ts";
@@ -7,7 +7,7 @@ import { readSecretFile } from "../../access/secret_file.ts";
 import { ConfigError, orExplain } from "../../support/config_error.ts";
 import { type ConfigLayer, type ConfigValues, OPTION_ENTRIES } from "./config_layer.ts";
 
-/** The options with tokens. The validated configuration has {@linkcode Secrets.access} instead. */
+/** The token options. In the validated configuration, they are replaced by {@linkcode Secrets.access}. */
 export type TokenField = "rpcAuth" | "rpcAuthFile" | "readTokens" | "writeTokens" | "adminTokens";
 
 type SecretValues = Pick<ConfigValues, TokenField | "encryptKey" | "encryptKeyFile" | "keyringFile">;
@@ -16,13 +16,13 @@ export interface Secrets {
   /** The encryption key in base64; "" if no key is configured. */
   readonly encryptKey: string;
   readonly access: AccessTokens;
-  /** The keys of the secrets that come from systemd's credentials. A running service keeps its credentials. */
+  /** Config keys of the secrets that were loaded from systemd credentials. Changing these requires a restart. */
   readonly credentials: readonly string[];
 }
 
 /**
- * Reads the secrets from the options, from the files that the options name, and from systemd's credentials.
- * @param warn receives the path of each file with a secret that every user can read.
+ * Reads the secrets from option values, secret files and systemd credentials.
+ * @param warn receives the path of each world-readable secret file.
  * @throws {ConfigError} when a file cannot be read, or when two tokens have the same name or the same secret.
  */
 export function readSecrets(
@@ -74,10 +74,10 @@ function readTokens(rpcAuth: string, { readTokens, writeTokens, adminTokens }: S
   return new AccessTokens(tokens);
 }
 
-/** The headers of a check that never have a secret. */
+/** Health check HTTP headers that never contain secrets. */
 const PUBLIC_HEADERS = ["host", "x-forwarded-proto"];
 
-/** True if one of the options contains a secret. An option with the path of a secret file does not count. */
+/** True if any option contains a secret. The path to a secret file does not count. */
 export function hasSecret(layer: ConfigLayer): boolean {
   const headers = (layer.checks ?? []).flatMap(Object.entries).filter(([key]) =>
     key.toLowerCase() === "headers"
@@ -87,7 +87,7 @@ export function hasSecret(layer: ConfigLayer): boolean {
     OPTION_ENTRIES.some(([field, { secret }]) => secret === true && (layer[field] ?? "") !== "");
 }
 
-/** True if every user of the host can read the file. False for a directory and for a missing file. */
+/** True if every user on the host can read the file. False for directories and missing files. */
 export function isWorldReadable(path: string, files: Files): boolean {
   try {
     const facts = files.stat(path);
@@ -97,7 +97,7 @@ export function isWorldReadable(path: string, files: Files): boolean {
   }
 }
 
-/** The warning about a file with secrets that every user can read. */
+/** Formats the warning for a world-readable file that contains secrets. */
 export function readableSecretText(path: string): string {
   return `Warning: every user of this host can read the secrets in ${path}. Run: ${
     shellCommand("chmod o-r", { path })

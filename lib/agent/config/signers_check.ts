@@ -5,7 +5,8 @@ import type { Platform } from "../../platform/platform.ts";
 import { ConfigError } from "../../support/config_error.ts";
 
 /**
- * A broken signers file is only a warning. The agent must still start, and it refuses every version until the file is fixed.
+ * A broken signers file only causes a warning. The agent must still start, but it rejects every version until the file
+ * is fixed.
  * @throws {ConfigError} on Windows.
  */
 export function checkSigners(

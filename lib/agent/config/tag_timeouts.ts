@@ -1,13 +1,13 @@
-/** The option `reconnect_timeout_by_tag`, such as `{"role=pod": "5m"}`. */
+/** Parses the `reconnect_timeout_by_tag` option, for example `{"role=pod": "5m"}`. */
 import { parseGoDuration } from "../../base/go_duration.ts";
 import type { TagTimeout } from "../../serf/options.ts";
 import { ConfigError } from "../../support/config_error.ts";
 
-/** Matches `TAG=VALUE`. A space at an end of the tag or the value is a mistake: no member would match. */
+/** Matches `TAG=VALUE`. Rejects spaces around the tag or value, because such a rule would match no members. */
 const RULE = /^(?! )([^=]*[^= ])=(?! )(.*)(?<! )$/s;
 
 /**
- * Converts the entries of the option, and keeps their order.
+ * Parses the option's entries, preserving their order.
  * @throws {ConfigError} `Invalid reconnect_timeout_by_tag: 'role' is not TAG=VALUE, such as 'role=pod'`.
  */
 export function parseTagTimeouts(entries: ReadonlyMap<string, string>): TagTimeout[] {
@@ -18,12 +18,18 @@ export function parseTagTimeouts(entries: ReadonlyMap<string, string>): TagTimeo
   });
 }
 
-/** Matches the characters of lists, patterns and quotes in a value, `a=~b` and `a==b`, and a second `TAG=VALUE`. */
+/**
+ * Matches suspicious syntax in a value: list separators, pattern characters, quotes, the operators in `a=~b` and
+ * `a==b`, or a second `TAG=VALUE`.
+ */
 const UNLIKELY_VALUE = /[,;|*?^$[\](){}"']|^[=~]|\s\S+=/;
-/** Matches the same characters in a tag, and `a!=b`. */
+/** Matches suspicious syntax in a tag name: list separators, pattern characters, quotes or the `!` in `a!=b`. */
 const UNLIKELY_TAG = /[,;|*?^$[\](){}"'!~]/;
 
-/** Returns a warning if a rule looks like a list or a pattern. It is no error, because a tag can have such a value. */
+/**
+ * Returns a warning if a rule looks like a list or pattern. This is not an error, because a tag could really have that
+ * value.
+ */
 export function findRuleMistake({ tag, value }: TagTimeout): string | undefined {
   if (!UNLIKELY_TAG.test(tag) && !UNLIKELY_VALUE.test(value)) return undefined;
   return `the rule '${tag}=${value}' is not read as a list or pattern: it matches only members whose tag '${tag}' is exactly ` +
@@ -35,7 +41,7 @@ function timeoutOf(text: string, duration: string): number {
   try {
     timeoutMs = parseGoDuration(duration);
   } catch {
-    // The timeout is still 0, so the next check fails.
+    // Leave the timeout at 0, which the check below rejects.
   }
   if (timeoutMs > 0) return timeoutMs;
   throw invalid(`'${text}' needs a duration such as "5m", not "${duration}"`);
