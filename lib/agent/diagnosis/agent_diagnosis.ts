@@ -1,4 +1,7 @@
-/** The diagnosis of an agent: that of its cluster, and a look at the addresses of `retry_join` for another cluster. */
+/**
+ * Runs a full diagnosis for an agent: examines its cluster, and checks whether any `retry_join` address leads to a
+ * separate cluster.
+ */
 import type { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { Schema } from "../../base/schema.ts";
@@ -23,13 +26,16 @@ import { type AgentReport, type Refusal, REPORT } from "../../report/report.ts";
 import { REFUSAL_MS } from "../../doctor/refusals.ts";
 import { DEPLOYED } from "../../deploy/model/inventory.ts";
 
-/** The time for names and answers together. The rest of a diagnosis takes at least as long. */
+/** Total time limit for DNS lookups and replies. The rest of the diagnosis takes at least this long anyway. */
 const LOOK_MS = 1_800;
-/** An agent that has run for less than this time may still be joining. */
+/** An agent with less uptime than this may still be joining. */
 const JOIN_MS = 5_000;
-/** The maximum number of addresses that are asked. */
+/** Maximum number of addresses to query. */
 const ADDRESSES_MAX = 32;
-/** The maximum number of names that are tried at an agent that tells none. In larger clusters, it is not reported. */
+/**
+ * Maximum number of member names to try when identifying an agent that doesn't report its name. In clusters larger than
+ * this, unidentified agents are not reported.
+ */
 const GUESSES_MAX = 32;
 
 /** The parts of the agent that a diagnosis needs. */
@@ -76,13 +82,16 @@ function hasFailingCopy(serf: Serf): boolean {
   return serf.members().some(({ news }) => news?.copies?.some(({ state }) => state === "failing"));
 }
 
-/** Asks the addresses of `retry_join` that no running member has. It sends no state, so it joins nobody. */
+/**
+ * Looks for agents at `retry_join` addresses that don't belong to a running member. No cluster state is sent, so this
+ * never causes a join.
+ */
 async function findOutsiders(
   { serf, config, reporter, transport }: AgentParts,
   platform: Platform,
 ): Promise<Outsider[]> {
   const options = { defaultPort: transport.bound.port, family: config.preferFamily };
-  // A join would not help with an agent that this one refuses.
+  // Skip hosts that this agent rejects, since joining them would not help.
   const refused = new Set(
     reporter.refusals.filter(({ reason, atMs }) =>
       reason === "network" && platform.clock.wallMs() - atMs <= REFUSAL_MS
@@ -104,7 +113,7 @@ async function findOutsiders(
   return found.toSorted((a, b) => a.address < b.address ? -1 : 1);
 }
 
-/** A member can have a second address, so its name decides. */
+/** Returns the agent at `address` if it is not a member. Compares names, as a member may have several addresses. */
 async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<Outsider | undefined> {
   const ask = (name: string) =>
     reportFrom((done) => serf.memberlist.ask({ name, address }, encodeRequest([]), LOOK_MS, done));
@@ -112,7 +121,8 @@ async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<O
   if (report === null || report !== undefined && isOfMember(report, serf, clock)) return undefined;
   if (report !== undefined && report.writtenAtMs - report.startedAtMs < JOIN_MS) return undefined;
   if (report === undefined) {
-    // HashiCorp's agents and the library send no report, but they answer only a ping with their own name.
+    // HashiCorp's agents and library members don't send reports. However, they answer a ping only if it is addressed to
+    // them by name, so try each member's name.
     const live = serf.members().filter(({ name }) => serf.memberlist.liveNode(name) !== undefined);
     if (live.length > GUESSES_MAX) return undefined;
     for (const { name } of live) if (await ask(name) !== null) return undefined;
@@ -120,7 +130,7 @@ async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<O
   return { address: String(address), report };
 }
 
-/** True for a live member, and for one that has left, but whose process has not ended yet. */
+/** True if the report comes from a live member, or from one that has left but not yet exited. */
 function isOfMember({ name, startedAtMs, writtenAtMs }: AgentReport, serf: Serf, clock: Clock): boolean {
   const member = serf.member(name);
   const isEnding = member?.status === MemberStatus.left &&

@@ -1,17 +1,17 @@
-/** Selects the test results in a report that count for the present diagnosis. */
+/** Filters a report down to the test results that apply to the current diagnosis. */
 import type { AgentReport, LinkTest, MemberReport } from "../../report/report.ts";
 import { isFaulty } from "../../doctor/report_index.ts";
 
-/** Packets that were on their way arrive within this time after the failure of their sender. */
+/** How long in-flight packets can keep arriving after their sender fails. */
 const UNDERWAY_MS = 3_000;
 
 /**
- * Removes the data that does not belong to this diagnosis: older link tests and pings, and tests of links to members
- * that are not in `names`. Keeps pings of failed members: a host that hears nobody soon takes all others for failed, and
- * sends them no more pings.
- * @param names the members of this diagnosis.
- * @param elapsedMs the time since the start of this diagnosis.
- * @param graceMs a successful test is kept if it was made at most this time before the diagnosis began.
+ * Removes data that is irrelevant to this diagnosis: old link tests, old pings, and tests of members not in `names`.
+ * Old pings from failed members are kept, because a host that receives no traffic soon marks everyone else as failed
+ * and stops pinging them.
+ * @param names the members covered by this diagnosis.
+ * @param elapsedMs the time since the diagnosis started.
+ * @param graceMs successful tests from up to this long before the diagnosis are also kept.
  */
 export function newPartOf(
   report: AgentReport,
@@ -20,7 +20,7 @@ export function newPartOf(
   graceMs: number,
 ): AgentReport {
   const isNew = (atMs: number) => report.writtenAtMs - atMs <= elapsedMs;
-  // An agent does not repeat a test within a second. So a successful test can be up to one second older.
+  // Agents don't repeat a test within one second, so accept successful tests from just before the diagnosis.
   const isValid = (test: LinkTest) => isNew(isFaulty(test) ? test.atMs : test.atMs + graceMs);
   const isHeard = ({ status, statusAtMs, heardAtMs }: MemberReport) =>
     isNew(heardAtMs) || status === "failed" && heardAtMs - statusAtMs > UNDERWAY_MS;
@@ -32,10 +32,10 @@ export function newPartOf(
 }
 
 /**
- * Combines the two tests of each link into the better result. A link that has passed once is not blocked, because a
- * single failure can be a lost packet.
- * @param earlier the reports after the first test.
- * @param elapsedMs the time from the start of the diagnosis to these reports. Older tests do not count.
+ * Merges the two rounds of tests, keeping the better result for each link. A link that passed once is not blocked,
+ * since a single failure may just be a lost packet.
+ * @param earlier the reports from the first round.
+ * @param elapsedMs how far into the diagnosis those reports arrived. Tests that predate the diagnosis are ignored.
  */
 export function withBestTests(
   report: AgentReport,

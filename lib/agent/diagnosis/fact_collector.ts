@@ -1,16 +1,16 @@
 /**
- * Collects the facts for a diagnosis with the help of other agents. The steps:
+ * Collects the facts for a diagnosis with the help of other agents. The timeline is:
  *
  * ```
- * 0 s     This agent tests its links to other members. It asks other agents to test some of their links.
- * 1.8 s   This agent requests the results. It waits longer for an agent that answered late, or is still testing.
+ * 0 s     This agent tests its links to other members, and asks other agents to test some of theirs.
+ * 1.8 s   This agent requests the results. Agents that answered late or are still testing get extra time.
  *         If all links work and all agents have reported, the diagnosis is complete.
- *         Else all agents test their failed links again, and their links to the members with the most failures.
- *         The agents that have not reported are asked again.
- * 3.6 s   This agent requests the results of the second test.
- * 4.8 s   By now, a member whose report has timed out was asked twice more.
+ *         Otherwise, all agents retest their failed links and test the members with the most failures.
+ *         Agents that have not reported are asked again.
+ * 3.6 s   This agent requests the results of the second round.
+ * 4.8 s   By now, a report request that timed out has been retried twice.
  * 8.8 s   This agent stops waiting for other agents.
- * 9.0 s   If its own tests have not ended by now, the diagnosis ends with the reports that have arrived.
+ * 9.0 s   If this agent's own tests are still running, the diagnosis ends with the reports received so far.
  * ```
  */
 import { shuffle } from "../../base/sampling.ts";
@@ -27,26 +27,29 @@ import { ReportRequests } from "./report_requests.ts";
 import { REPEAT_MS } from "./requested_tests.ts";
 import { type Assignment, type RoundResult, TestRound } from "./test_round.ts";
 
-/** The maximum number of members to which links are tested. */
+/** Maximum number of members to use as link test targets. */
 const TARGETS_MAX = 32;
 /** The maximum number of members that are asked to test links. */
 const HELPERS_MAX = 16;
 /**
- * The number of links that each asked member tests in the first test, unless the caller wants all links. So all links
- * of a cluster with up to 11 members are tested. More pings at once would fill the socket of a paused process.
+ * How many links each agent tests in the first round, unless the caller asks for all links. This covers every link in a
+ * cluster of up to 11 members. More simultaneous pings would fill a paused process's socket buffer.
  */
 const LINKS_PER_HELPER = 10;
 /**
- * The maximum number of members to which all agents test their links in the second test. The search for another agent
- * at the address of an unreachable member has the same limit.
+ * Maximum number of suspect members that every agent tests in the second round. Also limits how many unreachable
+ * members are checked for a different agent answering at their address.
  */
 const SUSPECTS_MAX = 8;
-/** The time to wait for the results of link tests. A test takes at most 1.5 s. {@linkcode Peers.slackMs} is added. */
+/** How long to wait for link test results, excluding {@linkcode Peers.slackMs}. A test takes at most 1.5 s. */
 const TEST_MS = 1_800;
-/** When the two rounds end at the latest, counted from the start. A round takes 4 s on the slowest supported network. */
+/**
+ * Deadlines for the two rounds, measured from the start of the diagnosis. A round takes 4 s on the slowest supported
+ * network.
+ */
 const FIRST_ROUND_END_MS = 4_400;
 const SECOND_ROUND_END_MS = 8_800;
-/** If a ping over TCP takes longer, a request can time out on a sound link. */
+/** If a TCP ping takes longer than this, requests may time out even though the link works. */
 const PROMPT_MS = 500;
 
 /** The functions of the local agent that a diagnosis needs. */
@@ -69,13 +72,13 @@ export class FactCollector {
   readonly #beginMs: number;
   readonly #testMs: number;
   readonly #self: string;
-  /** The members to which links are tested, by name. */
+  /** The link test targets, keyed by member name. */
   readonly #targets: ReadonlyMap<string, MemberReport>;
   readonly #newest = new Map<string, AgentReport>();
   /** See {@linkcode newPartOf}. */
   #graceMs = REPEAT_MS;
 
-  /** @param all true if each asked agent tests its links to all targets. */
+  /** @param all whether each participating agent should test its links to all targets. */
   constructor(agent: DiagnosingAgent, ports: Ports, all: boolean) {
     this.#agent = agent;
     this.#ports = ports;
@@ -115,24 +118,25 @@ export class FactCollector {
   }
 
   /**
-   * @param first the reports of the first round, starting with that of this agent.
-   * @param unfinished the agents whose results are missing in them.
+   * Runs the second round of tests.
+   * @param first the first-round reports, starting with this agent's.
+   * @param unfinished the agents whose first-round results are missing.
    */
   async #testAgain(
     first: readonly AgentReport[],
     unfinished: readonly string[],
   ): Promise<[RoundResult, Facts["answeredBy"]]> {
-    // Tests from before this diagnosis no longer count, because they can be older than the fault.
+    // From now on, ignore tests from before this diagnosis, because they may predate the problem.
     this.#graceMs = 0;
     const [own, ...others] = first;
     const failed = failedLinksOf(first);
     const suspects = suspectsOf(failed);
     const asked = new Set([...others.map(({ name }) => name), ...unfinished]);
-    // A member with blocked UDP counts as failed, but its agent can still be asked over TCP.
+    // A member whose UDP traffic is blocked is marked as failed, but can still be queried over TCP.
     const reachable = own!.checks.filter(({ to, tcpMs }) => tcpMs !== undefined && !asked.has(to))
       .map(({ to }) => to).sort((a, b) => Number(suspects.includes(b)) - Number(suspects.includes(a)));
     const again = (name: string) => [this.#self, ...failed.get(name) ?? [], ...suspects];
-    // If a member answers neither a request nor a ping, the link tests find out why. More requests would only take time.
+    // Don't waste time retrying a member that answers neither requests nor pings. The link tests will show why.
     const isPrompt = (name: string) =>
       own!.checks.some(({ to, tcpMs = Infinity }) => to === name && tcpMs < PROMPT_MS);
     const helpers = [...asked, ...reachable.slice(0, SUSPECTS_MAX)].map((name) => {
@@ -146,7 +150,7 @@ export class FactCollector {
     ]);
   }
 
-  /** Takes at least the time of a test, which this agent needs for its own trials. */
+  /** Runs one round. Always waits at least one test period, so that this agent's self-tests have time to finish. */
   async #runRound(helpers: readonly Assignment[], endsAfterMs: number): Promise<RoundResult> {
     const { clock } = this.#ports;
     const onReport = (report: AgentReport) => {
@@ -161,13 +165,13 @@ export class FactCollector {
   }
 
   #assign(name: string, links: readonly string[], isRetried: boolean): Assignment {
-    // A member that does not answer over UDP has no round-trip time of its own, or an outdated one.
+    // Use the median as a lower bound: a member that doesn't answer over UDP has a missing or stale round-trip time.
     const typicalMs = median([...this.#targets.values()].flatMap(({ roundTripMs }) => roundTripMs ?? []));
     const roundTripMs = Math.max(this.#targets.get(name)?.roundTripMs ?? 0, typicalMs);
     return { name, links: [...new Set(links)], roundTripMs, isRetried };
   }
 
-  /** The members to which an agent tests its links at first. */
+  /** Picks the members that `helper` should test in the first round. */
   #sample(helper: string): string[] {
     const others = [...this.#targets.keys()].filter((name) => name !== helper);
     if (!this.#all) shuffle(others, this.#ports.random);
@@ -189,9 +193,8 @@ export class FactCollector {
 }
 
 /**
- * Chooses members with problems and healthy members, both at random. At least half are healthy if there are enough
- * healthy members, because links to failed members alone do not show which end has the problem. Members that left are
- * never chosen.
+ * Picks a random mix of healthy and unhealthy members. If possible, at least half are healthy, because testing only
+ * failed members would not show which end of a link has the problem. Members that left are never chosen.
  */
 function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Random): MemberReport[] {
   const others = members.filter((member) => member.name !== name && member.status !== "left");
@@ -205,8 +208,8 @@ function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Rand
 }
 
 /**
- * Maps the name of each agent to the members to which its link test failed, or regular pings of the last minute were
- * lost. Agents without such members are missing.
+ * Maps each agent's name to the members it has trouble reaching: either a link test failed, or several regular pings
+ * were lost in the last minute. Agents with no such trouble are omitted.
  */
 function failedLinksOf(reports: readonly AgentReport[]): ReadonlyMap<string, readonly string[]> {
   const links = reports.map(({ name, checks: tests, pings = [] }) => {
@@ -225,7 +228,10 @@ function suspectsOf(failed: ReadonlyMap<string, readonly string[]>): string[] {
   return [...failures].sort(([, a], [, b]) => b - a).slice(0, SUSPECTS_MAX).map(([name]) => name);
 }
 
-/** Maps the name of each unreachable member to the name of another agent that answers at its address. */
+/**
+ * Finds unreachable members whose address is now used by a different agent. Maps each member's name to that agent's
+ * name.
+ */
 async function findAnswerers(
   agent: DiagnosingAgent,
   { checks: tests }: AgentReport,

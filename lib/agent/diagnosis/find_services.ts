@@ -1,12 +1,18 @@
-/** Lists the services of the cluster, and asks the members of one service why their copies fail. */
+/**
+ * Lists the cluster's services. When a single service is requested, also asks members why their copies (instances) of
+ * it are failing.
+ */
 import type { AgentReport } from "../../report/report.ts";
 import { clusterServices, type ListedCopy, type Services } from "../../report/services.ts";
 import type { Peers } from "./peers.ts";
 
-/** The maximum number of members that are asked, all at the same time. */
+/** Maximum number of members to query. All requests are sent in parallel. */
 const ASKED_MAX = 32;
 
-/** @param own the report of this agent. @param name "" for all services, which needs no request. */
+/**
+ * @param own this agent's report.
+ * @param name the service to look up, or "" to list all services without querying other members.
+ */
 export async function findServices(own: AgentReport, peers: Peers, name: string): Promise<Services> {
   const found = clusterServices(own, name);
   const [service] = found.services;

@@ -1,4 +1,4 @@
-/** Answers what people ask an agent about its cluster: its report, the services, a diagnosis and the history. */
+/** Handles user requests for an agent's report, the service list, a diagnosis or the cluster history. */
 import type { DiskReport } from "../../deploy/status/host_report.ts";
 import type { Diagnosis } from "../../doctor/finding.ts";
 import type { ClusterHistory } from "../../history/schema.ts";
@@ -35,12 +35,12 @@ export type { NextStart, StartFault } from "../../report/next_start.ts";
 export { type ConfigWarning, MISTAKE_LENGTH_MAX } from "../../report/setup_report.ts";
 
 /**
- * A new report waits at most this time for the program versions of other members. Versions that arrive later are in the
- * next report.
+ * How long to wait for other members' software versions before building a report. Late replies are included in the next
+ * report.
  */
 const VERSIONS_MS = 300;
 
-/** The parts of the agent that the answers come from. */
+/** The parts of the agent needed to answer these requests. */
 interface AskedAgent extends AgentParts {
   readonly disk: DiskWatch;
   readonly handlers: EventHandlers;
@@ -51,16 +51,16 @@ interface AskedAgent extends AgentParts {
   lastDiagnosis: Diagnosis | undefined;
 }
 
-/** The code for the answers is loaded on demand, because most agents are never asked. */
+/** Answers user requests. The implementations are loaded on demand, because most agents never need them. */
 export class Inquiries {
-  /** Tries what a start would do. The code that has read the configuration sets this function. */
+  /** Performs a dry run of agent startup. Set by the code that loaded the configuration. */
   tryStart = (): Promise<NextStart | undefined> => Promise.resolve(undefined);
-  /** Finds the warnings about the configuration. The same code sets this function. */
+  /** Returns any configuration warnings. Set by the code that loaded the configuration. */
   findWarnings = (): Promise<ConfigWarning[]> => Promise.resolve([]);
   /** The code that starts the DNS server sets these two functions. */
   unknownNames = (): UnknownName[] => [];
   silentNames = (): SilentName[] => [];
-  /** Its result is undefined if the configuration cannot be read a second time. */
+  /** The startup dry run. Its result is undefined if the configuration cannot be reread. */
   readonly nextStart: PacedTrial<NextStart | undefined>;
   readonly reporter: Reporter;
   readonly #agent: AskedAgent;
@@ -70,7 +70,7 @@ export class Inquiries {
   readonly #unboundCopies: PacedTrial<UnboundCopy[]>;
   readonly #warnings: PacedTrial<ConfigWarning[]>;
   readonly #disk: PacedTrial<DiskReport>;
-  /** The running diagnoses: at most one for each combination of their two parameters. */
+  /** Diagnoses in progress, at most one per combination of `all` and `forGuest`. */
   readonly #diagnoses = new Map<string, Promise<Diagnosis>>();
 
   constructor(agent: AskedAgent, platform: Platform, observed: MemberHistory) {
@@ -100,15 +100,18 @@ export class Inquiries {
   }
 
   /**
-   * Returns the data that this agent has about the cluster and about itself. First asks the members that it has not yet
-   * asked for their version. If several callers wait, their reports are created one after another.
+   * Returns what this agent knows about itself and the cluster, after requesting the version of any member it has not
+   * asked before. Reports for concurrent callers are built one at a time.
    */
   async report(): Promise<AgentReport> {
     await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);
     return await this.#pacer.run(() => this.reporter.report());
   }
 
-  /** Lists the services of the cluster. @param name of one service, with the reasons of its failures; "" for all. */
+  /**
+   * Lists the cluster's services.
+   * @param name a single service to list along with its failure reasons, or "" for all services.
+   */
   async services(name: string): Promise<Services> {
     const { findServices } = await import("./find_services.ts");
     const { reporter } = this;
@@ -116,10 +119,10 @@ export class Inquiries {
   }
 
   /**
-   * Searches for problems in the cluster. Chooses some members, and asks several of them to test their links to the
-   * other chosen members. Usually takes 2 to 6 s. A call during the same diagnosis returns its result.
-   * @param all true: each asked member tests its links to all chosen members. false: only a few of these links.
-   * @param forGuest true if the caller may not see the output of handlers and checks.
+   * Looks for problems in the cluster by selecting some members and asking several of them to test their links to the
+   * rest. Usually takes 2 to 6 s. Concurrent calls with the same arguments share one result.
+   * @param all whether to test the links to all selected members, rather than a sample.
+   * @param forGuest true if the caller is not allowed to see handler and health check output.
    */
   diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
     const kind = `${all} ${forGuest}`;
@@ -129,16 +132,19 @@ export class Inquiries {
     return running;
   }
 
-  /** Finds out what happened in the cluster. Asks several other members. Takes at most 4 s. */
+  /** Builds the cluster history by querying several other members. Takes at most 4 s. */
   async findHistory(period: HistoryPeriod): Promise<ClusterHistory> {
     const { findClusterHistory } = await import("../history/cluster_history.ts");
     const { history, serf } = this.#agent;
-    // Merging long histories takes 0.1 s.
+    // Merging long histories takes 0.1 s, so run it through the pacer.
     const paced = <T>(work: () => T) => this.#pacer.run(work);
     return await findClusterHistory(history, serf, this.#platform, period, paced);
   }
 
-  /** Tries now whether the agent would return after a restart. @returns why not, without secrets; "" if it would. */
+  /**
+   * Checks whether the agent would come back up after a restart.
+   * @returns the startup error with secrets removed, or "" if the agent would start.
+   */
   async startFault(): Promise<string> {
     return (await this.nextStart.run())?.fault?.text ?? "";
   }
@@ -155,7 +161,7 @@ export class Inquiries {
     return diagnosis;
   }
 
-  /** Never rejects. */
+  /** Runs all self-tests. Never rejects. */
   #runTrials(): Promise<unknown> {
     const trials = [this.nextStart, this.#closedCopies, this.#unboundCopies, this.#warnings, this.#disk];
     return Promise.allSettled(trials.map((trial) => trial.run()));
@@ -201,7 +207,7 @@ export class Inquiries {
       : attempt(() => bridgeWith(local.address.ip, this.#platform.interfaces()));
   }
 
-  /** What else than a deployment can have made a check fail. */
+  /** Reports the last reboot and reload. Like a deployment, either could explain a failing health check. */
   #lastChanges(): HostReport {
     const { history: { lastReload }, hostServices } = this.#agent;
     const hasFailure = hostServices.copies.some(({ state }) => state === "failing");

@@ -1,7 +1,7 @@
-/** Creates a short name for an encryption key. The name does not reveal the key. */
+/** Computes a short fingerprint that identifies an encryption key without revealing it. */
 import { createHash } from "node:crypto";
 
-/** Returns the first 8 hexadecimal digits of a hash of the key. All agents with the same key return the same digits. */
+/** Returns the first 8 hex digits of the key's hash. A given key has the same fingerprint on every agent. */
 export function keyFingerprint(key: Uint8Array): string {
   return createHash("sha256").update("serf key fingerprint").update(key).digest("hex").slice(0, 8);
 }

@@ -1,13 +1,13 @@
-/** A test that an agent makes of itself when it is asked. Every member can ask, so the rate is bounded. */
+/** Runs an agent self-test on request. Runs are rate-limited, because any member can request one. */
 import { faultText } from "../../base/error_text.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 
-/** The least time between the starts of two runs. A diagnosis collects the result 1.8 s after its request. */
+/** Minimum time from the start of one run to the next. A diagnosis collects the result 1.8 s after requesting it. */
 const PAUSE_MS = 1_000;
-/** With the pause, this is less than the 1.6 s that a query has in the profile `local`. */
+/** How long `runBriefly` waits on top of PAUSE_MS. The total is below the `local` profile's 1.6 s query timeout. */
 const BRIEF_MS = 250;
-/** A result is reported for as long as a diagnosis can take. */
+/** How long a result stays valid. This covers the longest possible diagnosis. */
 const VALID_MS = 10_000;
 
 export class PacedTrial<Result> {
@@ -16,9 +16,9 @@ export class PacedTrial<Result> {
   readonly #attempt: () => Promise<Result>;
   #beganMs = -Infinity;
   #result: Result | undefined = undefined;
-  /** Resolves when all requested runs have ended. */
+  /** Resolves when all requested runs have finished. */
   #idle: Promise<unknown> = Promise.resolve();
-  /** The run that has not begun yet. All further requests share it. */
+  /** The queued run, if any. New requests share it until it starts. */
   #waiting: Promise<Result> | undefined = undefined;
 
   constructor(clock: Clock, logger: Logger, attempt: () => Promise<Result>) {
@@ -27,7 +27,7 @@ export class PacedTrial<Result> {
     this.#attempt = attempt;
   }
 
-  /** The result of the last run that has ended, unless it is old. */
+  /** The result of the last completed run, or undefined if it has expired. */
   get recent(): Result | undefined {
     return this.#clock.nowMs() - this.#beganMs <= VALID_MS ? this.#result : undefined;
   }
@@ -58,7 +58,7 @@ export class PacedTrial<Result> {
     const pauseMs = this.#beganMs + PAUSE_MS - this.#clock.nowMs();
     if (pauseMs > 0) await sleep(this.#clock, pauseMs);
     this.#waiting = undefined;
-    // An old result must not become recent because a run begins.
+    // Drop any expired result first, or updating the start time would make it valid again.
     this.#result = this.recent;
     this.#beganMs = this.#clock.nowMs();
     this.#result = await this.#attempt();

@@ -6,23 +6,23 @@ import { hasExtension } from "../../serf/extension.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { decodeReport, encodeRequest } from "./report_exchange.ts";
 
-/** The maximum number of links that one call of {@linkcode Peers.testLinks} tests. */
+/** Maximum number of links tested per call to {@linkcode Peers.testLinks}. */
 const LINK_TESTS_MAX = 32;
 /**
- * The maximum number of stored results. A diagnosis reads its results after a few seconds. In the meantime, this agent
- * can test links for other agents. So there is space for the results of several calls.
+ * Maximum number of stored results. This leaves room for several batches, because other agents may request tests in the
+ * few seconds before a diagnosis collects its results.
  */
 const RESULTS_MAX = 4 * LINK_TESTS_MAX;
-/** The maximum number of members that one call of {@linkcode Peers.learnVersions} asks for their program version. */
+/** Maximum number of members queried per call to {@linkcode Peers.learnVersions}. */
 const VERSIONS_MAX = 64;
-/**
- * The time limit for connecting to another agent, requesting its report and receiving the report. {@linkcode
- * Peers.slackMs} is added.
- */
+/** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
-/** Tests and requests have time for two round trips of this length, which TCP needs. */
+/** The round-trip time that the base timeouts assume. They allow for the two round trips that TCP needs. */
 const ROUND_TRIP_MS = 500;
-/** With more time for slower networks, a diagnosis could take longer than the 9.5 s of `serf doctor`. */
+/**
+ * The longest round-trip time to allow for. Any higher, and a diagnosis could exceed the 9.5 s timeout of
+ * `serf doctor`.
+ */
 const ROUND_TRIP_MS_MAX = 800;
 
 export class Peers {
@@ -37,22 +37,22 @@ export class Peers {
   }
 
   /**
-   * The additional time of requests and tests on a slow network, in milliseconds. Otherwise, all TCP would seem to be
-   * blocked there.
+   * Extra time allowed for requests and tests on a slow network, in milliseconds. Without it, all TCP traffic on such a
+   * network would appear to be blocked.
    */
   get slackMs(): number {
     const roundTripMs = Math.min(this.#history.typicalRoundTripMs, ROUND_TRIP_MS_MAX);
     return 2 * Math.max(0, roundTripMs - ROUND_TRIP_MS);
   }
 
-  /** The last link test for each member, the oldest first. */
+  /** Returns the latest link test for each member, oldest first. */
   results(): LinkTest[] {
     return [...this.#results.values()];
   }
 
   /**
-   * Tests whether packets reach these members over UDP and TCP. Ignores unknown names and the local node. Resolves
-   * after the last result.
+   * Tests whether packets reach these members over UDP and TCP. Ignores unknown names and the local node. Resolves when
+   * all tests have finished.
    */
   async testLinks(names: readonly string[]): Promise<void> {
     const { slackMs } = this;
@@ -70,8 +70,8 @@ export class Peers {
 
   /**
    * Requests a report from another agent.
-   * @param test the other agent tests its links to these members after its answer. Its next report has the results.
-   * @param onEnd receives the reason why the request failed, or undefined if the member answered it.
+   * @param test the members that the other agent should test after it replies. The results appear in its next report.
+   * @param onEnd receives the error, or undefined if the member answered.
    * @returns undefined if the member is unknown or sends no report.
    */
   async askFor(
@@ -92,13 +92,13 @@ export class Peers {
     return report ? { ...report, name } : undefined;
   }
 
-  /** True if the member is known to run this program, and not HashiCorp's. */
+  /** True if the member is known to run this implementation rather than HashiCorp's. */
   isOurs(name: string): boolean {
     const member = this.#serf.member(name);
     return member !== undefined && (hasExtension(member) || this.#history.of(name).version !== "");
   }
 
-  /** Requests the program version of members that have not been asked yet. */
+  /** Requests the software version from members that have not been asked yet. */
   async learnVersions(): Promise<void> {
     const names = [...this.#history.unasked()].slice(0, VERSIONS_MAX);
     // Mark the members as asked, so that a concurrent call does not ask them again.
@@ -106,7 +106,7 @@ export class Peers {
     await Promise.all(names.map((name) => this.askFor(name, [])));
   }
 
-  /** Returns the name of the agent that answers at the advertised address of this member; undefined if none answers. */
+  /** Returns the name of the agent that answers at this member's advertised address, if any. */
   async whoAnswersFor(name: string): Promise<string | undefined> {
     const { memberlist } = this.#serf;
     const address = memberlist.node(name)?.address;
@@ -125,9 +125,9 @@ export class Peers {
 }
 
 /**
- * Requests a report, and decodes it.
+ * Requests a report and decodes it.
  * @param ask sends the request, and calls `done` with the answer.
- * @returns undefined if the agent sends no reports; null if it cannot be reached, or gets too many requests now.
+ * @returns undefined if the agent doesn't support reports, or null if it is unreachable or is throttling requests.
  */
 export function reportFrom(
   ask: (done: Parameters<Serf["ask"]>[3]) => void,

@@ -1,12 +1,15 @@
-/** Tracks the work that the diagnoses of other agents have requested, so that they can tell whether a report is final. */
+/** Tracks unfinished diagnostic work requested by other agents, so that they can tell whether a report is final. */
 import type { Clock } from "../../base/ports.ts";
 
-/** No diagnosis waits longer than this. An agent answers ten requests a second, so this also bounds the entries. */
+/**
+ * How long to track an entry. No diagnosis waits longer than this. Since an agent answers at most ten requests per
+ * second, this also bounds the number of entries.
+ */
 const MEMORY_MS = 10_000;
 
 export class PendingWork {
   readonly #clock: Clock;
-  /** The oldest first. The times are those of the monotonic clock. */
+  /** Unfinished work, oldest first. Timestamps use the monotonic clock. */
   #entries: { readonly beganMs: number }[] = [];
 
   constructor(clock: Clock) {

@@ -1,5 +1,6 @@
 /**
- * Encodes requests and reports between agents as JSON. protocol.md C.15 describes the messages that contain the JSON.
+ * JSON encoding of the reports and report requests that agents exchange. See protocol.md C.15 for the messages that
+ * carry them.
  */
 import { repair } from "../../base/schema.ts";
 import { type AgentReport, REPORT } from "../../report/report.ts";
@@ -7,26 +8,32 @@ import { hasJustPassed, type ServiceCheck } from "../../report/service_checks.ts
 import { ANSWER_BYTES_MAX, ASK_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
 
-/** So many failing checks need less than half of a message, even with the longest names, tags and reasons. */
+/**
+ * Maximum number of health checks in an encoded report. They fill less than half a message, even with the longest
+ * names, tags and reasons.
+ */
 const FAILING_MAX = 16;
 
 /**
- * Encodes a request for a report.
- * @param check the receiver of the request tests its links to these members. The end of a long list is left out.
+ * Encodes a report request.
+ * @param check the members that the receiver should test. The list is truncated if it doesn't fit.
  */
 export function encodeRequest(check: readonly string[]): Uint8Array {
   const bytes = encodeText(JSON.stringify({ check }));
   return bytes.length <= ASK_BYTES_MAX ? bytes : encodeRequest(check.slice(0, check.length >> 1));
 }
 
-/** Returns the members to which this agent must test its links; an empty list for an invalid request. */
+/** Returns the members that this agent is asked to test, or an empty list if the request is invalid. */
 export function decodeRequest(bytes: Uint8Array): readonly string[] {
   const request = parseJson(bytes) as { check?: unknown } | null | undefined;
   const names = request?.check;
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 }
 
-/** Encodes a report for another agent. To save space, the encoded report leaves out the tags and copies of members, and the checks that pass steadily or may fail. */
+/**
+ * Encodes a report for another agent. To save space, it omits members' tags and service copies, as well as health
+ * checks that pass consistently or are allowed to fail.
+ */
 export function encodeReport(report: AgentReport): Uint8Array {
   const members = report.members.map(({ copies: _, failedRuns: _runs, ...member }) => ({
     ...member,
@@ -36,7 +43,10 @@ export function encodeReport(report: AgentReport): Uint8Array {
   return encodeWithin({ ...report, members, ...(serviceChecks !== undefined && { serviceChecks }) });
 }
 
-/** The checks that fail or flap, and then those that have just recovered. Such a host is no proof that a version works. */
+/**
+ * Selects the health checks to report: failing or flapping checks first, then recently recovered ones. Recoveries
+ * matter because a host that has only just recovered does not prove that a version works.
+ */
 function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceCheck[] {
   const counted = checks.filter(({ isExcused, isStarting }) => !isExcused || isStarting);
   const isBad = ({ status, falls = 0 }: ServiceCheck) => status === "failing" || falls > 0;
@@ -45,9 +55,9 @@ function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceChec
 }
 
 /**
- * Encodes a report. Removes the explanations of its checks, and then the first half of its long lists, until it fits.
- * The newest link tests, which a diagnosis needs, are at the end of their list.
- * @returns no bytes if the report never fits.
+ * Encodes a report, shrinking it until it fits in a message. Check explanations are dropped first, and then the long
+ * lists are halved repeatedly. The second half is kept, because a diagnosis needs the newest link tests.
+ * @returns an empty array if the report cannot be made to fit.
  */
 function encodeWithin(report: AgentReport): Uint8Array {
   const bytes = encodeText(JSON.stringify(report));
@@ -68,7 +78,10 @@ function encodeWithin(report: AgentReport): Uint8Array {
   });
 }
 
-/** Decodes the report of another agent. @returns undefined if the bytes are not JSON. */
+/**
+ * Decodes another agent's report.
+ * @returns undefined if the bytes are not JSON.
+ */
 export function decodeReport(bytes: Uint8Array): AgentReport | undefined {
   const value = parseJson(bytes);
   return value === undefined ? undefined : repair(REPORT, value);

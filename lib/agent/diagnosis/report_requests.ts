@@ -1,23 +1,29 @@
-/** The requests for reports of one diagnosis. It remembers why they have failed. */
+/** Sends the report requests for one diagnosis and records any errors. */
 import type { AgentReport, LinkTest } from "../../report/report.ts";
 import { isRefusal } from "../../doctor/rules/failed_requests.ts";
 import type { Peers } from "./peers.ts";
 
 export class ReportRequests {
   readonly #peers: Pick<Peers, "askFor">;
-  /** For each asked member, the errors since its last answer. A diagnosis asks a few dozen members a few times. */
+  /**
+   * Each member's errors since it last replied. The map stays small: a diagnosis sends only a few requests to each of a
+   * few dozen members.
+   */
   readonly #errors = new Map<string, readonly string[]>();
 
   constructor(peers: Pick<Peers, "askFor">) {
     this.#peers = peers;
   }
 
-  /** For `Facts.failedRequests`. */
+  /** The recorded errors, in the format of `Facts.failedRequests`. */
   get failures(): Record<string, readonly string[]> {
     return Object.fromEntries(this.#errors);
   }
 
-  /** True if the last request to this member failed. An answer without a report, such as HashiCorp's, is not a failure. */
+  /**
+   * True if the last request to this member failed. A reply without a report, which is what HashiCorp's agent sends, is
+   * not a failure.
+   */
   hasFailed(name: string): boolean {
     return this.#errors.has(name);
   }
@@ -31,9 +37,9 @@ export class ReportRequests {
   }
 
   /**
-   * Asks the members once more that have refused a request, but have answered a ping over TCP. Otherwise, an agent that
-   * has started during the diagnosis would look like one that has ended.
-   * @param tests those of this agent.
+   * Retries members that refused a request but answered a TCP ping. Otherwise, an agent that started during the
+   * diagnosis would appear to have exited.
+   * @param tests this agent's link tests.
    */
   async repeatRefused(tests: readonly LinkTest[]): Promise<void> {
     const unclear = tests.filter(({ to, tcpMs }) =>

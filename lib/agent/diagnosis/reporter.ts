@@ -1,4 +1,4 @@
-/** Creates the report of an agent: its data about the cluster and about itself. */
+/** Builds an agent's report, which describes what the agent knows about itself and the cluster. */
 import { ipText, joinHostPort } from "../../base/address.ts";
 import { JoinError, type JoinFailure } from "../../base/errors.ts";
 import { Histogram } from "../../base/histogram.ts";
@@ -34,7 +34,7 @@ import { PendingWork } from "./pending_work.ts";
 import { decodeRequest, encodeReport } from "./report_exchange.ts";
 import { RequestedTests } from "./requested_tests.ts";
 
-/** The upper limits, in milliseconds, of the ranges in which pauses of the process are counted. */
+/** Upper bounds of the histogram buckets for process pauses, in milliseconds. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
 
 export type HostReport = Pick<
@@ -64,13 +64,13 @@ export interface ReportSources {
   readonly losses?: () => LossReport[];
   /** What the agent knows about its host. */
   readonly host?: () => HostReport;
-  /** Called when the diagnosis of another agent begins. That agent waits for the results that the promise stands for. */
+  /** Called when another agent starts a diagnosis. That agent waits for results until the promise settles. */
   readonly onDiagnosis?: () => Promise<unknown>;
-  /** What the agent remembers of its earlier runs. */
+  /** Information about the agent's previous runs. */
   readonly past?: { readonly restartedAtMs: number[] };
 }
 
-/** Counts a user event or a query for the reports. Call it before events are coalesced, which would hide a storm. */
+/** Counts a user event or query for reporting. Call this before coalescing, which would hide an event storm. */
 export function countTraffic(history: MemberHistory, event: SerfEvent): void {
   if (event.type === "user") history.events.add(event.id?.log ?? "", event.name);
   else if (event.type === "query") history.queries.add(event.sourceNode, event.name);
@@ -79,21 +79,21 @@ export function countTraffic(history: MemberHistory, event: SerfEvent): void {
 /** Creates reports about this agent and its cluster. */
 export class Reporter {
   readonly peers: Peers;
-  /** The lengths of all periods in which the process did not run. */
+  /** Histogram of process pause durations. */
   readonly pauseMs = new Histogram(PAUSE_LIMITS);
   readonly #sources: ReportSources;
   readonly #requestedTests: RequestedTests;
   readonly #pending: PendingWork;
-  /** The start of the agent. This time, and `atMs` in the next two fields, are milliseconds of the monotonic clock. */
+  /** When the agent started. This and the `atMs` values in the fields below are monotonic times in milliseconds. */
   readonly #startedMs: number;
-  // The newest first. At most STANDSTILLS_MAX entries.
+  // Process pauses, newest first. At most STANDSTILLS_MAX entries.
   readonly #standstills: Standstill[] = [];
   #joinFault: JoinFault | undefined = undefined;
   #joined: Join | undefined = undefined;
-  /** A time of the monotonic clock. Undefined unless the last reload has failed. */
+  /** When the last reload failed (monotonic time), or undefined if it did not fail. */
   #reloadFailedMs: number | undefined = undefined;
   #hasMet = false;
-  /** True after a join has contacted a member. */
+  /** True once a join has reached at least one member. */
   hasJoined = false;
 
   constructor(sources: ReportSources) {
@@ -114,34 +114,41 @@ export class Reporter {
     return this.#sources.history.refusals;
   }
 
-  /** Stores a period in which the process did not run. The period has just ended. */
+  /** Records a process pause that just ended. */
   onStall(lengthMs: number): void {
     this.pauseMs.record(lengthMs);
     const pauses = this.#standstills;
     const nowMs = this.#sources.clock.nowMs();
     pauses.unshift({ atMs: nowMs, lengthMs: Math.round(lengthMs) });
     if (pauses.length <= STANDSTILLS_MAX) return;
-    // The oldest pause is removed, unless it is recent and the longest. Many short pauses must not hide a long one.
+    // Evict the oldest pause, but keep it if it is both recent and the longest, so that a series of short pauses cannot
+    // hide a long one.
     const oldest = pauses.at(-1)!;
     const isKept = nowMs - oldest.atMs <= STANDSTILL_MEMORY_MS &&
       pauses.every((pause) => pause === oldest || pause.lengthMs < oldest.lengthMs);
     pauses.splice(isKept ? -2 : -1, 1);
   }
 
-  /** Stores the result of a reload. @param isApplied false if the agent has kept its old configuration. */
+  /**
+   * Records the result of a reload.
+   * @param isApplied false if the agent kept its old configuration.
+   */
   onReload(isApplied: boolean): void {
     this.#reloadFailedMs = isApplied ? undefined : this.#sources.clock.nowMs();
   }
 
-  /** A join can take many seconds. If it repeats one that has failed, that reason says more, and stays. */
+  /**
+   * Records a join as pending, since it can take many seconds. When a failed join is retried, the earlier error is kept
+   * instead, because it is more informative.
+   */
   onJoinBegun(addresses: readonly string[]): void {
     const isRepeated = this.#joinFault?.addresses.join() === addresses.slice(0, 8).join();
     if (!isRepeated) this.onJoin(addresses, "no answer yet");
   }
 
   /**
-   * Stores the result of a join.
-   * @param error the reason why no member was contacted; "" if the join succeeded.
+   * Records the result of a join.
+   * @param error why no member could be reached, or "" on success.
    */
   onJoin(addresses: readonly string[], error: string): void {
     this.hasJoined ||= error === "";
@@ -151,8 +158,8 @@ export class Reporter {
   }
 
   /**
-   * Stores the latest reason why an agent has never met another member. Call this method after each attempt to join, also
-   * after one that has succeeded: it can have reached only the agent's own address.
+   * Records the latest join errors if the agent has never seen another member. Call this after every join attempt, even
+   * a successful one, because the agent may have reached only itself.
    */
   onAddressesFailed(failures: readonly JoinFailure[]): void {
     if (failures.length === 0 || this.#hasMet || !this.#isAlone()) return;
@@ -161,7 +168,7 @@ export class Reporter {
     this.#joinFault = { addresses, atMs: this.#sources.clock.nowMs(), error };
   }
 
-  /** After the agent has met another member, a failed join no longer explains why it is alone. */
+  /** Clears the join error when another member appears. If the agent is alone again later, the cause is different. */
   onEvent({ type }: SerfEvent): void {
     if (type !== "member-join" || this.#isAlone()) return;
     this.#hasMet = true;
@@ -173,16 +180,16 @@ export class Reporter {
   }
 
   /**
-   * Answers another agent's request for a report, and starts the requested link tests. @param request valid only
-   * during the call.
+   * Answers another agent's report request and starts the requested link tests.
+   * @param request valid only for the duration of the call.
    */
   answer(request: Uint8Array): Uint8Array {
     const { serf } = this.#sources;
     const names = decodeRequest(request);
     if (names.length > 0) this.#pending.add([this.#requestedTests.run(names), this.#sources.onDiagnosis?.()]);
     const pendingMs = this.#pending.oldestMs;
-    // The report has only the members with a link test. In a large cluster, a report about all members would take so
-    // long that the agent's acks would be late.
+    // Include only members whose links were tested. In a large cluster, reporting on every member would take long
+    // enough to delay the agent's acks.
     const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
     return encodeReport({ ...this.#reportAbout(tested), ...pendingMs !== undefined && { pendingMs } });
   }

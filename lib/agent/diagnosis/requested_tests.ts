@@ -1,7 +1,7 @@
 /**
- * Tests links because other agents request it. A test sends packets to the address of a member. In a cluster without
- * a key, an attacker can announce members at the address of another host, and request tests of these members. The
- * agents would then flood that host. So the number of tests is limited. See protocol.md C.15.
+ * Runs link tests on behalf of other agents, with rate limits to prevent abuse. In an unencrypted cluster, an attacker
+ * could otherwise announce fake members at a victim's address, and have the agents flood it with test packets. See
+ * protocol.md C.15.
  */
 import { ipText } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
@@ -12,8 +12,8 @@ import type { Peers } from "./peers.ts";
 /** The maximum number of members that are tested within {@linkcode REPEAT_MS}. `serf doctor -all` requests 32. */
 const MEMBERS_MAX = 32;
 /**
- * The minimum time between the starts of two tests of the same member. During this time, further requests are ignored.
- * A diagnosis repeats its requests only after 1.8 s, so none of them is ignored.
+ * Minimum interval between tests of the same member. Requests that arrive sooner are ignored. A diagnosis waits 1.8 s
+ * before repeating a request, so it is not affected.
  */
 export const REPEAT_MS = 1_000;
 
@@ -22,9 +22,9 @@ export class RequestedTests {
   readonly #peers: Peers;
   readonly #clock: Clock;
   /**
-   * The recently tested members, by name. An entry stays until the test has ended, and at least for
-   * {@linkcode REPEAT_MS}. The value is the IP address of a member that has never answered a probe of this agent, and
-   * "" for all other members. At most MEMBERS_MAX entries.
+   * Recently tested members, keyed by name. The value is the member's IP address if it has never answered a probe from
+   * this agent, and "" otherwise. An entry is removed once its test has finished and {@linkcode REPEAT_MS} has passed.
+   * At most MEMBERS_MAX entries.
    */
   readonly #recent = new Map<string, string>();
 
@@ -35,8 +35,8 @@ export class RequestedTests {
   }
 
   /**
-   * Tests the links to these members. Requests above the limits are ignored. {@linkcode Peers.results}
-   * returns the results after the promise has resolved.
+   * Tests the links to these members, skipping any that would exceed the limits. Once the promise resolves, the results
+   * are available from {@linkcode Peers.results}.
    */
   async run(names: readonly string[]): Promise<void> {
     const tests: Promise<void>[] = [];
@@ -46,8 +46,8 @@ export class RequestedTests {
       if (member === undefined || name === self) continue;
       if (this.#recent.has(name) || this.#recent.size >= MEMBERS_MAX) continue;
       const silentIp = this.#serf.memberlist.node(name)?.hasAnswered === true ? "" : ipText(member.ip);
-      // Of the members that have never answered, test only one at each IP address. Otherwise, many invented members
-      // could direct much traffic to one host.
+      // Among members that have never answered, test only one per IP address. Otherwise, an attacker could use many
+      // fake members to flood a single host.
       if (silentIp !== "" && [...this.#recent.values()].includes(silentIp)) continue;
       this.#recent.set(name, silentIp);
       tests.push(this.#test(name));

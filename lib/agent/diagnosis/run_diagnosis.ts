@@ -10,15 +10,15 @@ import { type DiagnosingAgent, FactCollector, type Ports } from "./fact_collecto
 
 export type { DiagnosingAgent };
 
-/** The time limit of a diagnosis. `serf doctor` waits half a second longer. */
+/** The time limit for a diagnosis. `serf doctor` waits half a second longer. */
 const LIMIT_MS = 9_000;
 
 /**
- * Searches for problems in the cluster. Chooses some members, and asks several of them to test their links to the
- * other chosen members.
- * @param all true: each asked member tests its links to all chosen members. false: only a sample.
- * @param view removes from a report what the caller may not see. So no rule can quote it.
- * @param surveyed what all members have deployed. They are asked at the same time.
+ * Looks for problems in the cluster by selecting some members and asking several of them to test their links to the
+ * rest.
+ * @param all whether to test the links to all selected members, rather than a sample.
+ * @param view redacts anything the caller is not allowed to see from a report, so that no rule can quote it.
+ * @param surveyed what each member has deployed. This survey runs in parallel with the diagnosis.
  */
 export async function runDiagnosis(
   agent: DiagnosingAgent,
@@ -33,7 +33,7 @@ export async function runDiagnosis(
   const others = (facts?.others ?? collector.reports).map(view);
   const head = { writtenAtMs: ports.clock.wallMs(), version: RELEASE };
   if (facts === undefined) {
-    // A link that has failed only once proves nothing, so no link is judged.
+    // The tests did not finish, and a single failure proves nothing, so skip the link analysis.
     const findings = diagnoseWithoutLinks(view(agent.report()), others);
     const unchecked = "The links between members were not checked, because the agents took too long. " +
       `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;

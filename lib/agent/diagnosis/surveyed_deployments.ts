@@ -1,4 +1,4 @@
-/** Gives a survey the form in which the doctor's rules read it. */
+/** Converts deployment survey results to the format used by the `serf doctor` rules. */
 import type { SurveyedDeployment } from "../../doctor/causes/surveyed.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { Deployed } from "../../deploy/model/inventory.ts";

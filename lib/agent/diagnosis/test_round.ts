@@ -1,21 +1,21 @@
-/** One round of a diagnosis: other agents are asked to run tests, and then for a report with the results. */
+/** Runs one round of a diagnosis: asks other agents to run tests, then collects their results. */
 import type { Clock } from "../../base/ports.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { ReportRequests } from "./report_requests.ts";
 
-/** The pause before an agent is asked again. An agent answers ten requests a second. */
+/** Delay before querying an agent again. Agents answer at most ten requests per second. */
 const REPEAT_MS = 400;
 /** Allows for rounding and drift when two hosts measure the same period. */
 const TOLERANCE_MS = 50;
 
 export interface Assignment {
   readonly name: string;
-  /** The members to which the agent tests its links. */
+  /** The members that the agent should test. */
   readonly links: readonly string[];
   /** The round-trip time to the agent; 0 if it is unknown. */
   readonly roundTripMs: number;
-  /** True if a failed request is made a second time. */
+  /** Whether to retry a failed request once. */
   readonly isRetried: boolean;
 }
 
@@ -24,16 +24,19 @@ export interface RoundOptions {
   readonly requests: ReportRequests;
   /** The time that an agent normally needs for its tests. */
   readonly testMs: number;
-  /** When the round ends at the latest, by the monotonic clock. */
+  /** The round's deadline, in monotonic time. */
   readonly endMs: number;
-  /** Called with each report as it arrives. @returns what the round keeps of it. */
+  /**
+   * Called with each report as it arrives.
+   * @returns the part of the report to keep.
+   */
   readonly onReport: (report: AgentReport) => AgentReport;
 }
 
 export interface RoundResult {
-  /** The reports that were written after the tests were due, in the order of the assignments. */
+  /** The reports collected after the test period, in the same order as the assignments. */
   readonly reports: readonly AgentReport[];
-  /** The agents that did not answer, or did not finish their tests. An agent that never sends reports is not among them. */
+  /** Agents that did not answer or did not finish their tests. Excludes agents that don't support reports. */
   readonly unfinished: readonly string[];
 }
 
@@ -46,7 +49,7 @@ export class TestRound {
     this.#options = options;
   }
 
-  /** Each agent has its own schedule, so a slow one neither delays the others nor has less time than they do. */
+  /** Runs the round. Each agent is timed separately, so a slow agent gets its full time without delaying the rest. */
   async run(assignments: readonly Assignment[]): Promise<RoundResult> {
     const { clock, endMs } = this.#options;
     const all = Promise.all(assignments.map((each) => this.#follow(each)));
@@ -64,7 +67,8 @@ export class TestRound {
     const sentMs = clock.nowMs();
     if (await this.#ask(assignment, links) === undefined) return;
     const answeredMs = clock.nowMs();
-    // The tests began when the agent answered. That answer and the next request spend two round trips on the network.
+    // The tests started when the agent replied. Subtract the two round trips that its reply and our next request spend
+    // in transit.
     const dueMs = Math.max(sentMs, answeredMs - 2 * roundTripMs) + testMs;
     await sleep(clock, Math.max(0, dueMs - answeredMs));
     for (;;) {
@@ -72,9 +76,9 @@ export class TestRound {
       const report = await this.#ask(assignment, []);
       if (report === undefined) return;
       this.#reports.set(name, report);
-      // The tests were lost if the agent restarted.
+      // If the agent restarted in the meantime, its test results are lost.
       if (report.writtenAtMs - report.startedAtMs < elapsedMs) return;
-      // Work that is younger than our request belongs to another diagnosis.
+      // Any pending work that started after our request belongs to another diagnosis.
       if ((report.pendingMs ?? -Infinity) < elapsedMs) return void this.#finished.add(name);
       await sleep(clock, REPEAT_MS);
     }

@@ -1,4 +1,4 @@
-/** Finds services that have moved to another port, while their tag has the old one. It opens no connection. */
+/** Finds services that moved to another port but still publish the old one in their tag. Opens no connections. */
 import { type Address, parseIp, sameIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { portsOf, type ServiceCopy } from "../../base/service_copy.ts";
@@ -8,7 +8,7 @@ import type { Platform } from "../../platform/platform.ts";
 import type { CheckSpec } from "../../checks/check_spec.ts";
 import { endpointOf } from "../../checks/probes.ts";
 
-/** @param advertised behind address translation, the published ports belong to another host. */
+/** @param advertised used to skip agents behind NAT, whose published ports belong to another host. */
 export async function findUnboundCopies(
   { specs, copies }: { readonly specs: readonly CheckSpec[]; readonly copies: readonly ServiceCopy[] },
   advertised: Address,
@@ -16,7 +16,8 @@ export async function findUnboundCopies(
 ): Promise<UnboundCopy[]> {
   const ownIps = attempt(() => platform.interfaces())?.flatMap(({ host }) => parseIp(host) ?? []) ?? [];
   if (!isLoopback(advertised.ip) && !ownIps.some((ip) => sameIp(ip, advertised.ip))) return [];
-  // A check that connects to the published port proves more than a socket does: a firewall can forward a port.
+  // Trust a health check that connects to the published port. A firewall may forward the port, in which case it works
+  // without a listening socket.
   const isChecked = ({ service, port }: UnboundCopy) =>
     specs.some((spec) => spec.kind !== "command" && spec.tags.has(service) && endpointOf(spec).port === port);
   const unproven = copies.filter(({ state }) => state === "passing")

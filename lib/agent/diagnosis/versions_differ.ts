@@ -1,4 +1,4 @@
-/** The doctor's rule for a roll-out that was neither finished nor taken back. */
+/** The `serf doctor` rule that detects a rollout that was neither completed nor rolled back. */
 import { advise } from "../../doctor/advice.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
 import type { Finding } from "../../doctor/finding.ts";
@@ -14,9 +14,10 @@ const FINDINGS_MAX = 16;
 const EVIDENCE_MAX = 8;
 
 /**
- * Returns a finding for each deployment that has different versions on different hosts. It skips a deployment during a
- * roll-out, and a canary for a short time afterwards.
- * @param findings a failed run or a bad release among them explains the difference, and has its own remedy.
+ * Returns a finding for each deployment whose version differs between hosts. Skips rollouts in progress and recent
+ * canaries.
+ * @param findings the findings so far. A deployment that already has one (a failed run or bad release) is skipped,
+ *   because that finding explains the mismatch and suggests a fix.
  */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
@@ -34,7 +35,7 @@ export function versionsDiffer(
   ).slice(0, FINDINGS_MAX);
 }
 
-/** A rollback has failed before it reached all hosts. Nobody has wanted this difference, so it is no canary. */
+/** Reports a rollback that failed before reaching all hosts. The mismatch is unintended, so it is not a canary. */
 function unfinishedRollback(
   { name, runs, lastRelease }: Deployment,
   rollouts: Deployed["rollouts"],
@@ -57,15 +58,18 @@ function unfinishedRollback(
   };
 }
 
-/** False if the last release was cut, or has ended and was meant for all hosts. Then nobody has wanted a difference. */
+/**
+ * Whether a version mismatch could be intentional. False if the last release was interrupted, or if it targeted all
+ * hosts and has finished.
+ */
 function mayBeCanary({ lastRelease, runs }: Deployment): boolean {
   if (lastRelease === undefined || lastRelease.isTakenBack) return true;
-  // A host that is still at work can remove the difference.
+  // The mismatch may disappear once all hosts finish deploying.
   if (runs.some(({ state }) => state !== "ok" && state !== "failed")) return true;
   return lastRelease.end !== "cut" && (lastRelease.end === undefined || lastRelease.isSelection !== false);
 }
 
-/** Hosts whose version is unknown are left out. */
+/** Builds the finding for one deployment, ignoring hosts whose version is unknown. */
 function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[] {
   const { name, runs, catchingUp, retained, lastRelease } = deployment;
   const counted = new Set(catchingUp);
@@ -76,7 +80,7 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
-  // A new host catches up with the retained version late, although that can be the earlier one.
+  // Skip catch-ups if possible: a new host's run is recent, but the retained version it installed may be old.
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0) return [];
@@ -89,7 +93,7 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   const finishText = finish === undefined
     ? "To finish, repeat the roll-out with -skip-current."
     : advise`To finish, run \`${finish}\`.`;
-  // A host that has caught up with the earlier version has come after the roll-out, which is no reason to undo that.
+  // Hosts that installed the older version in a later catch-up joined after the rollout, so don't suggest a rollback.
   const isNewHost = lastRelease?.isSelection === false &&
     others.every(({ way, ageMs }) => way === "catch-up" && ageMs < newest.ageMs);
   const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];

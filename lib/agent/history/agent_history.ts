@@ -1,4 +1,4 @@
-/** Writes down what happens to an agent and to the members that it sees. */
+/** Records the history of an agent and of the members it observes. */
 import { ipText, joinHostPort } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { StorageError } from "../../base/errors.ts";
@@ -33,10 +33,10 @@ import {
 const HOUR_MS = 3_600_000;
 /** The maximum number of restarts in a report. */
 const RESTARTS_MAX = 16;
-/** Shorter pauses of the process are normal on a busy host. */
+/** Minimum process pause to record. Shorter pauses are normal on a busy host. */
 const PAUSE_MS_MIN = 1_000;
 
-/** A finding of `serf doctor`. */
+/** A finding reported by `serf doctor`. */
 type Problem = { readonly code: string; readonly text: string };
 
 export class AgentHistory {
@@ -45,12 +45,12 @@ export class AgentHistory {
   readonly #journal: Journal;
   readonly #members: MemberRecorder;
   readonly #tally: Tally;
-  /** The findings since the last complete diagnosis, by {@linkcode problemId}. */
+  /** Findings from the last complete diagnosis and any later ones, keyed by {@linkcode problemId}. */
   #problems: Map<string, Problem>;
-  /** Its time is one of the monotonic clock. */
+  /** The last reload that changed something. Its timestamp uses the monotonic clock. */
   #lastReload: AgentReport["lastReload"];
 
-  /** Opens the file of the history. If that fails, the history is kept in memory, and the log says why. */
+  /** Opens the history file. On failure, logs the reason and keeps the history in memory instead. */
   static async open(
     { historyPath: path, nodeName }: Pick<AgentConfig, "historyPath" | "nodeName">,
     clock: Clock,
@@ -71,7 +71,7 @@ export class AgentHistory {
     }
   }
 
-  /** @param self the name of this agent. The history leaves out the member events about this name. */
+  /** @param self this agent's name. Member events about the agent itself are not recorded. */
   constructor(clock: Clock, self: string, journal: Journal) {
     this.#self = self;
     this.#clock = clock;
@@ -82,15 +82,15 @@ export class AgentHistory {
     this.#problems = openProblems(past);
   }
 
-  /** The agent has its sockets, and will run. */
+  /** Records that the agent started. Called once its sockets are bound. */
   onStart(): void {
     const hasCrashed = isUnfinished(this.#journal.between(0, Infinity));
     this.#journal.add("started", "", hasCrashed ? "unexpectedly" : "");
-    // The entry is written at once, because an agent in a crash loop can end before the next regular write.
+    // Flush immediately, because an agent in a crash loop may exit before the next scheduled write.
     this.#journal.flush();
   }
 
-  /** The times in the last hour at which the agent started after an unexpected end, the newest first. */
+  /** Timestamps of restarts that followed an unexpected exit in the last hour, newest first. */
   get restartedAtMs(): number[] {
     const nowMs = this.#clock.wallMs();
     return this.#journal.between(nowMs - HOUR_MS, nowMs)
@@ -98,20 +98,20 @@ export class AgentHistory {
       .map(({ atMs }) => atMs).reverse().slice(0, RESTARTS_MAX);
   }
 
-  /** The services that have lost their checks in this way in the last hour, the newest first. */
+  /** Returns the services that lost their health checks in the last hour, newest first. `way` selects the cause. */
   lostServices(way: "service-vanished" | "service-removed"): VanishedService[] {
     const nowMs = this.#clock.wallMs();
     return this.#journal.between(nowMs - HOUR_MS, nowMs).filter(({ kind }) => kind === way)
       .map(({ about: service, atMs }) => ({ service, atMs })).reverse();
   }
 
-  /** The last reload since the start that has changed something. */
+  /** The most recent reload that changed the configuration, if there has been one since startup. */
   get lastReload(): AgentReport["lastReload"] {
     const reload = this.#lastReload;
     return reload && { ...reload, atMs: wallMsAt(this.#clock, reload.atMs) };
   }
 
-  /** The agent shuts down. */
+  /** Records the agent's shutdown and closes the history. */
   onStop(): void {
     this.#journal.add("stopped", "");
     this.close();
@@ -135,62 +135,65 @@ export class AgentHistory {
     this.#tally.count("conflict", name, addresses.join(" and "), "");
   }
 
-  /** The process did not run for this time. */
+  /** Records that the process was paused for `lengthMs`. */
   onStall(lengthMs: number): void {
     if (lengthMs < PAUSE_MS_MIN) return;
-    // Only pauses of a similar length share an entry, so that a long one among many short ones keeps its time.
+    // Merge only pauses of similar length, so that a long pause among many short ones keeps its own timestamp.
     const magnitude = Math.floor(Math.log2(lengthMs / PAUSE_MS_MIN) / 2);
     this.#tally.count("paused", "", durationText(lengthMs), `${magnitude}`, lengthMs);
   }
 
-  /** @param command the handler without its arguments, which can contain secrets. */
+  /** @param command the handler's command without its arguments, which may contain secrets. */
   onHandlerFailure(command: string, failure: string): void {
     this.#tally.count("handler-failed", command, failure);
   }
 
-  /** A check has begun to fail or to pass again, a service has lost its last check, or a drain has begun or ended. */
+  /** Records that a health check failed or recovered, a service lost its last check, or a drain started or ended. */
   onCheck(change: CheckChange, name: string, reason: string): void {
     if (change !== "check-failed" && change !== "check-passed") this.#journal.add(change, name);
-    // The output of a command can differ in each run, and must not give each failure an entry of its own.
+    // Ignore the command's output when grouping failures, because it may differ on every run.
     else this.#tally.count(change, name, reason, reason.split(": ")[0]);
   }
 
-  /** The agent has missed events of `sender`, or has not passed them on. */
+  /** Records that the agent missed events from `sender` or failed to deliver them. */
   onLoss(kind: LossKind, sender: string, count: number, detail: string): void {
     this.#tally.add(kind, sender, detail, count);
   }
 
-  /** The agent has joined as a new member, although it was one before. */
+  /** Records that earlier user events were skipped because the agent rejoined as a new member. */
   onEventsSkipped(cause: SkipCause): void {
     this.#journal.add("events-skipped", "", cause);
   }
 
-  /** A roll-out that this agent has led is over. */
+  /** Records the end of a rollout led by this agent. */
   onRollout(name: string, summary: string): void {
     this.#journal.add("rollout", name, summary);
   }
 
-  /** The agent has applied a new configuration. @param keys the options that have changed. */
+  /**
+   * Records a successful reload.
+   * @param keys the options that changed.
+   */
   onReload(keys: readonly string[]): void {
-    // Tools that manage hosts often reload without a change.
+    // Configuration management tools often trigger a reload when nothing has changed.
     if (keys.length === 0) return;
     this.#tally.count("reloaded", "", keys.join(", "));
     this.#lastReload = { atMs: this.#clock.nowMs(), keys };
   }
 
-  /** A roll-out that this agent leads lets a member restart. */
+  /** Records that a member is about to restart as part of a rollout led by this agent. */
   onRestart(member: string, name: string): void {
     this.#journal.add("rollout-restart", member, name);
   }
 
-  /** The agent has refused a new configuration, and keeps its old one. */
+  /** Records that the agent rejected a new configuration and kept the old one. */
   onReloadFailure(reason: string): void {
     this.#tally.count("reload-failed", "", reason);
   }
 
   /**
-   * Writes down which findings are new since the previous diagnosis, and which are gone.
-   * @param isIncomplete true if the diagnosis ran out of time. A problem that it has not found can still be there.
+   * Records which findings appeared or were resolved since the previous diagnosis.
+   * @param isIncomplete true if the diagnosis timed out, in which case problems it did not find may still exist.
    */
   onDiagnosis(findings: readonly Finding[], isIncomplete = false): void {
     const before = this.#problems;
@@ -205,22 +208,25 @@ export class AgentHistory {
     }
   }
 
-  /** How often this agent was started again in the last `periodMs`, as far as its history goes back. */
+  /** Counts this agent's restarts in the last `periodMs`, as far back as the history goes. */
   restartsIn(periodMs: number): number {
     const nowMs = this.#clock.wallMs();
     const isEnd = ({ kind, detail }: Entry) => kind === "stopped" || kind === "started" && detail !== "";
     return this.#journal.between(nowMs - periodMs, nowMs).filter(isEnd).length;
   }
 
-  /** Answers another agent. @returns undefined if `request` does not ask for the history. */
+  /**
+   * Answers another agent's history request.
+   * @returns undefined for any other kind of request.
+   */
   answer(request: Uint8Array): Uint8Array | undefined {
     const period = historyPeriodOf(parseJson(request));
     return period && encodeHistoryPart(this.partOf(period));
   }
 
   /**
-   * Returns the entries of a period. Entries about other members than the requested one are left out only if the answer
-   * would be too long, because they show whether the cluster was split.
+   * Returns the entries for a period. Even when a single member is requested, entries about other members are included
+   * if they fit, because they show whether the cluster was partitioned.
    */
   partOf({ beginAgeMs, endAgeMs, member }: HistoryPeriod): HistoryPart {
     const writtenAtMs = this.#clock.wallMs();
@@ -236,7 +242,7 @@ export class AgentHistory {
     };
     const whole = limitPart({ ...part, entries });
     if (member === "" || !whole.isCut) return whole;
-    // Each start and the entry before it show when this agent ran, and so when it could see the member.
+    // Keep each startup entry and the one before it. They show when this agent was up and able to observe the member.
     const isNeeded = (entry: Entry, i: number) =>
       isWanted(entry) || entry.kind === "started" || entries[i + 1]?.kind === "started";
     return limitPart({ ...part, entries: entries.filter(isNeeded) });
@@ -247,7 +253,7 @@ export class AgentHistory {
   }
 }
 
-/** Returns the findings of the last diagnosis before a restart, so that the next diagnosis can tell their end. */
+/** Restores the findings that were open before a restart, so that the next diagnosis can mark them as resolved. */
 function openProblems(past: readonly Entry[]): Map<string, Problem> {
   const problems = new Map<string, Problem>();
   const entries = past.filter(({ kind }) => kind === "problem" || kind === "solved");

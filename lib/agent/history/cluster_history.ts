@@ -1,4 +1,7 @@
-/** Finds out what happened in a cluster. It asks several members, because any one of them can have been cut off. */
+/**
+ * Reconstructs the cluster history from several members (witnesses), since any one of them may have been cut off by a
+ * network partition.
+ */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
 import { type Entry, isOwn, lastMsOf } from "../../history/entry.ts";
@@ -12,19 +15,19 @@ import { parseJson } from "../diagnosis/report_exchange.ts";
 import type { AgentHistory } from "./agent_history.ts";
 import { encodeHistoryRequest, type HistoryPeriod, witnessOf } from "./history_exchange.ts";
 
-/** The number of other members that are asked. More would hardly change what a majority says. */
+/** Maximum number of other members to query. Asking more would rarely change the majority view. */
 const WITNESSES_MAX = 15;
-/** The time limit for an answer. It is long, because the members with the slowest answers have the most to tell. */
+/** Reply timeout. It is generous, because the slowest members tend to have the most to report. */
 const ANSWER_MS = 4_000;
-/** The period is widened by this time, because the times of other hosts are not exact. */
+/** How much to widen the period to allow for imprecise timestamps from other hosts. */
 const CLOCK_ERROR_MS = 1_500;
 /**
- * The witnesses are asked for this much more at both ends of the period. Without it, a start just before the period would
- * be unknown, and only the first witness of an incident at its end would be heard.
+ * Extra history to request at both ends of the period. Without it, we would miss an agent that started just before the
+ * period, and an incident near the end would be reported only by the first member to notice it.
  */
 const MARGIN_MS = LEARNING_MS;
 
-/** @param paced runs the part that takes long, as ListPacer.run() does. */
+/** @param paced schedules the expensive merge step. See ListPacer.run(). */
 export async function findClusterHistory(
   own: Pick<AgentHistory, "partOf">,
   serf: Pick<Serf, "ask" | "localMember" | "members">,
@@ -38,7 +41,7 @@ export async function findClusterHistory(
   const others = members.filter(({ name, status }) => name !== self && status === MemberStatus.alive)
     .map(({ name }) => name);
   shuffle(others, random);
-  // Only the requested member itself knows of its pauses, handlers and restarts.
+  // Put the requested member first: no one else knows about its pauses, handlers and restarts.
   const asked = others.sort((a, b) => Number(b === member) - Number(a === member)).slice(0, WITNESSES_MAX);
   const wider = { beginAgeMs: beginAgeMs + MARGIN_MS, endAgeMs: Math.max(0, endAgeMs - MARGIN_MS), member };
   const ownPart = own.partOf(wider);
@@ -67,7 +70,7 @@ export async function findClusterHistory(
   };
 }
 
-/** Removes the entries outside of a period. A faulty witness can send other times than those that it was asked for. */
+/** Removes entries outside a period. A misbehaving member may send entries that were not requested. */
 function within<W extends Witness>(witness: W, beginMs: number, endMs: number): W {
   const { entries, clockAheadMs } = witness;
   const isInside = (entry: Entry) =>
@@ -75,7 +78,10 @@ function within<W extends Witness>(witness: W, beginMs: number, endMs: number): 
   return { ...witness, entries: entries.filter(isInside) };
 }
 
-/** Selects what happened in a period. @param member "" for all members. */
+/**
+ * Selects the incidents and partitions in a period.
+ * @param member the member to filter by, or "" for all members.
+ */
 function select(all: Required<Happenings>, beginMs: number, endMs: number, member: string): Happenings {
   const isAbout = (incident: Incident) =>
     !isEvent(incident) && member === (isOwn(incident.kind) ? incident.seenBy[0] : incident.about);

@@ -1,4 +1,7 @@
-/** Agents ask each other for a part of their histories in JSON. protocol.md C.15 describes the messages that carry it. */
+/**
+ * JSON encoding of the history requests and replies that agents exchange. See protocol.md C.15 for the messages that
+ * carry them.
+ */
 import { type Entry, fromArray, toArray } from "../../history/entry.ts";
 import { isEvent, limitEvents } from "../../history/event_share.ts";
 import type { Witness } from "../../history/reports.ts";
@@ -6,29 +9,32 @@ import { ANSWER_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { encodeText } from "../../wire/text.ts";
 import { fittingCount } from "../../base/fitting_count.ts";
 
-/** The maximum length of an answer without its entries. */
+/** Maximum size of a reply, excluding its entries. */
 const OVERHEAD_BYTES = 160;
-/** The maximum number of entries in an answer. It limits the time for merging. */
+/** Maximum number of entries in a reply. This bounds the time spent merging histories. */
 const ENTRIES_MAX = 1_500;
-/** User events can have this many of the entries, and this many bytes. */
+/** Limits on how many entries and bytes user events may take up in a reply. */
 const EVENTS_MAX = 256;
 const EVENT_BYTES_MAX = ANSWER_BYTES_MAX / 3;
 
-/** The period that somebody asks about. Ages have the same meaning on hosts with different clocks. */
+/** The requested period. It uses ages rather than timestamps, so clock skew between hosts doesn't matter. */
 export interface HistoryPeriod {
-  /** The age of the oldest and of the newest wanted entry, in milliseconds. */
+  /** Ages of the oldest and newest entries to return, in milliseconds. */
   readonly beginAgeMs: number;
   readonly endAgeMs: number;
-  /** The name of the member whose entries are wanted, or "" for all entries. */
+  /** The member to return entries for, or "" for all members. */
   readonly member: string;
 }
 
-/** The part of an agent's history that it gives to others. */
+/** The portion of an agent's history that is sent in reply to a request. */
 export interface HistoryPart {
   readonly writtenAtMs: number;
-  /** The time from which the part is complete. It is later than requested if the part was cut, or the history is young. */
+  /**
+   * The entries are complete from this time on. It is later than requested if the reply was truncated or the history
+   * doesn't go back far enough.
+   */
   readonly beginMs: number;
-  /** True if older entries of the period are left out, because the part would be too long. */
+  /** True if older entries were dropped to fit the size limit. */
   readonly isCut: boolean;
   /** True if the history has an entry about the requested member, in any period. */
   readonly knowsMember: boolean;
@@ -39,7 +45,7 @@ export function encodeHistoryRequest(period: HistoryPeriod): Uint8Array {
   return encodeText(JSON.stringify({ history: period }));
 }
 
-/** @param request the parsed JSON of a request. @returns undefined if it does not ask for a history. */
+/** Extracts the period from a parsed JSON request. Returns undefined if it is not a history request. */
 export function historyPeriodOf(request: unknown): HistoryPeriod | undefined {
   const period = (request as { history?: Partial<HistoryPeriod> | null } | null | undefined)?.history;
   if (typeof period !== "object" || period === null) return undefined;
@@ -50,12 +56,12 @@ export function historyPeriodOf(request: unknown): HistoryPeriod | undefined {
   return { beginAgeMs, endAgeMs, member };
 }
 
-/** @param part a result of {@linkcode limitPart}. */
+/** @param part must already have been passed through {@linkcode limitPart}. */
 export function encodeHistoryPart(part: HistoryPart): Uint8Array {
   return encodeText(JSON.stringify({ ...part, entries: part.entries.map(toArray) }));
 }
 
-/** Shortens a part that is too long for a message. It adds up old user events first, and then cuts the oldest entries. */
+/** Shrinks `part` to fit in a message, first by aggregating old user events, then by dropping the oldest entries. */
 export function limitPart(part: HistoryPart): HistoryPart {
   const eventBytes = (entries: readonly Entry[]) =>
     entries.filter(isEvent).reduce((sum, entry) => sum + bytesOf(entry), 0);
@@ -69,15 +75,17 @@ export function limitPart(part: HistoryPart): HistoryPart {
   return { ...part, beginMs: entries[first]!.atMs, isCut: true, entries: entries.slice(first) };
 }
 
-/** Returns the length of an entry in an answer, with its comma. */
+/** Returns an entry's encoded size, including the separating comma. */
 function bytesOf(entry: Entry): number {
   return encodeText(JSON.stringify(toArray(entry))).length + 1;
 }
 
 /**
- * @param answer the parsed JSON of an answer.
- * @param askedMs when the request was sent, and `answeredMs` when the answer arrived, by the clock of this host.
- * @returns undefined if the answer is not a history. Early versions answer with their report.
+ * Decodes another member's history and estimates its clock offset.
+ * @param answer the parsed JSON reply.
+ * @param askedMs when the request was sent, according to this host's clock.
+ * @param answeredMs when the reply arrived, according to the same clock.
+ * @returns undefined if the reply is not a history. Older versions reply with their report instead.
  */
 export function witnessOf(
   name: string,
@@ -92,7 +100,7 @@ export function witnessOf(
     return undefined;
   }
   const aheadMs = writtenAtMs - (askedMs + answeredMs) / 2;
-  // The measured difference can be wrong by half of the round trip. Most clocks are better than that.
+  // The estimate can be off by half the round-trip time. Most clocks are more accurate, so ignore smaller offsets.
   const isKnown = Math.abs(aheadMs) > (answeredMs - askedMs) / 2 + 1;
   return {
     name,

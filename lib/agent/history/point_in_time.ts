@@ -1,25 +1,25 @@
-/** Reads points in time and periods, as people write them. */
+/** Parses user-supplied times and time ranges, such as `90m` or `yesterday 01:40`. */
 import { parseGoDuration } from "../../base/go_duration.ts";
 import { localDate, wallMsOf } from "../../support/local_time.ts";
 
-/** A day, a time of the day, or both. The date can have slashes, as in the agent's log. */
+/** Matches a date, a time of day, or both. The date may use slashes, as in the agent's log. */
 const LOCAL =
   /^(?:(?:(\d{4})[-/](\d\d)[-/](\d\d)|(today|yesterday))(?:[ T](?=\d)|$))?(?:(\d\d?):(\d\d)(?::(\d\d))?)?$/i;
 const TIME_OF_DAY = /^\s*\d\d?:[\d:]+\s*$/;
-/** A time with its zone, as in the agent's log in JSON. */
+/** Matches a timestamp with a time zone, as used in the agent's JSON log. */
 const ZONED = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/;
 const AGE = /^[0-9.]+(?:ms|s|m|h)/;
-/** A part of an age whose unit can be written out, such as `5min` or `2 hours`. */
+/** Matches one component of an age. The unit may be spelled out, as in `5min` or `2 hours`. */
 const AGE_PART =
   /(\d{1,7}(?:\.\d+)?) ?(sec(?:ond)?s?|min(?:ute)?s?|hours?|hrs?|days?|weeks?|[smhdw])(?![a-z]) ?/g;
 const DAY_MS = 86_400_000;
 
 /**
- * Reads the two ends of a period. If one end is only a time of the day, its day follows from the other end: the period
- * from `2026-12-23 01:30` to `06:00` is that night.
- * @param since undefined for the last 24 hours. If `until` is earlier, these are the 24 hours before `until`.
- * @param until undefined for now.
- * @returns the results of {@linkcode pointInTime}, but the end is never later than now.
+ * Parses a time range. If one end is just a time of day, its date is inferred from the other end. For example,
+ * `2026-12-23 01:30` to `06:00` ends on the same morning.
+ * @param since defaults to 24 hours ago, or to 24 hours before `until` if `until` is more than a day ago.
+ * @param until defaults to now.
+ * @returns both ends as parsed by {@linkcode pointInTime}, with the end capped at the current time.
  */
 export function periodOf(
   since: string | undefined,
@@ -44,8 +44,8 @@ export function periodOf(
 }
 
 /**
- * @param text an age such as `90m`, `5min` or `7d`; a time of the last 24 hours such as `01:40`; or a day such as
- *   `2026-12-24` or `yesterday`, which can be followed by a time. Times without a zone are local times.
+ * @param text an age such as `90m`, `5min` or `7d`; a time within the last 24 hours such as `01:40`; or a date such as
+ *   `2026-12-24` or `yesterday`, optionally followed by a time. Times without a zone are local times.
  * @returns whole milliseconds since the Unix epoch, or NaN if the text is none of these.
  */
 export function pointInTime(text: string, nowMs: number): number {
@@ -55,7 +55,7 @@ export function pointInTime(text: string, nowMs: number): number {
   );
 }
 
-/** @returns undefined if the text has another form, and NaN for a time that does not exist, such as `25:00`. */
+/** @returns undefined if the text is not in this format, or NaN for an invalid time such as `25:00`. */
 function localTime(text: string, nowMs: number): number | undefined {
   const match = text === "" ? null : LOCAL.exec(text);
   if (match === null) return undefined;
