@@ -1,4 +1,7 @@
-/** Moves a member to another address when its host has lost the advertised one, as with DHCP. See interfaces.md 2.5. */
+/**
+ * Moves a member to a new address when its host loses the advertised one, as can happen with DHCP. See
+ * interfaces.md 2.5.
+ */
 import { Address, parseIp, sameIp, toV4Mapped } from "../base/address.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
@@ -7,25 +10,28 @@ import { Timer } from "../base/timer_heap.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
 import type { InterfaceAddress, Platform } from "../platform/platform.ts";
 
-/** The shortest time between two regular looks at the interfaces. */
+/** Minimum interval between periodic scans of the network interfaces. */
 const CHECK_MS = 5_000;
-/** A suspicion causes a further look, at most this often, because other hosts can send any number of them. */
+/**
+ * Minimum interval between the extra scans that suspicions trigger. Other hosts can send any number of suspicions, so
+ * these scans are rate-limited.
+ */
 const LOOK_GAP_MS = 1_000;
 /**
- * With thousands of addresses, as on a Kubernetes node, a look takes 100 ms. So each of the two times above is at least
- * a multiple of that cost: regular looks take at most 0.25 % of the time, and looks after suspicions 5 %.
+ * A scan takes 100 ms on a host with thousands of addresses, such as a Kubernetes node, so the two intervals above
+ * scale with the scan time. These factors limit periodic scans to 0.25% of elapsed time, and extra scans to 5%.
  */
 const CHECK_PER_COST = 400;
 const LOOK_GAP_PER_COST = 20;
 /**
- * Unless its interface has a new address, the old one must be missing at this number of looks in a row, which is 10 s. A
- * new lease can bring it back.
+ * How many consecutive scans (10 s in total) must fail to find the old address before the member moves. The wait gives
+ * a new DHCP lease time to restore the address, and is skipped if the interface already has a new one.
  */
 const MISSES = 3;
 
-/** How a member finds its next address. */
+/** Callbacks that choose and bind a member's new address. */
 export interface AddressMoves {
-  /** Returns the IP address to advertise. It counts only if it is one of `candidates`. Can throw. */
+  /** Returns the IP address to advertise. The result is ignored unless it is one of `candidates`. May throw. */
   choose(
     candidates: InterfaceAddress[],
     defaultInterface: string | undefined,
@@ -37,9 +43,11 @@ export interface AddressMoves {
 type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platform, "defaultRoute">>;
 
 /**
- * The new address has the family of the old one, and is on the same interface, or on that of the default route. Otherwise a
- * host without its cable would move to the bridge of its containers, and stay there for ever. It must not look like a
- * floating address, which another host can take over at any time.
+ * Watches the advertised address and replaces it if it disappears.
+ *
+ * The replacement must be in the same address family, and on either the same interface or the default route's
+ * interface. Otherwise, an unplugged host would move to its container bridge and stay there forever. Addresses that
+ * look like floating IPs are excluded, because another host can take them over at any time.
  */
 export class AddressWatch {
   readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
@@ -47,12 +55,12 @@ export class AddressWatch {
   readonly #platform: WatchPlatform;
   readonly #logger: Logger;
   readonly #timer = new Timer(() => void this.#check());
-  /** The advertised address, as it was last seen. */
+  /** The advertised address, from the last scan that found it. */
   #own: InterfaceAddress | undefined = undefined;
-  /** The addresses that its interface had then. */
+  /** All addresses that were on the same interface during that scan. */
   #knownHosts: ReadonlySet<string> = new Set();
   #lookedMs = -Infinity;
-  /** The durations of the last two looks. The shorter one counts, because the process may have been paused in one. */
+  /** Durations of the last two scans. The shorter is used, in case the process was paused during the other. */
   #costsMs: readonly number[] = [];
   #isLost = false;
   #misses = 0;
@@ -70,7 +78,7 @@ export class AddressWatch {
     this.#logger = logger;
   }
 
-  /** Does nothing if no interface lists the address. A socket can have such an address, for example 127.0.0.2. */
+  /** Starts watching, unless the address is not listed on any interface (127.0.0.2, for example). */
   start(): void {
     this.#look();
     if (this.#own === undefined) return;
@@ -117,7 +125,7 @@ export class AddressWatch {
     const own = interfaces?.find(({ host }) => isAt(host, this.#memberlist.local.ip));
     this.#lookedMs = this.#platform.clock.nowMs();
     this.#costsMs = [...this.#costsMs.slice(-1), this.#lookedMs - startMs];
-    // If the interfaces cannot be read, nothing is known about the address.
+    // Don't treat the address as lost just because the interfaces could not be read.
     this.#isLost = interfaces !== undefined && own === undefined;
     if (own !== undefined) {
       this.#own = own;
@@ -127,7 +135,7 @@ export class AddressWatch {
     return interfaces ?? [];
   }
 
-  /** @throws {Error} that says why the member cannot move. */
+  /** @throws {Error} if the member cannot move. The message gives the reason. */
   async #move(interfaces: readonly InterfaceAddress[]): Promise<void> {
     const old = this.#memberlist.local.address;
     const route = await this.#platform.defaultRoute?.();
@@ -144,7 +152,7 @@ export class AddressWatch {
       throw new Error(`${own.label ?? own.interfaceName} has no other address that the configuration allows`);
     }
     this.#moves.listenAt?.(host!);
-    // HashiCorp's agents compare addresses byte by byte, so the form is the one of the next start.
+    // HashiCorp's agents compare addresses byte by byte, so use the encoding that a restart would produce.
     const address = Address.fromBytes(old.ip.length === 16 ? toV4Mapped(ip) : ip, old.port)!;
     this.#logger.log(
       LogLevel.warn,
@@ -164,7 +172,10 @@ export class AddressWatch {
   }
 }
 
-/** Tools such as keepalived give a floating address a label, or a network of its own. The lost address sets the norm. */
+/**
+ * Guesses whether `other` is a floating IP. Tools such as keepalived give these a label or a single-host prefix. Either
+ * sign is ignored if the lost address, `own`, had it too.
+ */
 function mayFloat(other: InterfaceAddress, own: InterfaceAddress): boolean {
   const isSingle = ({ host, prefixLength }: InterfaceAddress) =>
     prefixLength === (host.includes(":") ? 128 : 32);

@@ -1,4 +1,7 @@
-/** An agent: Serf with real sockets, a log and files. Methods that wait for the cluster return promises. */
+/**
+ * The Agent class, which connects Serf to real sockets, a log and files. Methods that wait for the cluster return
+ * promises.
+ */
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { errorText } from "../base/error_text.ts";
 import { JoinError } from "../base/errors.ts";
@@ -42,7 +45,7 @@ import { finished } from "../support/timing.ts";
 import type { HostServices } from "../checks/host_services.ts";
 
 /**
- * The states of an agent, and the methods that change them:
+ * A Serf agent. The diagram shows its states and the methods that change them:
  * ```
  * create --> running --leave--> left (still answers) --shutdown--> finished
  *               +------------------shutdown--------------------------^
@@ -50,11 +53,11 @@ import type { HostServices } from "../checks/host_services.ts";
  */
 export class Agent {
   readonly config: AgentConfig;
-  /** True if this agent has shut down because it lost the vote about its name. See protocol.md D.10. */
+  /** True if this agent shut down because it lost a name conflict vote. See protocol.md D.10. */
   hasLostName = false;
-  /** The last diagnosis that somebody has asked this agent for. */
+  /** The result of the most recent diagnosis that this agent ran. */
   lastDiagnosis: Diagnosis | undefined = undefined;
-  /** Reloads the configuration. The code that has read the files sets this function. */
+  /** Reloads the configuration. Set by the code that loaded the config files. */
   reload = (): Promise<ReloadResult> => Promise.reject(new Error("this agent has no configuration files"));
   readonly serf: Serf;
   readonly transport: GossipTransport;
@@ -64,19 +67,19 @@ export class Agent {
   /** Runs the configured scripts when events arrive. */
   readonly handlers: EventHandlers;
   readonly losses: Losses;
-  /** Roll-outs and retained values. */
+  /** Manages rollouts and retained values. */
   readonly deployments: Deployments;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;
   readonly tags: AgentTags;
-  /** The checks and the drains of this host. */
+  /** This host's health checks and drains. */
   readonly hostServices: HostServices;
   /** Creates reports about this agent and its cluster. */
   readonly reporter: Reporter;
   readonly inquiries: Inquiries;
   /** What happened to this agent and to the members that it sees. */
   readonly history: AgentHistory;
-  /** The writes to the files. The last ones continue after {@linkcode shutdown}. */
+  /** Tracks file writes. Some may still be in progress after {@linkcode shutdown}. */
   readonly disk: DiskWatch;
   /** Resolves at the end of {@linkcode shutdown}. */
   readonly finished: Promise<void>;
@@ -90,9 +93,8 @@ export class Agent {
   #isShutDown = false;
 
   /**
-   * Loads tags and keys, binds the sockets, and starts Serf. If it fails, no socket stays open.
-   *
-   * @param logger shows no line before the caller calls `logger.openGate()`.
+   * Loads tags and keys, binds the sockets, and starts Serf. Closes all sockets on failure.
+   * @param logger buffers its output until `logger.openGate()` is called.
    * @throws {ConfigError} `Failed to setup the Serf agent: ...`, `Failed to start the Serf agent: ...`.
    */
   static async create(
@@ -178,7 +180,10 @@ export class Agent {
     for (const event of this.handlers.restore()) outlet.onEvent(event);
   }
 
-  /** The checks start in the same turn of the event loop, so that a hold comes before their first results. */
+  /**
+   * Starts the health checks and deployments in the same event loop turn, so that any deployment holds (which keep
+   * services out of DNS) are in place before the first check results arrive.
+   */
   #startDeployments(
     { serf, tags, retainedStorage, recordStorage, extras, fileSupport }: StartedSerf,
     platform: Platform,
@@ -203,24 +208,23 @@ export class Agent {
     return invitationOf(this.serf, this.config);
   }
 
-  /** All members, also failed ones and those that left, in the order in which they became known. */
+  /** Returns all members in the order they were discovered, including those that failed or left. */
   members(): readonly ListedMember[] {
     return this.serf.members();
   }
 
   /**
-   * Joins a cluster: resolves `texts` (host names or addresses), and contacts each address that it finds.
-   *
-   * @param replay true: also deliver the user events that were sent before the join.
-   * @returns the number of contacted addresses. Other addresses can have failed.
-   * @throws {JoinError} if no address was contacted. The error has one cause for each failed address or text.
+   * Joins a cluster by resolving `texts` (hostnames or addresses) and contacting every resulting address.
+   * @param replay whether to also deliver user events sent before the join.
+   * @returns the number of addresses reached. Others may have failed.
+   * @throws {JoinError} if no address was reached. The error lists a cause for each failed address or name.
    * @throws {StateError} after leave or shutdown.
    */
   async join(texts: readonly string[], replay: boolean): Promise<number> {
     try {
       return await this.tryJoin(texts, replay);
     } catch (error) {
-      // After a shutdown, nothing is logged, because "shutdown complete" must be the last line of the log.
+      // Don't log after shutdown: "shutdown complete" must be the last line in the log.
       if (!this.#isShutDown) this.#log(LogLevel.warn, `error joining: ${joinFaultText(error)}`);
       throw error;
     }
@@ -231,7 +235,10 @@ export class Agent {
     return this.followJoin(texts, replay, this.contact(texts, replay));
   }
 
-  /** Logs and reports a join that has just begun. The results are those of {@linkcode tryJoin}. */
+  /**
+   * Waits for a join in progress, logging it and recording it in the agent's report. Returns and throws like
+   * {@linkcode tryJoin}.
+   */
   async followJoin(texts: readonly string[], replay: boolean, join: Promise<JoinResult>): Promise<number> {
     this.#log(LogLevel.info, `joining: [${texts.join(" ")}] replay: ${replay}`);
     this.reporter.onJoinBegun(texts);
@@ -247,7 +254,10 @@ export class Agent {
     }
   }
 
-  /** Like {@linkcode join}, but logs nothing, is no join of its own in the agent's report, and also returns the failures. */
+  /**
+   * Like {@linkcode join}, but also returns the failures. The attempt is not logged, and does not appear as a separate
+   * join in the agent's report.
+   */
   async contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
     const reached: Reached[] = [];
     const onReached = (one: Reached) => void reached.push(one);
@@ -269,9 +279,8 @@ export class Agent {
   }
 
   /**
-   * Leaves the cluster gracefully. The agent still answers RPC requests until {@linkcode shutdown}.
-   *
-   * A second call during a leave returns the promise of the first call.
+   * Leaves the cluster gracefully. The agent still answers RPC requests until {@linkcode shutdown}. Concurrent calls
+   * share the same promise.
    */
   leave(): Promise<void> {
     this.#leaving ??= this.#leave().finally(() => {
@@ -287,12 +296,12 @@ export class Agent {
   }
 
   /**
-   * Marks a failed member as left on all agents. This agent does not need to know the member.
-   * @param prune true: also remove the member from the member list.
+   * Marks a failed member as left on all agents. Works even if this agent does not know the member.
+   * @param prune whether to also remove the member from the member list.
    * @throws {Error} `timed out broadcasting node removal`. This agent has marked the member as left, but some other
-   *   agents possibly have not.
-   * @throws {StateError} after shutdown. With `prune`, also if the member is alive and answers a ping. In both cases,
-   *   the member's status has not changed.
+   *   agents may not have.
+   * @throws {StateError} after shutdown, or if `prune` is set and the member is alive and answers a ping. Either way,
+   *   the member's status is unchanged.
    */
   async forceLeave(node: string, prune: boolean): Promise<void> {
     const suffix = prune ? " (prune)" : "";
@@ -351,17 +360,17 @@ export class Agent {
     return this.#outlet.subscribe(listener);
   }
 
-  /** Broadcasts a user event. The parameters and the errors are those of Serf.userEvent(). */
+  /** Broadcasts a user event. See Serf.userEvent() for the parameters and errors. */
   userEvent(name: string, payload: Uint8Array | null, coalesce: boolean, done?: () => void): void {
     this.#requests.onEvent(name, payload, coalesce);
     this.#attempt("failed to send user event", () => this.serf.userEvent(name, payload, coalesce, done));
   }
 
   /**
-   * Sends a query to the members that `params` selects. If it throws, it has not sent the query.
+   * Sends a query to the members that `params` selects. If this method throws, the query was not sent.
    * @throws {Error} `Queries cannot contain the '_serf_' prefix`. The only allowed name with this prefix is
    *   `_serf_ping`, without a payload.
-   * @throws the errors of Serf.query().
+   * @throws any error from Serf.query().
    */
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
     if (name.startsWith(INTERNAL_PREFIX) && (name !== PING_QUERY || payload !== null)) {
@@ -376,7 +385,7 @@ export class Agent {
     if (this.#isShutDown) return;
     this.#isShutDown = true;
     this.#log(LogLevel.info, "requesting serf shutdown");
-    // Serf closes the file in which the handlers save their events.
+    // Close the handlers first, because Serf's shutdown closes the file where they save their events.
     this.handlers.close();
     this.tags.stop();
     this.deployments.stop();
@@ -390,7 +399,7 @@ export class Agent {
     this.#finish();
   }
 
-  /** Called after Serf has stopped itself, because this node lost the vote about its name. See protocol.md D.10. */
+  /** Called when Serf shuts itself down after losing a name conflict vote. See protocol.md D.10. */
   #onSelfShutdown(): void {
     this.#log(LogLevel.warn, "Serf shutdown detected, quitting");
     this.hasLostName = true;
@@ -407,15 +416,14 @@ export class Agent {
   }
 
   /**
-   * The value of `goroutines` in the statistics. HashiCorp's agent counts the goroutines of Go. This agent counts four
-   * permanent activities (the main program, the receivers of packets and of streams, and the RPC server), and one for
-   * each subscriber to events or log lines.
+   * Returns a stand-in for the `goroutines` statistic that HashiCorp's agent reports. It counts four permanent tasks
+   * (the main program, packet receiver, stream receiver and RPC server), plus one per event or log subscriber.
    */
   #activities(): number {
     return 4 + this.#outlet.listenerCount + this.logRing.subscriberCount;
   }
 
-  /** The lengths of the queues, by their names in the metrics. */
+  /** Returns the queue lengths, keyed by metric name. */
   #queues(): AgentReadings["queues"] {
     const { intentQueue, eventQueue, queryQueue } = this.serf.sizes;
     return {

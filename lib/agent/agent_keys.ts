@@ -21,7 +21,10 @@ export class AgentKeys {
     this.#keys = keys;
   }
 
-  /** For an agent without a keyring file: its answer to a removal says whether its next start brings the key back. */
+  /**
+   * Adds a warning to key removal responses if the key is still in the configuration and would come back after a
+   * restart. Used by agents that have no keyring file.
+   */
   warnOfConfiguredKey(nextStart: PacedTrial<NextStart | undefined>): void {
     this.#keys.warningOnRemoval = (key, done) => {
       const removed = keyFingerprint(key);
@@ -54,7 +57,7 @@ export class AgentKeys {
   }
 }
 
-/** Sets the options `encrypt_verify_incoming` and `encrypt_verify_outgoing`. Logs a warning if one of them is false. */
+/** Applies `encrypt_verify_incoming` and `encrypt_verify_outgoing` to the keyring. Warns if either is false. */
 export function setVerification(
   keyring: Keyring,
   { encryptVerifyIncoming, encryptVerifyOutgoing }: Pick<

@@ -28,12 +28,12 @@ import { SharedPort } from "../transfer/shared_port.ts";
 
 /** Receives notifications from Serf. */
 export interface SerfListener extends Pick<SerfPorts, "observer" | "onReportRequest" | "onSelfShutdown"> {
-  /** Called for every event, also during {@linkcode startSerf}. */
+  /** Called for every event, including those emitted during {@linkcode startSerf}. */
   readonly onEvent: (event: SerfEvent) => void;
 }
 
 export interface StartedSerf extends LaunchedSerf, DeployFiles {
-  /** Its checks do not run yet. */
+  /** The agent's tags. The health checks have not been started yet. */
   readonly tags: AgentTags;
   readonly recordStorage: RecordStorage | undefined;
   readonly extras: ExtraFile;
@@ -41,9 +41,9 @@ export interface StartedSerf extends LaunchedSerf, DeployFiles {
 }
 
 /**
- * Starts Serf with the configured files, keys and sockets. If it fails, no socket stays open.
- * @throws {ConfigError} `Failed to setup the Serf agent: ...`, `Failed to start the Serf agent: Error creating Serf:
- *   ...`.
+ * Starts Serf with the configured files, keys and sockets. Closes all sockets on failure.
+ * @throws {ConfigError} `Failed to setup the Serf agent: ...`,
+ *   `Failed to start the Serf agent: Error creating Serf: ...`.
  */
 export async function startSerf(
   config: AgentConfig,
@@ -112,9 +112,9 @@ export async function startSerf(
 }
 
 /**
- * Checks the tags, the checks, the keys and Serf's options as {@linkcode startSerf} does. Opens no socket and no snapshot, and does
- * not choose the address to advertise.
- * @throws {Error} the errors of `startSerf`, without the prefix `Failed to ... the Serf agent: `.
+ * Validates the tags, health checks, keys and Serf options the same way {@linkcode startSerf} does, but without opening
+ * sockets or the snapshot, or choosing an advertise address.
+ * @throws {Error} the same errors as `startSerf`, without the `Failed to ... the Serf agent: ` prefix.
  */
 export async function checkSerf(config: AgentConfig, platform: Platform): Promise<void> {
   const { tags, keys } = loadFiles(config, platform, { enabled: () => false, log: () => {} });
@@ -125,7 +125,7 @@ export async function checkSerf(config: AgentConfig, platform: Platform): Promis
 
 /**
  * Reads the tags file and the keyring file.
- * @throws {Error} if the configuration has a tags file and also tags, or a keyring file and also a key.
+ * @throws {Error} if the configuration sets both tags and a tags file, or both a key and a keyring file.
  */
 function loadFiles(
   config: AgentConfig,
@@ -162,7 +162,7 @@ export type SerfConfig = Omit<
 
 /**
  * Converts the agent's configuration to Serf's options.
- * @throws {OptionError} for an invalid option. The error message names the option as in configuration files.
+ * @throws {OptionError} for an invalid option. The error message refers to the option by its config file key.
  */
 export function serfOptions(config: SerfConfig, tags: ReadonlyMap<string, string>): SerfOptions {
   try {
@@ -176,7 +176,7 @@ export function serfOptions(config: SerfConfig, tags: ReadonlyMap<string, string
 }
 
 function resolveOptions(config: SerfConfig, tags: ReadonlyMap<string, string>): SerfOptions {
-  // Version 258 counts as 2, because HashiCorp's agent stores the version in one byte.
+  // HashiCorp's agent stores the version in one byte, so 258 wraps around to 2.
   const protocol = config.protocol & 0xff;
   return resolveSerfOptions({
     memberlist: {
@@ -220,13 +220,13 @@ function keySaver(
   if (path === "") return undefined;
   let newest: readonly Uint8Array[];
   return (keys, done) => {
-    // Each write has the newest keys. So they reach the file even if their own write is refused.
+    // Every queued write saves the latest keys, so they reach the file even if the queue rejects this write.
     newest = keys;
     void disk.enqueue(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
   };
 }
 
-/** The log lines and errors are those of HashiCorp's agent. */
+/** Returns the agent-specific launch steps. Their log lines and errors match HashiCorp's agent. */
 function launchSteps(
   config: AgentConfig,
   files: MemberFiles,

@@ -8,8 +8,8 @@ export type StatsSection = Readonly<Record<string, string>>;
 export type AgentStats = Readonly<Record<string, StatsSection>>;
 
 /**
- * Creates the statistics. A section stays the same object until one of its values changes. So the RPC server encodes
- * only changed sections.
+ * Builds the statistics. Each section object is reused until one of its values changes, so the RPC server only has to
+ * re-encode the sections that changed.
  */
 export class AgentStatsReport {
   readonly #serf: Serf;
@@ -22,7 +22,7 @@ export class AgentStatsReport {
   #tags: StatsSection = {};
   #tagsRevision = -1;
 
-  /** @param activities returns the value of `goroutines`, which agent.ts defines. */
+  /** @param activities returns the value to report as `goroutines`. See `#activities` in agent.ts. */
   constructor(serf: Serf, handlers: EventHandlers, runtime: RuntimeInfo, activities: () => number) {
     this.#serf = serf;
     this.#handlers = handlers;

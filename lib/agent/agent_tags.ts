@@ -1,4 +1,4 @@
-/** The tags of an agent: its own, which the tags file stores, and those of its checks. */
+/** Manages an agent's own tags, which are stored in the tags file, and the tags published by its health checks. */
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { StateError } from "../base/errors.ts";
@@ -17,11 +17,11 @@ import { finished } from "../support/timing.ts";
 type TagsConfig = Pick<AgentConfig, "protocol" | "tagsFile" | "snapshotPath">;
 
 export interface TagsListener extends Pick<ServicesContext, "record" | "onUndrain"> {
-  /** Called soon after the tags, the checks or their states have changed. */
+  /** Called shortly after any change to the tags, the checks or the check states. */
   onChanged(): void;
 }
 
-/** @throws {ConfigError} if a check is invalid, or if its tags do not go with the agent's own tags. */
+/** @throws {ConfigError} if a check is invalid, or if its tags conflict with the agent's own tags. */
 export async function readChecks(
   { checks, protocol }: Pick<AgentConfig, "checks" | "protocol">,
   own: Tags,
@@ -41,14 +41,14 @@ export class AgentTags {
   readonly #disk: DiskWatch;
   readonly #logger: Logger;
   #own: Tags;
-  /** Both are set by {@linkcode start}. */
+  /** This field and the next are set by {@linkcode start}. */
   #serf: Serf | undefined = undefined;
   #listener: TagsListener | undefined = undefined;
-  /** The gossip of the last change, and what it had beside the tags, as JSON. */
+  /** The promise for the latest tag broadcast, and the service state (as JSON) that was sent with the tags. */
   #sent = Promise.resolve();
   #sentNews = "";
 
-  /** @param config `snapshotPath` is "" if nothing may be saved beside the snapshot. */
+  /** @param config set its `snapshotPath` to "" to avoid saving any files next to the snapshot. */
   constructor(own: Tags, config: TagsConfig, platform: Platform, disk: DiskWatch, logger: Logger) {
     this.#own = own;
     this.#config = config;
@@ -66,7 +66,7 @@ export class AgentTags {
     }, config.snapshotPath);
   }
 
-  /** The agent's own tags, and those of the checks that pass. */
+  /** The agent's own tags, plus the tags of all passing health checks. */
   get all(): Tags {
     return this.services.checks === undefined
       ? this.#own
@@ -74,8 +74,8 @@ export class AgentTags {
   }
 
   /**
-   * Gives the checks their last results, so that Serf starts with their tags. Call it before {@linkcode start}. An agent
-   * that has lost all its checks reads their file too, so that it notices the loss.
+   * Restores the saved health check results, so that Serf starts with the checks' tags. Call this before
+   * {@linkcode start}. The file is read even if no checks are configured, to detect checks that have disappeared.
    */
   async restore(specs: readonly CheckSpec[]): Promise<void> {
     const { snapshotPath } = this.#config;
@@ -84,7 +84,7 @@ export class AgentTags {
     if (specs.length > 0 || hadChecks()) await this.services.open(specs);
   }
 
-  /** Begins to run the checks. */
+  /** Starts running the health checks. */
   start(serf: Serf, listener: TagsListener): void {
     this.#serf = serf;
     this.#listener = listener;
@@ -97,10 +97,12 @@ export class AgentTags {
   }
 
   /**
-   * Removes the tags `remove`, then adds or changes the tags `set`. Writes the tags file first, and then gossips the tags.
+   * Removes the tags in `remove`, then adds or updates the tags in `set`. Writes the tags file before gossiping the
+   * change.
    * @throws {Error} `Encoded length of tags exceeds limit of 512 bytes`, `The tag 'web' belongs to the check ...` or
-   *   `Failed to write tags file: ...` (nothing changed), `timeout waiting for update broadcast` (the tags are changed).
-   * @throws {StateError} after leave or shutdown. This error does not undo the change of the tags file.
+   *   `Failed to write tags file: ...` if nothing was changed; `timeout waiting for update broadcast` if the change was
+   *   applied.
+   * @throws {StateError} after leave or shutdown. The change to the tags file is not rolled back.
    */
   set(set: Tags, remove: readonly string[]): Promise<void> {
     return this.#change(() => {
@@ -112,9 +114,9 @@ export class AgentTags {
   }
 
   /**
-   * Takes the tags and the checks of a reload in one step, so that a tag can move from one to the other.
-   * @param tags if there are none, the tags in the tags file are kept. HashiCorp's agent removes them from the file.
-   * @throws the errors of {@linkcode set}.
+   * Applies reloaded tags and health checks in one step, so that a static tag can become a check's tag or vice versa.
+   * @param tags if empty, the tags in the tags file are kept. (HashiCorp's agent removes them from the file.)
+   * @throws the same errors as {@linkcode set}.
    */
   async reload(tags: Tags, checks: readonly JsonObject[]): Promise<void> {
     const specs = await readChecks({ checks, protocol: this.#config.protocol }, tags, this.#platform.files);
@@ -126,15 +128,15 @@ export class AgentTags {
   }
 
   /**
-   * @param change returns the agent's new own tags. It is called when all earlier changes are written, so that no change
-   *   undoes another.
-   * @param specs the new checks; undefined to keep the checks.
+   * @param change computes the agent's new tags, excluding check tags. It is called after all earlier changes have been
+   *   written, so that concurrent changes don't overwrite each other.
+   * @param specs the new health checks, or undefined to keep the current ones.
    */
   async #change(change: () => Tags, specs?: readonly CheckSpec[]): Promise<void> {
     const { protocol, tagsFile } = this.#config;
     const newTags = (): Tags => {
       const tags = change();
-      // Checked before the file is written, because an agent cannot start if the tags in the file are too long.
+      // Validate before writing: oversized tags in the file would prevent the agent from starting.
       checkTagsLength(tags, protocol & 0xff);
       this.services.checks?.validateTags(tags, protocol, specs);
       return tags;
@@ -150,7 +152,7 @@ export class AgentTags {
     await this.#disk.enqueue(tagsFile, async () => {
       const tags = newTags();
       if (tags !== this.#own) await this.#write(tags);
-      // The next change does not wait for the gossip.
+      // Not awaited here, so that the broadcast doesn't block the next change.
       gossiped = apply(tags);
     });
     await gossiped;
@@ -167,7 +169,7 @@ export class AgentTags {
     if (this.#serf?.state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
   }
 
-  /** Gossips only if the copies or the failed runs have changed, or if the last gossip has failed. */
+  /** Broadcasts an update only if the service copies or failed runs changed, or if the last broadcast failed. */
   #publish(): Promise<void> {
     const isSame = JSON.stringify(this.services.news) === this.#sentNews;
     return isSame ? this.#sent.catch(() => this.#gossip()) : this.#gossip();
@@ -177,7 +179,7 @@ export class AgentTags {
     const { all, services: { news } } = this;
     this.#sentNews = JSON.stringify(news);
     this.#sent = finished((done) => this.#serf!.setTags(all, done, news.copies, news.failedRuns));
-    // The listener can change the holds, which must not happen in the middle of another change.
+    // Defer the call: the listener may update deployment holds, which is unsafe in the middle of another change.
     queueMicrotask(() => this.#listener?.onChanged());
     return this.#sent;
   }

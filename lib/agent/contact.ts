@@ -1,4 +1,4 @@
-/** Joins a cluster at host names and addresses that a user has written. */
+/** Joins a cluster using hostnames and addresses supplied by the user. */
 import type { Address } from "../base/address.ts";
 import { JoinError, type JoinFailure } from "../base/errors.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
@@ -10,25 +10,25 @@ import type { Serf } from "../serf/serf.ts";
 import { type JoinAddressOptions, resolveJoinAddress } from "./resolver.ts";
 
 /**
- * A known address waits at most this time for other names. So usually all addresses share one join, which limits the
- * number of its connections and is announced once.
+ * How long to wait for other DNS lookups before contacting the addresses resolved so far. This usually batches all
+ * addresses into a single join, which limits the number of connections and is announced only once.
  */
 const GATHER_MS = 100;
 
 export type { JoinResult };
 
-/** A text that a user has written, or an address that is already known. */
+/** A user-supplied hostname or address string, or an address that is already resolved. */
 export type Contact = string | Partner;
 
-/** Chooses among the addresses of the texts. */
+/** Decides which of the resolved addresses to contact. */
 export interface AddressChoice {
   /** Called once for each address. If it returns false, the address is not contacted. */
   isWanted(address: Address): boolean;
-  /** Called for each address at which the join has succeeded. */
+  /** Called for each address that was joined successfully. */
   onContacted(address: Address): void;
 }
 
-/** An address at which a join has succeeded, and the text that has led to it. */
+/** An address that was joined successfully, and the string it was resolved from. */
 export interface Reached {
   readonly text: string;
   readonly address: Address;
@@ -37,7 +37,7 @@ export interface Reached {
 export interface ContactOptions extends JoinAddressOptions {
   /** @default {all addresses} */
   readonly choice?: AddressChoice | undefined;
-  /** Called for each address of a text at which the join has succeeded. */
+  /** Called for each successfully joined address that was resolved from a string. */
   readonly onReached?: (reached: Reached) => void;
 }
 
@@ -48,11 +48,11 @@ interface Found {
 }
 
 /**
- * Resolves the texts in `contacts`, and contacts each address when it is known. A DNS server can be silent for 20 s.
- *
+ * Resolves the strings in `contacts` and joins the resulting addresses. Addresses are contacted as they resolve,
+ * because a DNS lookup can hang for 20 s.
  * @param ignoreOld true to ignore the user events that were sent before the join.
- * @returns the number of contacted addresses, and the failures of the others, each with its index in `contacts`.
- * @throws {JoinError} if no address was contacted. The error has one cause for each failed address or text.
+ * @returns the number of addresses reached, plus any failures, each with its index in `contacts`.
+ * @throws {JoinError} if no address was reached. The error has one cause for each failed address or name.
  * @throws {StateError} after leave or shutdown.
  */
 export async function contact(
@@ -73,7 +73,7 @@ export async function contact(
   };
   const joinWaiting = () => {
     const join = joinFound(serf, waiting.splice(0), ignoreOld, onContacted);
-    // Its error is thrown below, after the last name.
+    // Any error is rethrown below, once all lookups have finished.
     join.catch(() => {});
     joins.push(join);
   };

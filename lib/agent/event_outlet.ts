@@ -5,7 +5,7 @@ import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { MemberCoalescer } from "../serf/events/member_coalescer.ts";
 import { UserCoalescer } from "../serf/events/user_coalescer.ts";
 
-/** The maximum number of log lines about events: in a short time, and per second on average. */
+/** Rate limit for event log lines: the burst size and the average per second. */
 const LINES_BURST = 1_000;
 const LINES_PER_SECOND = 10;
 
@@ -14,7 +14,7 @@ export type EventListener = (event: SerfEvent) => void;
 
 /** Passes Serf's events to listeners. Coalesces member events and user events first. Never delays queries. */
 export class EventOutlet {
-  /** Called when a user event begins to wait to be coalesced, and when it no longer waits. */
+  /** Called when a user event enters or leaves the coalescing buffer. */
   onBuffered: (event: UserEvent, isBuffered: boolean) => void = () => {};
   readonly #log: LogLimiter;
   readonly #members: MemberCoalescer;
@@ -47,15 +47,15 @@ export class EventOutlet {
     else this.#members.onEvent(event);
   }
 
-  /** Immediately delivers the events that wait to be coalesced. */
+  /** Immediately delivers all events that are buffered for coalescing. */
   flush(): void {
     this.#members.deliverNow();
     this.#users.deliverNow();
   }
 
   /**
-   * Delivers no more events to the listeners.
-   * @param onUndelivered gets the user events that wait to be coalesced. Member events are dropped.
+   * Stops delivering events to listeners.
+   * @param onUndelivered receives any user events that are still buffered. Buffered member events are dropped.
    */
   close(onUndelivered: (event: UserEvent) => void): void {
     this.#onUndelivered = onUndelivered;
@@ -72,7 +72,7 @@ export class EventOutlet {
   }
 }
 
-/** Returns a text such as `member-join`, `user-event: NAME` or `query: NAME`. */
+/** Returns a description such as `member-join`, `user-event: NAME` or `query: NAME`. */
 function describeEvent(event: SerfEvent): string {
   if (event.type === "user") return `user-event: ${event.name}`;
   return event.type === "query" ? `query: ${event.name}` : event.type;

@@ -1,11 +1,12 @@
-/** Creates the keyring for gossip, and loads the library for AES-192 when it is needed. */
+/** Creates the gossip keyring and loads the AES-192 library when needed. */
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { isKeyLength, KEY_SIZE_TEXT, Keyring } from "../memberlist/network/keyring.ts";
 import type { Aes192Gcm } from "../wire/packet_cipher.ts";
 
 /**
- * Creates the keyring of an encrypted cluster. @returns undefined without a key.
+ * Creates the keyring for an encrypted cluster.
+ * @returns undefined if there are no keys.
  * @throws {Error} `Failed to create memberlist: key size must be 16, 24 or 32 bytes`.
  */
 export async function createKeyring(keys: readonly Uint8Array[]): Promise<Keyring | undefined> {
@@ -13,8 +14,8 @@ export async function createKeyring(keys: readonly Uint8Array[]): Promise<Keyrin
   if (!keys.every((key) => isKeyLength(key.length))) {
     throw new Error(`Failed to create memberlist: ${KEY_SIZE_TEXT}`);
   }
-  // With a 24-byte key, the agent must load the library for AES-192 before it starts. With other keys, it loads the
-  // library after the start, so that the library is ready if a user installs a 24-byte key.
+  // A 24-byte key requires the AES-192 library before startup. Otherwise, the library is loaded after startup, in case
+  // a user installs such a key later.
   const needsAes192 = keys.some((key) => key.length === 24);
   return new Keyring(keys, needsAes192 ? await loadAes192() : undefined);
 }
@@ -28,8 +29,8 @@ async function loadAes192(): Promise<Aes192Gcm> {
 }
 
 /**
- * Loads the library for AES-192 in the background. The agent can need it at any time, because any member can install a
- * 24-byte key.
+ * Loads the AES-192 library in the background. It may be needed at any time, because any member can install a 24-byte
+ * key.
  */
 export function supportAes192Soon(keyring: Keyring, logger: Logger): void {
   loadAes192().then(

@@ -1,6 +1,7 @@
 /**
- * Tells whether the files of an agent come from the image of another host, by the node name and the machine id of the last
- * start. Both must differ: a renamed host keeps its id, and a new container on its old volume keeps its name.
+ * Detects whether an agent's files were cloned from another host's disk image, by comparing the node name and machine
+ * ID with those saved at the last startup. Both must differ, because a renamed host keeps its ID, and a new container
+ * that reuses a volume keeps its name.
  */
 import { attempt } from "../base/attempt.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
@@ -13,16 +14,16 @@ const KEY = "host";
 const IDENTITY = objectOf({ node: TEXT, machine: TEXT });
 type Identity = Of<typeof IDENTITY>;
 
-/** See machine-id(5). Before the first boot has ended, the file can be empty or have the word `uninitialized`. */
+/** See machine-id(5). Until the first boot completes, the file may be empty or contain `uninitialized`. */
 const MACHINE_ID = /^[0-9a-f]{32}$/m;
 
 export class HostIdentity {
-  /** True if this host is a new member, which is owed no old event and is not drained. */
+  /** True if this host was cloned from an image. It then starts as a new member, with no drains or missed events. */
   readonly isFromImage: boolean;
   readonly #extras: ExtraFile;
   readonly #files: Files;
   readonly #saved: Identity | undefined;
-  /** Undefined on a host without a machine id. */
+  /** The current identity, or undefined if the host has no machine ID. */
   readonly #present: Identity | undefined;
 
   constructor(node: string, extras: ExtraFile, files: Files) {
@@ -36,7 +37,10 @@ export class HostIdentity {
       saved.node !== node;
   }
 
-  /** Call it before the checks read their file. Serf discards the events. */
+  /**
+   * Deletes the health check state inherited from an image. Call this before the checks load their state file.
+   * Inherited events are discarded separately, by Serf.
+   */
   async discardImageState(snapshotPath: string, logger: Logger): Promise<void> {
     if (!this.isFromImage) return;
     const cause = `${snapshotPath} comes from an image of the host '${
@@ -47,7 +51,10 @@ export class HostIdentity {
     await this.#files.remove(`${snapshotPath}.checks`);
   }
 
-  /** Until the positions of user events are those of this host, a start after a crash must recognize the image again. */
+  /**
+   * Saves this host's identity. On a cloned host, it first syncs the new user event positions to disk, so that the
+   * clone is detected again if the agent crashes in between.
+   */
   save(positions: Pick<EventJournal, "sync"> | undefined): void {
     const save = (error?: Error) => {
       if (error !== undefined) return;

@@ -1,4 +1,4 @@
-/** What a new host needs to join a cluster. `serf init` passes it from host to host as one secret. */
+/** An invitation contains everything a new host needs to join a cluster. `serf init` encodes it as a join secret. */
 import type { Address } from "../base/address.ts";
 import { encodeBase64 } from "../base/go_base64.ts";
 import { lacksPort } from "../base/host_port.ts";
@@ -9,22 +9,22 @@ import { DEFAULT_PORT } from "./config/address_choice.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import { literalJoinAddress, SRV_NAME } from "./resolver.ts";
 
-/** With more addresses, the secret would be hard to paste. A host needs only one that answers. */
+/** More addresses would make the join secret hard to paste, and a host needs only one that responds. */
 const ADDRESSES_MAX = 3;
 
 export const INVITATION = objectOf({
   /** The primary key, in base64. */
   key: TEXT,
   profile: TEXT,
-  /** "" for none. */
+  /** The cluster's packet label, or "" if there is none. */
   label: TEXT,
-  /** DNS names, and the addresses of members. */
+  /** DNS names and member addresses to join. */
   addresses: listOf(TEXT),
-  /** True if the new host gets `token_dir`, as with `serf init -access=group`. */
+  /** True if the new host should set `token_dir`, as with `serf init -access=group`. */
   isRestricted: FLAG,
-  /** The name of the cluster. The default cluster has none. */
+  /** The cluster name. Omitted for the default cluster. */
   cluster: TEXT,
-  /** The gossip port for the new host. The default cluster has none if it is the default port. */
+  /** The gossip port for the new host. Omitted when the default cluster uses the default port. */
   port: NUMBER,
 }, ["isRestricted", "cluster", "port"]);
 export type Invitation = Of<typeof INVITATION>;
@@ -32,8 +32,8 @@ export type Invitation = Of<typeof INVITATION>;
 type InvitingConfig = Pick<AgentConfig, "profile" | "label" | "tokenDir" | "cluster" | "bind" | "retryJoin">;
 
 /**
- * Returns the present key, and the addresses of this member and of other live ones.
- * @throws {Error} if a host with the key could not join.
+ * Creates an invitation with the current primary key and the addresses of this and other live members.
+ * @throws {Error} if encryption is off or not yet enforced, since a host using the key could not join.
  */
 export function invitationOf(
   serf: Pick<Serf, "memberlist" | "members">,
@@ -53,8 +53,8 @@ export function invitationOf(
 }
 
 /**
- * The DNS names in `retry_join` come first, because they outlast the members. Its addresses are left out: most come from an
- * earlier secret.
+ * Builds an invitation. DNS names from `retry_join` come first, because they outlive individual members. IP addresses
+ * from `retry_join` are omitted, because most came from an earlier join secret.
  */
 export function invitationTo(
   key: Uint8Array,
@@ -70,14 +70,14 @@ export function invitationTo(
     addresses: [...first(withPort(names, port)), ...first(members.map(String))],
     ...tokenDir !== "" && { isRestricted: true },
     ...cluster !== "" && { cluster, port },
-    // With the port 0, the system chooses one.
+    // Port 0 means that the OS picks the port, so don't pass it on.
     ...port !== DEFAULT_PORT && port !== 0 && { port },
   };
 }
 
 /**
- * Adds the port to the addresses that have none, because an agent would take its own.
- * @param ownPort that of the agent that is to join.
+ * Appends `port` to addresses that lack one, because the joining agent would otherwise assume its own port.
+ * @param ownPort the joining agent's gossip port.
  */
 export function withPort(addresses: readonly string[], port: number, ownPort = DEFAULT_PORT): string[] {
   return addresses.map((text) =>
@@ -85,7 +85,7 @@ export function withPort(addresses: readonly string[], port: number, ownPort = D
   );
 }
 
-/** Puts further addresses before those of an invitation. */
+/** Returns a copy of the invitation with extra addresses prepended. */
 export function withAddresses(invitation: Invitation, more: readonly string[]): Invitation {
   const { addresses } = invitation;
   const inviter = addresses.map((text) => literalJoinAddress(text, DEFAULT_PORT)).find(Boolean);

@@ -2,15 +2,17 @@
 import { errorText } from "../base/error_text.ts";
 import { JoinError } from "../base/errors.ts";
 
-/** The maximum number of errors in the text. Usually, all addresses of a cluster fail with the same error. */
+/**
+ * The maximum number of errors to include in the message. Usually, all addresses in a cluster fail with the same error.
+ */
 const CAUSES_MAX = 3;
 
-/** Go's text for a peer that has accepted the connection, and closed it without a reply. */
+/** Matches Go's error message for a peer that accepted the connection and then closed it without replying. */
 const NO_REPLY = /Failed to join \S+: EOF$/m;
 
 /**
- * Says what to do after a failed join, if the error does not.
- * @param failure the text of one or more errors. It can come from HashiCorp's agent.
+ * Returns advice for join errors that are not self-explanatory.
+ * @param failure one or more error messages, possibly from HashiCorp's agent.
  */
 export function joinAdvice(failure: string): string | undefined {
   if (!NO_REPLY.test(failure)) return undefined;
@@ -18,7 +20,7 @@ export function joinAdvice(failure: string): string | undefined {
     "that both sides have the same 'label', and that its 'allowed_networks' include this host";
 }
 
-/** Describes a failed join in one line: the errors of the first few addresses, the number of other errors, and advice. */
+/** Summarizes a failed join in one line: the first few errors, a count of the rest, and any advice. */
 export function joinFaultText(error: unknown): string {
   if (!(error instanceof JoinError)) return errorText(error);
   const causes = error.failures.slice(0, CAUSES_MAX).map(({ text }) => text);

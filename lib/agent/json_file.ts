@@ -1,16 +1,16 @@
-/** The files in which an agent stores its tags and its keys, as JSON. */
+/** Reads and writes the JSON files that store an agent's tags and keys. */
 import { errorText } from "../base/error_text.ts";
 import { GoJsonError } from "../base/go_json.ts";
 import { syntaxAdvice } from "../base/json_fault.ts";
 import type { Files } from "../platform/platform.ts";
 import { StorageError } from "../base/errors.ts";
 
-/** The permissions of a new file. Only the owner can read and write it, because keys and tags can be secret. */
+/** New files are accessible only to their owner, because keys and tags may be secret. */
 const MODE = 0o600;
 
 /**
  * Reads and decodes a file.
- * @param kind the word for the file in error texts: `tags` or `keyring`.
+ * @param kind what to call the file in error messages: `tags` or `keyring`.
  * @throws {Error} `Failed to read KIND file: ...`, `Failed to decode KIND file: ...`.
  */
 export function readJsonFile<T>(kind: string, path: string, files: Files, decode: (json: string) => T): T {
@@ -26,7 +26,8 @@ export function readJsonFile<T>(kind: string, path: string, files: Files, decode
 }
 
 /**
- * Replaces a file. If this fails, the old file stays, unless it had to be overwritten in place (`Files.writeText`).
+ * Replaces a file. On failure, the old file is left intact, unless it had to be overwritten in place (see
+ * `Files.writeText`).
  * @throws {StorageError} `Failed to write KIND file: ...`.
  */
 export async function writeJsonFile(kind: string, path: string, files: Files, json: string): Promise<void> {

@@ -1,4 +1,6 @@
-/** The keyring file: a JSON array of base64 keys, the primary key first. See interfaces.md 2.10. */
+/**
+ * Reads and writes the keyring file, a JSON array of base64 keys with the primary key first. See interfaces.md 2.10.
+ */
 import { errorText } from "../base/error_text.ts";
 import { FileError } from "../base/errors.ts";
 import { isKeyLength, KEY_SIZE_TEXT } from "../memberlist/network/keyring.ts";

@@ -1,4 +1,4 @@
-/** Counts the events that an agent has missed, or has not passed on, for its report, its metrics and its history. */
+/** Counts events that an agent missed or failed to deliver. The counts appear in its report, metrics and history. */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import { ARRIVED_LATE } from "../history/entry.ts";
@@ -8,9 +8,12 @@ import type { SerfEvent } from "../serf/events.ts";
 import type { DroppedRun, DroppedRuns } from "../handlers/dropped_runs.ts";
 import type { AgentHistory } from "./history/agent_history.ts";
 
-/** A series of losses ends after a break of this length. Lost events do not return, so somebody must have time to look. */
+/**
+ * A series of losses is reported until this long after the last loss. Lost events cannot be recovered, so operators
+ * need time to notice.
+ */
 const BREAK_MS = 3_600_000;
-/** The maximum number of names in a series. It bounds the labels of metrics, and the entries of the history. */
+/** Maximum number of senders tracked per series. This bounds the number of metric labels and history entries. */
 const SENDERS_MAX = 16;
 
 const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
@@ -20,17 +23,17 @@ const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
   discarded: "had not begun when the snapshot was replaced",
 };
 
-/** The losses of one kind. The times are those of the monotonic clock. */
+/** A series of losses of the same kind. Timestamps use the monotonic clock. */
 interface Series {
   readonly beginMs: number;
   atMs: number;
   reason: string;
-  /** At most SENDERS_MAX names, and "" for all other senders. */
+  /** Counts for up to SENDERS_MAX senders, keyed by name. Any other senders are grouped under "". */
   readonly senders: Map<string, { count: number; late: number }>;
 }
 
 export class Losses {
-  /** The losses since the start. The missed events include those that have arrived late. */
+  /** Total losses since startup. The missed event count includes events that eventually arrived late. */
   readonly totals: Record<LossKind | "late", number> = {
     "events-missed": 0,
     "runs-dropped": 0,
@@ -41,7 +44,7 @@ export class Losses {
   readonly #events: EventReports;
   readonly #history: Pick<AgentHistory, "onLoss">;
   readonly #series = new Map<LossKind, Series>();
-  // At most one for each RPC server.
+  // At most one listener per RPC server.
   readonly #gapListeners = new Set<() => void>();
 
   constructor(
@@ -63,7 +66,7 @@ export class Losses {
   }
 
   /**
-   * Calls `listener` when user events were missed, before the later events of their sender are delivered.
+   * Calls `listener` whenever user events are missed, before any later events from the same sender are delivered.
    * @returns a function that removes the listener.
    */
   onGap(listener: () => void): () => void {
@@ -71,17 +74,20 @@ export class Losses {
     return () => this.#gapListeners.delete(listener);
   }
 
-  /** Tells the clients that what they know can be outdated. */
+  /** Notifies clients that their view of the cluster may be out of date. */
   signalGap(): void {
     for (const listener of this.#gapListeners) listener();
   }
 
-  /** Counts an event that was not sent to `streams` RPC streams, because their clients read too slowly. */
+  /**
+   * Records an event that was dropped because RPC clients read too slowly.
+   * @param streams the number of streams affected.
+   */
   onStreamDrop(event: SerfEvent, streams: number): void {
     this.#add("stream-dropped", this.#senderOf(event), streams);
   }
 
-  /** Returns the series whose last loss was within an hour. */
+  /** Returns every series that had a loss in the past hour. */
   recent(): LossReport[] {
     return [...this.#series].filter(([, series]) => this.#isOpen(series)).map(([kind, series]) => ({
       kind,
@@ -113,7 +119,7 @@ export class Losses {
     if (series === undefined) return;
     const name = nameIn(series, sender);
     const counts = series.senders.get(name);
-    // The event can belong to an earlier series.
+    // The event may belong to an earlier series.
     if (counts === undefined || counts.count === 0) return;
     const late = Math.min(count, counts.count);
     counts.count -= late;
@@ -131,7 +137,7 @@ export class Losses {
   }
 }
 
-/** Returns the name under which a series counts a sender. */
+/** Returns the key to count a sender under: its name, or "" if the series has no room for more senders. */
 function nameIn({ senders }: Series, sender: string): string {
   return senders.has(sender) || senders.size - Number(senders.has("")) < SENDERS_MAX ? sender : "";
 }

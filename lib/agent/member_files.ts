@@ -1,4 +1,6 @@
-/** Opens the files beside the snapshot with the positions of user events, the retained values and the deployments. */
+/**
+ * Opens the files stored next to the snapshot, which hold user event positions, retained values and deployment records.
+ */
 import type { Address } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
@@ -9,7 +11,7 @@ import { addressIn } from "../serf/snapshot/snapshot_lines.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
 
-/** The files that are not Serf's own. The owner of a started member closes them. */
+/** Files that Serf does not manage. Once the member has started, its owner is responsible for closing them. */
 export interface DeployFiles {
   readonly retainedStorage: Storage | undefined;
 }
@@ -17,19 +19,19 @@ export interface DeployFiles {
 export interface MemberFiles {
   readonly forSerf: Pick<SerfPorts, "storage" | "eventStorage">;
   readonly forDeploy: DeployFiles;
-  /** False if there is no snapshot, or if its path names another kind of file. */
+  /** False if there is no snapshot, or if the snapshot path points to some other kind of file. */
   readonly isUsable: boolean;
-  /** The address that the snapshot has for a member, even after a leave. Call this before Serf reads the snapshot. */
+  /** Returns a member's address from the snapshot, even after a leave. Call this before Serf reads the snapshot. */
   earlierAddress(name: string): Address | undefined;
-  /** Only an agent has handlers, and so a record of their runs. */
+  /** Opens the record of handler runs. Only agents need it, because library members have no handlers. */
   openRecords(isFromImage: boolean): Promise<RecordStorage | undefined>;
-  /** For an `ExtraFile`. */
+  /** Opens the storage that backs an `ExtraFile`. */
   openExtras(): Promise<Storage | undefined>;
 }
 
 /**
- * Gives the files to `start`, and closes all of them if that fails. Creates nothing beside a file that is not a snapshot,
- * because its path is a mistake.
+ * Opens the files and passes them to `start`, closing them all if it fails. If the snapshot path points to some other
+ * kind of file, the path is assumed to be a mistake and no files are created next to it.
  */
 export async function withMemberFiles<T>(
   snapshot: Storage | undefined,
@@ -37,7 +39,7 @@ export async function withMemberFiles<T>(
   logger: Logger,
   start: (files: MemberFiles) => Promise<T>,
 ): Promise<T> {
-  // The content of a storage can be read only once, and Serf needs it too.
+  // A Storage can be read only once, so keep the contents for Serf.
   const unread = snapshot === undefined ? [] : [snapshot.read()];
   const isUsable = snapshot !== undefined && isUsableSnapshot(snapshot, unread[0]!);
   const open = (suffix: string, loss: string) =>
@@ -67,7 +69,7 @@ export async function withMemberFiles<T>(
   }
 }
 
-/** A failure does not prevent the start, because earlier versions need only the snapshot itself. */
+/** Opens a file next to the snapshot. Failure is not fatal, because earlier versions required only the snapshot. */
 async function openBeside(
   path: string,
   loss: string,
@@ -75,7 +77,7 @@ async function openBeside(
   logger: Logger,
 ): Promise<Storage | undefined> {
   try {
-    // The files have the payloads of events.
+    // Restrict access, because these files contain event payloads.
     return await disk.open(path, { mode: 0o600 });
   } catch (error) {
     const advice = "A restart can lose user events. Make the directory of the snapshot writable";

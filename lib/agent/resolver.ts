@@ -3,26 +3,25 @@ import { Address, type AddressFamily, parseIp } from "../base/address.ts";
 import { splitJoinAddress } from "../base/host_port.ts";
 import type { Platform, ServiceTarget } from "../platform/platform.ts";
 
-/** The maximum number of servers that are contacted for one name with SRV records. */
+/** Maximum number of servers to contact per SRV name. */
 const SERVERS_MAX = 32;
 
-/** Matches the start of a name with SRV records, such as `_serf._tcp.`. */
+/** Matches the start of an SRV name, such as `_serf._tcp.`. */
 export const SRV_NAME = /^_[^.:]+\._(tcp|udp)\./i;
 
 export interface JoinAddressOptions {
-  /** The port for an address without a port. */
+  /** The port to use when an address doesn't specify one. */
   readonly defaultPort: number;
   /** If a host has addresses of this family, its other addresses are ignored. */
   readonly family: AddressFamily | undefined;
 }
 
 /**
- * Resolves `host`, `host:port`, `ip`, `ip:port`, `[v6]`, `[v6]:port`, a bare `v6`, or a name with SRV records
- * (`_serf._tcp.example.com`). The text can begin with a node's name and a slash, which are ignored.
- *
+ * Resolves `host`, `host:port`, `ip`, `ip:port`, `[v6]`, `[v6]:port`, a bare `v6`, or an SRV name
+ * (`_serf._tcp.example.com`). An optional `node-name/` prefix is ignored.
  * @param onFound called with the addresses of each host, as soon as they are known.
  * @returns the addresses of the host, in the resolver's order. For SRV records: the addresses of at most
- *   {@linkcode SERVERS_MAX} servers, those with the lowest priority value first.
+ *   {@linkcode SERVERS_MAX} servers, lowest priority value first.
  * @throws {Error} `empty node name provided`, `lookup x: no such host`, ... The caller adds `text` to the message.
  */
 export async function resolveJoinAddress(
@@ -44,7 +43,10 @@ export async function resolveJoinAddress(
   return await resolve(splitJoinAddress(address, defaultPort));
 }
 
-/** Returns the address in a text for {@linkcode resolveJoinAddress}; undefined for a host name or a faulty text. */
+/**
+ * Parses a literal IP address in the syntax of {@linkcode resolveJoinAddress}. Returns undefined for a hostname or
+ * invalid input.
+ */
 export function literalJoinAddress(text: string, defaultPort: number): Address | undefined {
   try {
     const { host, port } = splitJoinAddress(text.slice(text.indexOf("/") + 1), defaultPort);
@@ -54,7 +56,10 @@ export function literalJoinAddress(text: string, defaultPort: number): Address |
   }
 }
 
-/** Resolves the first servers of an SRV name. @throws the error of one server, if no server can be resolved. */
+/**
+ * Resolves up to SERVERS_MAX targets of an SRV name.
+ * @throws the first lookup error if none of them can be resolved.
+ */
 async function firstServers(
   servers: readonly ServiceTarget[],
   resolve: (server: ServiceTarget) => Promise<Address[]>,

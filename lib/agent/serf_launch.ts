@@ -1,4 +1,4 @@
-/** Binds the sockets and starts Serf, for an agent and for a member in a user's program. */
+/** Binds the sockets and starts Serf. Used both by the agent and by members embedded through the library. */
 import type { Address } from "../base/address.ts";
 import { type Logger, LogLevel, type TransportSink } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
@@ -17,20 +17,20 @@ interface Identity {
 
 export interface SerfLaunch {
   readonly options: SerfOptions;
-  /** An empty host stands for all addresses. */
+  /** The address to bind. An empty host means all interfaces. */
   readonly bind: { readonly host: string; readonly port: number };
   readonly keyring: Keyring | undefined;
   readonly ports: Omit<SerfPorts, "clock" | "random" | "transport" | "logger" | "regex">;
-  /** Returns the name and the address to advertise. They can depend on the port that the system has chosen. */
+  /** Returns the node name and advertise address, which may depend on the port that the OS assigned. */
   readonly identify: (bound: GossipTransport["bound"]) => Promise<Identity>;
-  /** Returns the error for the user if a socket cannot be bound. */
+  /** Converts a bind failure to a user-facing error. */
   readonly explainBind: (error: unknown, host: string) => Error;
-  /** Returns the error for the user if Serf cannot use its snapshot. */
+  /** Converts a snapshot failure to a user-facing error. */
   readonly explainSnapshot?: (error: unknown) => Error;
   readonly onEvent: (event: SerfEvent) => void;
-  /** Called when Serf has joined a member in its snapshot, or has none left to try. */
+  /** Called once Serf has rejoined a member from its snapshot, or has run out of members to try. */
   readonly onRejoined?: () => void;
-  /** Returns what receives the traffic of the port, if that is not only gossip. */
+  /** Wraps the gossip receiver, so that other traffic can share the gossip port. */
   readonly sharePort?: (gossip: TransportSink) => TransportSink;
 }
 
@@ -41,7 +41,7 @@ export interface LaunchedSerf {
 
 type LaunchPlatform = Pick<Platform, "clock" | "random" | "bindGossip">;
 
-/** If it fails, no socket stays open. */
+/** Binds the sockets and starts Serf. Closes the sockets on failure. */
 export async function launchSerf(
   launch: SerfLaunch,
   platform: LaunchPlatform,

@@ -43,7 +43,7 @@ export function checkTagsLength(tags: ReadonlyMap<string, string>, protocol: num
   }
 }
 
-/** Encodes the tags for the tags file: two spaces of indent, sorted keys, no final line end. */
+/** Encodes the tags file as JSON with a two-space indent, sorted keys and no trailing newline. */
 export function encodeTagsFile(tags: ReadonlyMap<string, string>): string {
   const entries = [...tags].sort(([a], [b]) => compareBytewise(a, b));
   if (entries.length === 0) return "{}";
@@ -54,7 +54,7 @@ function exists(path: string, files: Files): boolean {
   try {
     return files.stat(path) !== undefined;
   } catch {
-    // As in HashiCorp's agent, the file counts as absent if `stat` fails. The next write reports the cause.
+    // As in HashiCorp's agent, the file is treated as missing if `stat` fails. The next write reports the cause.
     return false;
   }
 }
@@ -71,7 +71,7 @@ function decodeTags(json: string): Map<string, string> {
   return tags;
 }
 
-/** Encodes a string as JSON, with the same escapes as Go. With these escapes, the JSON is safe inside HTML. */
+/** Encodes a string as JSON with Go's escaping rules, which make the result safe to embed in HTML. */
 function goString(text: string): string {
   return JSON.stringify(text).replace(
     /[<>&\u2028\u2029]/g,

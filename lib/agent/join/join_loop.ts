@@ -1,4 +1,4 @@
-/** Joins the cluster at the configured addresses, for as long as a member runs. See interfaces.md 2.13. */
+/** Keeps trying to join the configured addresses for as long as a member is running. See interfaces.md 2.13. */
 import type { Address } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { JoinError } from "../../base/errors.ts";
@@ -13,71 +13,81 @@ import { joinFaultText } from "../join_fault.ts";
 import { literalJoinAddress } from "../resolver.ts";
 import { outsiderFilter } from "./outsiders.ts";
 
-/** The time between two looks at the member list, and the first pause of a member that is alone. */
+/** How often to check the member list. Also the initial retry delay for a member with no peers. */
 const TICK_MS = 1_000;
-/** The first and the longest pause between two searches. With the gossip that follows, two minutes are enough. */
+/**
+ * Initial and maximum delay between searches for new members. This keeps discovery under two minutes, including the
+ * time for gossip to spread.
+ */
 const SEARCH_PAUSE_MS = 5_000;
 const SEARCH_PAUSE_MS_MAX = 60_000;
-/** An IP address that never answered is searched for this time after the start. Later, another cluster may have it. */
+/**
+ * How long after startup to keep trying an IP address that has never answered. After that, the address may have been
+ * reassigned to another cluster.
+ */
 const ADDRESS_SEARCH_MS = 15 * 60_000;
 /**
- * An address that no member advertises can still lead to the own cluster, as a public address or a load balancer does.
- * Each search joins only this number of them again, in turn.
+ * An address that no member advertises, such as a public IP or a load balancer, may still lead to our own cluster. Each
+ * search retries at most this many of these indirect addresses, in rotation.
  */
 const REPEATS_MAX = 3;
-/** The maximum number of such addresses that are remembered. */
+/** Maximum number of indirect addresses to remember. */
 const ANSWERED_MAX = 4_096;
-/** The maximum burst and average rate of log lines. A member can stay alone for ever, for example on purpose. */
+/** Log rate limit (burst size and average rate). A member may run without peers indefinitely, perhaps on purpose. */
 const LINES_BURST = 5;
 const LINES_PER_SECOND = 1 / 600;
 
 /** What to join, and how often. */
 export interface JoinPlan {
-  /** Names and IP addresses at which any member is joined. */
+  /** DNS names and IP addresses to join, regardless of which member answers. */
   readonly addresses: readonly string[];
-  /** Returns more of them. It can take long, and fail. */
+  /** Returns additional addresses. May be slow, and may fail. */
   readonly command?: (() => Promise<readonly string[]>) | undefined;
-  /** Returns what is tried only while the member is alone. @param isReturn true if it has had other members. */
+  /**
+   * Returns extra contacts to try only while the member has no peers.
+   * @param isReturn true if the member previously had peers.
+   */
   whenAlone(isReturn: boolean): readonly Contact[];
-  /** The longest pause of a member that is alone. */
+  /** Maximum retry delay while the member has no peers. */
   readonly pauseMaxMs: number;
-  /** True if the first join also delivers the user events from before it. */
+  /** Whether the first join should also deliver earlier user events. */
   readonly replay: boolean;
-  /** True if a member that has others searches for more. */
+  /** Whether to keep searching for more members after finding a peer. */
   readonly keepJoining: boolean;
 }
 
-/** The member that a {@linkcode JoinLoop} works for. */
+/** The member on whose behalf a {@linkcode JoinLoop} runs. */
 export interface JoiningMember {
   readonly serf: Pick<Serf, "state" | "memberlist" | "members" | "events">;
   /** See `contact()`. */
   contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult>;
-  /** The time of the monotonic clock at which the member wants an attempt even if it has others; else Infinity. */
+  /** When to force a join attempt even if the member has peers (monotonic time). Infinity if none is scheduled. */
   readonly retryAtMs?: number;
   /**
    * Called when an attempt begins. The promises never reject.
-   * @param listed the result of the plan's `addresses` and `command`.
-   * @param all also has the result of `whenAlone`.
+   * @param listed the result of joining the plan's `addresses` and `command`.
+   * @param all the combined result, including the contacts from `whenAlone`.
    */
   onAttempt(listed: Promise<JoinResult>, all: Promise<JoinResult>): void;
-  /** Resolves to false if another member searches at the same names, and with the same command. */
+  /** Resolves to false if another member is already searching with the same DNS names and command. */
   isInCharge?(): Promise<boolean>;
-  /** Called after a search has found new members at these addresses. */
+  /** Called when a search finds new members at these addresses. */
   onFound?(addresses: readonly string[]): void;
 }
 
 /**
- * What the loop does depends on the member list:
+ * Retries joins with exponential backoff. The loop has two modes:
  * ```
- * the member    contacts                                                          pauses grow
- * is alone      attempt: the whole plan                                           from 1 s to pauseMaxMs
- * has others    search: the addresses that no live member has, of names, of the   from 5 s to 1 min
- *               command, and of IP addresses that never answered
+ * member has    mode       contacts                                              backoff
+ * no peers      attempt    everything in the plan                                1 s to pauseMaxMs
+ * peers         search     addresses from DNS names and the command, and IPs     5 s to 1 min
+ *                          that never answered (skipping live members)
  * ```
- * Serf contacts failed members again, but only at their old addresses, and it knows nothing of members that it never met.
+ * Serf's own reconnect logic is not enough: it only tries failed members at their old addresses, and cannot discover
+ * new ones.
  *
- * Each name, the command, and the IP addresses together are the sources. No source waits for another one, and the pauses
- * wait for none. A source that is still busy is not started again.
+ * Addresses come from independent sources: each DNS name, the command, and the list of IP addresses. A slow source
+ * delays neither the other sources nor the backoff timer, and is not started again while it is still running.
  */
 export class JoinLoop {
   readonly #member: JoiningMember;
@@ -86,11 +96,11 @@ export class JoinLoop {
   readonly #logger: Logger;
   readonly #faultLog: LogLimiter;
   readonly #timer = new Timer(() => this.#onTick());
-  /** The busy sources: at most two entries for each source, one of an attempt and one of a search. */
+  /** Joins in progress. Each address source has at most one entry per mode (attempt or search). */
   readonly #running = new Map<string, Promise<JoinResult>>();
-  /** The IP addresses of the plan that have not answered, and belong to no member. */
+  /** IP addresses in the plan that have never answered and don't belong to a member. */
   readonly #unanswered: Set<string>;
-  /** The addresses that have answered a search and are no member's, the oldest first. At most ANSWERED_MAX entries. */
+  /** Addresses that answered a search but that no member advertises, oldest first. At most ANSWERED_MAX entries. */
   readonly #answered = new Set<string>();
   readonly #startMs: number;
   #dueMs = 0;
@@ -110,26 +120,26 @@ export class JoinLoop {
     this.#startMs = clock.nowMs();
   }
 
-  /** True if no other live member is known, and this one has not left. */
+  /** True if this member has no live peers and has not left the cluster. */
   get isAlone(): boolean {
     const { serf } = this.#member;
     return serf.state === "alive" && serf.memberlist.aliveCount <= 1;
   }
 
-  /** Makes the first attempt, without `whenAlone`. @returns its result. Never rejects. */
+  /** Starts the loop and returns the result of the first attempt, which skips `whenAlone`. Never rejects. */
   start(): Promise<JoinResult> {
     this.#pause(this.#plan.pauseMaxMs);
     this.#clock.arm(this.#timer, TICK_MS);
     return this.#attempt([]);
   }
 
-  /** Contacts nothing more, and logs nothing more. */
+  /** Stops all join attempts and logging. */
   stop(): void {
     this.#isStopped = true;
     this.#clock.disarm(this.#timer);
   }
 
-  /** False if this member has at most heard of others by gossip. */
+  /** True once this member has exchanged state with a peer. Hearing about peers through gossip is not enough. */
   get #hasCluster(): boolean {
     const { memberlist, events } = this.#member.serf;
     return !memberlist.isNew && events.hasMembership;
@@ -143,7 +153,7 @@ export class JoinLoop {
     if (isAlone !== this.#wasAlone) this.#onChange(isAlone);
     const untilRetryMs = (this.#member.retryAtMs ?? Infinity) - nowMs;
     this.#clock.arm(this.#timer, untilRetryMs > 0 ? Math.min(untilRetryMs, TICK_MS) : TICK_MS);
-    // A retry that is about to begin takes the place of the loop's own attempt.
+    // Skip the regular attempt if a retry requested by the member is about to start.
     const isDue = nowMs >= this.#dueMs && untilRetryMs > TICK_MS;
     if (isAlone && (isDue || untilRetryMs <= 0)) void this.#attemptAlone(!isDue);
     else if (untilRetryMs <= 0) void this.#attempt([]);
@@ -157,7 +167,7 @@ export class JoinLoop {
     this.#dueMs = isAlone ? 0 : this.#clock.nowMs() + SEARCH_PAUSE_MS;
   }
 
-  /** Begins the next pause, which is twice as long as the last one. @returns its length. */
+  /** Schedules the next attempt and doubles the backoff. Returns the delay until that attempt. */
   #pause(maxMs: number): number {
     const pauseMs = Math.min(this.#pauseMs, maxMs);
     this.#dueMs = this.#clock.nowMs() + pauseMs;
@@ -165,13 +175,13 @@ export class JoinLoop {
     return pauseMs;
   }
 
-  /** @param isRetry true if the member has asked for the attempt. It then logs a failure itself. */
+  /** @param isRetry true if the member requested this attempt, in which case the member logs any failure itself. */
   async #attemptAlone(isRetry: boolean): Promise<void> {
     const pauseMs = this.#pause(this.#plan.pauseMaxMs);
     const number = ++this.#attempts;
-    // If the list has this member's own address, the join succeeds although all other addresses fail.
+    // If the list includes this member's own address, the join succeeds even when all the other addresses fail.
     const { failures } = await this.#attempt(this.#plan.whenAlone(this.#hasHadOthers));
-    // All attempts that have waited for a slow source end together. One line is enough.
+    // Attempts that were waiting on the same slow source all finish together, so log only the latest one.
     if (isRetry || number !== this.#attempts || failures.length === 0) return;
     if (this.#isStopped || !this.isAlone) return;
     const text = `No other member is reachable, and a new join failed: ${
@@ -182,7 +192,7 @@ export class JoinLoop {
 
   #attempt(others: readonly Contact[]): Promise<JoinResult> {
     const { addresses, command } = this.#plan;
-    // A member that returns needs the user events that it has missed.
+    // A rejoining member needs the user events it missed.
     const replay = this.#plan.replay || this.#hasHadOthers && this.isAlone && this.#hasCluster;
     const join = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay);
     const listed = this.#joinEach("listed", addresses, command, join);
@@ -209,7 +219,7 @@ export class JoinLoop {
     const before = serf.memberlist.aliveCount;
     const isOutsider = outsiderFilter(serf);
     const joined: Address[] = [];
-    // If a member of a cluster ignored old events, it could lose those that are on their way there.
+    // Always replay if we are already in a cluster. Ignoring old events could drop some that are still propagating.
     const result = await this.#member.contact(contacts, this.#plan.replay || this.#hasCluster, {
       isWanted: (address) => isOutsider(address) && !this.#answered.has(String(address)),
       onContacted: (address) => joined.push(address),
@@ -223,7 +233,9 @@ export class JoinLoop {
     return result;
   }
 
-  /** Starts each source that is not busy. @returns the sum of the results of all sources. Never rejects. */
+  /**
+   * Starts a join for each address source that is idle, and returns the combined result of all sources. Never rejects.
+   */
   async #joinEach(
     purpose: string,
     contacts: readonly Contact[],
@@ -251,7 +263,7 @@ export class JoinLoop {
     contacts: readonly Contact[],
     join: (contacts: readonly Contact[]) => Promise<JoinResult>,
   ): Promise<JoinResult> {
-    // A search skips the addresses of members. They count as answered, even if all the others fail.
+    // A search skips the addresses of known members. Mark those as answered, even if every other address fails.
     const result = await join(contacts).catch((error) => {
       if (error instanceof JoinError) return failedJoin(error);
       throw error;
@@ -264,7 +276,7 @@ export class JoinLoop {
   }
 }
 
-/** True for a text that needs a lookup. */
+/** True if the contact requires a DNS lookup. */
 export function isName(contact: Contact): contact is string {
   return typeof contact === "string" && literalJoinAddress(contact, 1) === undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * An address without a port has the agent's own port, as in HashiCorp's agent. So a second agent on a host joins only
- * itself with `-join=127.0.0.1`, and that succeeds. This file warns of it.
+ * Warns when an agent has joined only itself. As in HashiCorp's agent, a join address defaults to the agent's own port.
+ * A second agent on a host that uses `-join=127.0.0.1` therefore connects to itself and reports success.
  */
 import { type Address, joinHostPort } from "../../base/address.ts";
 import { splitJoinAddress } from "../../base/host_port.ts";
@@ -21,7 +21,7 @@ interface AgentParts {
 export class SelfJoinWarning {
   readonly #agent: AgentParts;
   readonly #platform: Pick<Platform, "interfaces">;
-  /** An agent that is alone repeats its join, but one line is enough. */
+  /** An agent with no peers keeps retrying the join, but should warn only once. */
   #hasWarned = false;
 
   constructor(agent: AgentParts, platform: Pick<Platform, "interfaces">) {
@@ -29,7 +29,7 @@ export class SelfJoinWarning {
     this.#platform = platform;
   }
 
-  /** Call it at the end of a join. */
+  /** Call this after each join completes. */
   onJoined(reached: readonly Reached[]): void {
     const { serf, transport: { bound: { port } }, logger } = this.#agent;
     if (port === DEFAULT_PORT || serf.memberlist.aliveCount > 1) return;
@@ -53,11 +53,14 @@ export class SelfJoinWarning {
   }
 }
 
-/** @param text has been resolved, so it is valid. @returns undefined if it has a port, or SRV records give one. */
+/**
+ * Returns the host in `text`, or undefined if `text` includes a port or is an SRV name.
+ * @param text an address that was already resolved, and is therefore valid.
+ */
 function hostWithoutPort(text: string): string | undefined {
   const address = text.slice(text.indexOf("/") + 1);
   if (SRV_NAME.test(address)) return undefined;
-  // No join succeeds at port 0.
+  // Port 0 is a safe marker for "no port", because a join on port 0 never succeeds.
   const { host, port } = splitJoinAddress(address, 0);
   return port === 0 ? host : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Lets agents with the same names in `retry_join` and the same `join_command` share the search for more members, so that a
- * thousand of them do not each call a cloud's API. See protocol.md C.15.
+ * Shares the search for new members among agents that have the same `retry_join` names and `join_command`, so that a
+ * thousand agents don't all call the same cloud API. See protocol.md C.15.
  */
 import type { Random } from "../../base/ports.ts";
 import { sampleInto } from "../../base/sampling.ts";
@@ -12,17 +12,20 @@ import { keyFingerprint } from "../diagnosis/key_fingerprint.ts";
 import { parseJson } from "../diagnosis/report_exchange.ts";
 import { isName } from "./join_loop.ts";
 
-/** The number of random members that are asked before a search, after the last deputy and the nearest name. */
+/**
+ * How many random members to ask when delegating a search. The previous choice and the member with the closest name are
+ * asked first.
+ */
 const OTHERS_MAX = 3;
-/** The time for one answer. If all are missing, the search is late by five times this. */
+/** Timeout for each reply. If none of the five candidates replies, the search is delayed by five timeouts. */
 const ANSWER_MS = 2_000;
 
 type JoinList = Pick<AgentConfig, "retryJoin" | "joinCommand" | "keepJoining">;
 
 /**
- * An agent leaves the search to a deputy: a live member with the same list and a name that sorts before its own. The deputy
- * can have one too, but the first of them has none, and searches. An agent asks before each search, so it takes over when
- * its deputy has failed or has another list.
+ * Delegates the search to a deputy: a live member with the same join list whose name sorts before this agent's. The
+ * deputy may delegate in turn, and the member at the end of the chain runs the search. An agent checks before every
+ * search, so it takes over if its deputy fails or changes its list.
  */
 export class SharedSearch {
   readonly #serf: Serf;
@@ -36,9 +39,10 @@ export class SharedSearch {
     this.#random = random;
   }
 
-  /** Resolves to true if this agent must make the next search itself. */
+  /** Resolves to true if this agent must run the next search itself. */
   async isInCharge(): Promise<boolean> {
-    // On average, one more member searches in each round. The first one may lack credentials, or see other DNS records.
+    // Let one extra member search per round, on average, in case the usual one lacks credentials or sees different DNS
+    // records.
     if (this.#random.below(this.#serf.memberlist.aliveCount) === 0) return true;
     for (const name of this.#candidates()) {
       if (!await this.#hasSameList(name)) continue;
@@ -76,7 +80,10 @@ export class SharedSearch {
   }
 }
 
-/** Answers the question of another agent whether this one has the same list. @returns undefined for other requests. */
+/**
+ * Tells another agent whether this agent has the same join list.
+ * @returns undefined for any other kind of request.
+ */
 export function answerListQuestion(list: JoinList, request: Uint8Array): Uint8Array | undefined {
   const asked = (parseJson(request) as { joins?: unknown } | null | undefined)?.joins;
   return asked === undefined

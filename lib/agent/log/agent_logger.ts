@@ -1,48 +1,45 @@
-/** The agent's log. Users see the lines of the chosen level and above. `serf monitor` can show all levels. */
+/** The agent's logger. It prints lines at or above the configured level, but keeps all levels for `serf monitor`. */
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { printableLine, printableLines } from "../../base/printable.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
 import { shownLogLine } from "./log_format.ts";
 import { LogRing } from "./log_ring.ts";
 
-/**
- * The maximum number of lines that wait for {@linkcode AgentLogger.openGate}. If there are more, the oldest are
- * dropped.
- */
+/** Maximum number of lines to buffer until {@linkcode AgentLogger.openGate}. On overflow, the oldest are dropped. */
 const GATE_LINES_MAX = 4_096;
 
 /**
- * The maximum length of a log message, in characters. A message can contain a long name from another host, and the
- * agent keeps its most recent messages in memory.
+ * Maximum length of a log message, in characters. This bounds memory use, because recent messages are kept in memory
+ * and may contain long names sent by other hosts.
  */
 const TEXT_CHARS_MAX = 16_384;
 
 /**
- * One agent's log.
+ * The logger for one agent.
  * ```
  * gated --openGate--> open --close--> closed
  * ```
- * While the log is gated, lines wait. {@linkcode openGate} then shows them. So the user first sees the banner, or only
- * the error that prevents the start.
+ * Lines are buffered until {@linkcode openGate} is called. This way, the user sees the banner first, or just the error
+ * if startup fails.
  */
 export class AgentLogger implements Logger {
-  /** Stores the last lines of all levels, for `serf monitor`. */
+  /** Stores recent lines at all levels, for `serf monitor`. */
   readonly ring = new LogRing();
   /** The lowest level that is shown. A reload can change it. */
   level: LogLevel;
   /**
-   * Called for each line of at least {@linkcode level}, even if the line waits for {@linkcode openGate} or the log is
-   * closed. `text` has no time and no level.
+   * Called for each line at or above {@linkcode level}, even before {@linkcode openGate} or after the log is closed.
+   * `text` does not include the timestamp or level.
    */
   onShown: ((level: LogLevel, text: string) => void) | undefined = undefined;
   readonly #clock: Pick<Clock, "wallMs">;
   readonly #write: (text: string) => void;
   readonly #format: typeof shownLogLine;
   #isClosed = false;
-  // The lines that wait for openGate(), at most GATE_LINES_MAX. Undefined after openGate().
+  // Lines buffered until openGate(), up to GATE_LINES_MAX. Undefined once the gate is open.
   #gated: string[] | undefined = [];
 
-  /** @param write prints a line that `format` has returned. */
+  /** @param write prints a line produced by `format`. */
   constructor(
     clock: Pick<Clock, "wallMs">,
     level: LogLevel,
@@ -66,28 +63,26 @@ export class AgentLogger implements Logger {
     const shown = whole === text ? text : compact(whole);
     const wallMs = this.#clock.wallMs();
     this.ring.push(wallMs, level, shown);
-    // Most lines are not shown. They are not formatted, because formatting a line takes 20 times as long as storing it.
+    // Most lines are never shown, so skip formatting them. It takes 20 times as long as storing them.
     if (level < this.level) return;
     this.onShown?.(level, shown);
     if (!this.#isClosed) this.#show(this.#format(wallMs, level, shown));
   }
 
-  /** Like {@linkcode log}, for a text that takes long to make. `make` is called when the line is read, if ever. */
+  /** Like {@linkcode log}, but for messages that are expensive to build. `make` is only called if the line is read. */
   logLazily(level: LogLevel, make: () => string): void {
     if (level >= this.level) this.log(level, make());
     else this.ring.push(this.#clock.wallMs(), level, () => printableLine(shortened(make())));
   }
 
-  /** Shows the waiting lines. Later lines are shown at once. */
+  /** Prints the buffered lines. From then on, lines are printed immediately. */
   openGate(): void {
     const gated = this.#gated;
     this.#gated = undefined;
     for (const text of gated ?? []) this.#write(text);
   }
 
-  /**
-   * Stops the output of log lines. New lines are still stored in {@linkcode ring} and passed to {@linkcode onShown}.
-   */
+  /** Stops printing log lines. New lines are still stored in {@linkcode ring} and passed to {@linkcode onShown}. */
   close(): void {
     this.#isClosed = true;
   }
@@ -105,8 +100,8 @@ function shortened(text: string): string {
 }
 
 /**
- * A copy that needs only the memory of its characters. For a slice, V8 keeps the whole string. For the result of a
- * replacement, it keeps a tree of the parts, which can be 25 times as large as the text.
+ * Returns a flat copy of a string to save memory. In V8, a slice keeps the whole original string alive, and the result
+ * of a replacement is a tree of fragments that can be 25 times the size of the text.
  */
 function compact(text: string): string {
   const bytes = encodeText(text);

@@ -1,13 +1,12 @@
-/** What an agent prints on standard output: messages to the user, and its log. See interfaces.md 2.6 and 2.7. */
+/** Formats the user messages and log lines that an agent prints to standard output. See interfaces.md 2.6 and 2.7. */
 import { type Clock, LogLevel } from "../../base/ports.ts";
 import { printableText } from "../../base/printable.ts";
 import type { Ui } from "../../platform/platform.ts";
 import { LOG_LEVEL_NAMES, type LogFormat, shownLogLine } from "./log_format.ts";
 
 /**
- * The priority of each log level in systemd's journal. For the journal, each line begins with its priority, such as
- * `<4>`, except the lines of {@linkcode AgentOutput.show}. The journal removes this prefix, and stores the line with
- * the priority 4. See sd-daemon(3).
+ * The systemd journal priority for each log level. Lines sent to the journal start with a prefix such as `<4>`, which
+ * the journal strips and stores as the priority. {@linkcode AgentOutput.show} adds no prefix. See sd-daemon(3).
  */
 const PRIORITIES: Readonly<Record<LogLevel, number>> = {
   [LogLevel.trace]: 7,
@@ -17,10 +16,10 @@ const PRIORITIES: Readonly<Record<LogLevel, number>> = {
   [LogLevel.error]: 3,
 };
 
-/** The names of the log levels in JSON output. The index is the level. */
+/** Log level names for JSON output, indexed by level. */
 const JSON_LEVELS = ["trace", "debug", "info", "warn", "error"] as const;
 
-/** Formats texts for a terminal, for the journal, or as JSON. */
+/** Formats output for a terminal, for the systemd journal, or as JSON. */
 export class AgentOutput {
   /** The format of the output. It stays `text` until the configuration is known. */
   format: LogFormat = "text";
@@ -34,23 +33,26 @@ export class AgentOutput {
     this.#isJournal = ui.isJournal;
   }
 
-  /** Prints a message for the user, with `==> ` before it. */
+  /** Prints a message for the user, prefixed with `==> `. */
   say(text: string, level: LogLevel = LogLevel.info): void {
     const line = printableText(text);
     const shown = this.format === "json" ? jsonLine(this.#clock.wallMs(), level, line) : `==> ${line}`;
     this.#ui.out(this.#withPriority(level, shown));
   }
 
-  /** Prints a text unchanged, for example the banner. Prints nothing if the format is JSON. */
+  /** Prints text verbatim, such as the banner. Prints nothing in JSON mode. */
   show(text: string): void {
     if (this.format === "text") this.#ui.out(text);
   }
 
-  /** Formats a line of the log, with its line end. @param wallMs milliseconds since the epoch. */
+  /**
+   * Formats a log line, including the trailing newline.
+   * @param wallMs milliseconds since the epoch.
+   */
   logLine(wallMs: number, level: LogLevel, text: string): string {
     if (this.format === "json") return this.#withPriority(level, jsonLine(wallMs, level, text));
     if (!this.#isJournal) return shownLogLine(wallMs, level, text);
-    // The line has no time, because the journal adds it.
+    // Omit the timestamp, because the journal adds its own.
     return this.#withPriority(level, `[${LOG_LEVEL_NAMES[level]}] ${text.trimEnd()}`);
   }
 

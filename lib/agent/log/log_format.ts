@@ -1,24 +1,23 @@
-/** The format of log lines, and the names of the levels. See interfaces.md 2.6 and 2.7. */
+/** Defines the log line format and the log level names. See interfaces.md 2.6 and 2.7. */
 import { LogLevel } from "../../base/ports.ts";
 import { localTimeText } from "../../support/local_time.ts";
 
-/** The names of the log levels. The index is the level. */
+/** Log level names, indexed by level. */
 export const LOG_LEVEL_NAMES = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"] as const;
 
 /** The values of `log_format`. */
 export const LOG_FORMATS = ["text", "json"] as const;
 export type LogFormat = typeof LOG_FORMATS[number];
 
-/** Returns the log level with this name; undefined if there is none. @param name in upper case. */
+/** Looks up a log level by its uppercase name. Returns undefined if there is no such level. */
 export function parseLogLevel(name: string): LogLevel | undefined {
   const level = LOG_LEVEL_NAMES.indexOf(name as typeof LOG_LEVEL_NAMES[number]);
   return level < 0 ? undefined : level as LogLevel;
 }
 
 /**
- * Returns a line such as `2026/11/23 03:44:02 [INFO] agent: Serf agent starting`, in local time. The text may have
- * several lines. One final line end is removed.
- *
+ * Returns a line such as `2026/11/23 03:44:02 [INFO] agent: Serf agent starting`, in local time. The text may span
+ * several lines. A single trailing newline is removed.
  * @param wallMs milliseconds since the epoch.
  */
 export function formatLogLine(wallMs: number, level: LogLevel, text: string): string {
@@ -26,14 +25,13 @@ export function formatLogLine(wallMs: number, level: LogLevel, text: string): st
   return `${formatStamp(wallMs)} [${LOG_LEVEL_NAMES[level]}] ${text.slice(0, end)}`;
 }
 
-/** Formats a log line for a terminal: like {@linkcode formatLogLine}, with four spaces before it and a line end. */
+/** Like {@linkcode formatLogLine}, but adds a four-space indent and a trailing newline for terminal output. */
 export function shownLogLine(wallMs: number, level: LogLevel, text: string): string {
   return `    ${formatLogLine(wallMs, level, text)}\n`;
 }
 
 /**
- * The time of the previous line, in whole seconds since the epoch, and the same time as text. The text is reused,
- * because a busy agent logs many lines in one second.
+ * Caches the last formatted timestamp and its Unix time in seconds, because a busy agent logs many lines per second.
  */
 let stampSecond = NaN;
 let stamp = "";

@@ -1,4 +1,4 @@
-/** Stores the last log lines of all levels, for `serf monitor`. See interfaces.md 2.7. */
+/** A ring buffer of recent log lines at all levels, used by `serf monitor`. See interfaces.md 2.7. */
 import { assert } from "../../base/assert.ts";
 import type { LogLevel } from "../../base/ports.ts";
 import { formatLogLine } from "./log_format.ts";
@@ -7,7 +7,7 @@ import { formatLogLine } from "./log_format.ts";
 interface Entry {
   readonly wallMs: number;
   readonly level: LogLevel;
-  /** The text, or a function that makes it when the line is first read. */
+  /** The text, or a function that builds it when the line is first read. */
   text: string | (() => string);
 }
 
@@ -16,15 +16,15 @@ interface Subscriber {
   readonly listener: (line: string) => void;
 }
 
-/** Stores the last log lines, and passes new ones to subscribers. */
+/** Stores recent log lines and forwards new ones to subscribers. */
 export class LogRing {
   readonly #capacity: number;
   // The stored lines, oldest first, at most `#capacity`.
   readonly #entries: Entry[] = [];
-  // One entry for each active `monitor` request of an RPC client.
+  // One entry per active `monitor` RPC request.
   readonly #subscribers = new Set<Subscriber>();
 
-  /** @param capacity the number of stored lines, at least 1. */
+  /** @param capacity how many lines to keep. Must be at least 1. */
   constructor(capacity = 512) {
     assert(capacity >= 1, "a ring holds something");
     this.#capacity = capacity;
@@ -40,7 +40,7 @@ export class LogRing {
     if (this.#entries.push(entry) > this.#capacity) this.#entries.shift();
     if (this.#subscribers.size === 0) return;
     let line: string | undefined;
-    // The loop uses a copy, because a listener can add or remove subscribers.
+    // Iterate over a copy, because a listener may add or remove subscribers.
     for (const subscriber of [...this.#subscribers]) {
       if (level >= subscriber.level && this.#subscribers.has(subscriber)) {
         line ??= lineOf(entry);
@@ -50,8 +50,8 @@ export class LogRing {
   }
 
   /**
-   * Calls `listener` for each stored line of at least `level`, oldest first, and then for each new line of these
-   * levels.
+   * Calls `listener` for every line at or above `level`: first the stored lines in order, then new lines as they
+   * arrive.
    * @returns a function that removes the listener.
    */
   subscribe(level: LogLevel, listener: (line: string) => void): () => void {

@@ -1,19 +1,20 @@
-/** Logs the events and queries that clients send, with the words of HashiCorp's agent. */
+/** Logs the events and queries that clients send, using the same wording as HashiCorp's agent. */
 import { goQuote } from "../../base/go_text.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, LogLevel } from "../../base/ports.ts";
 import { decodeText } from "../../wire/text.ts";
 import type { AgentLogger } from "./agent_logger.ts";
 
-/** The maximum number of lines: in a short time, and per second on average. */
+/** Log rate limit: the burst size and the average number of lines per second. */
 const LINES_BURST = 1_000;
 const LINES_PER_SECOND = 10;
-/** The maximum size of a request that is kept until its line is read. */
+/** Requests up to this size are kept in memory and formatted only when the log line is read. */
 const KEPT_BYTES_MAX = 1024;
 
 /**
- * Quoting a binary payload takes several times as long as sending it. So unless the level of the log shows these
- * lines, their rate is limited, and a short payload is quoted only when `serf monitor` asks for it.
+ * Logs client requests at debug level. Quoting a binary payload takes several times as long as sending it. When debug
+ * logging is off, these lines are therefore rate-limited, and short payloads are quoted only if `serf monitor` reads
+ * them.
  */
 export class RequestLog {
   readonly #logger: AgentLogger;

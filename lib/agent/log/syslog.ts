@@ -9,10 +9,7 @@ import { waitAtMost } from "../../support/timing.ts";
 /** The possible paths of the syslog daemon's socket. */
 const PATHS = ["/dev/log", "/var/run/syslog", "/var/run/log"] as const;
 
-/**
- * The names of syslog's facilities. The index of a name is the facility's number. Serf does not support the numbers
- * with an empty name.
- */
+/** Syslog facility names, indexed by facility number. Empty strings mark facilities that Serf does not support. */
 const FACILITIES = [
   ..."KERN USER MAIL DAEMON AUTH SYSLOG LPR NEWS UUCP CRON AUTHPRIV FTP".split(" "),
   ...["", "", "", ""],
@@ -20,8 +17,8 @@ const FACILITIES = [
 ];
 
 /**
- * The syslog severity for each level of Serf's log. In syslog, 7 means debug, 6 info, 5 notice, 4 warning and 3 error.
- * So Serf's debug lines get the severity info. HashiCorp's agents do the same.
+ * Maps Serf log levels to syslog severities (7 = debug, 6 = info, 5 = notice, 4 = warning, 3 = error). Note that debug
+ * lines are sent as info, matching HashiCorp's agent.
  */
 const SEVERITIES: Readonly<Record<LogLevel, number>> = {
   [LogLevel.trace]: 7,
@@ -31,10 +28,7 @@ const SEVERITIES: Readonly<Record<LogLevel, number>> = {
   [LogLevel.error]: 3,
 };
 
-/**
- * The maximum time for sending the last lines. If the syslog daemon does not read, the agent's exit is delayed by this
- * time.
- */
+/** Timeout for flushing the remaining lines on close. A stalled syslog daemon delays the agent's exit by this long. */
 const CLOSE_MS = 500;
 
 /** A connection to the syslog daemon. */
@@ -53,8 +47,8 @@ export class Syslog {
 
   /**
    * Connects to the syslog daemon.
-   * @param facility the facility's name, in upper or lower case.
-   * @param paths the possible sockets. The first one that can be opened is used.
+   * @param facility the facility name (case-insensitive).
+   * @param paths the socket paths to try. The first one that can be opened is used.
    * @throws {ConfigError} `Syslog setup failed: ...`
    */
   static async open(
@@ -73,7 +67,10 @@ export class Syslog {
     throw new ConfigError("Syslog setup failed: Unix syslog delivery error");
   }
 
-  /** Sends a log message. Losses are not reported. @param text without time and level. It can have several lines. */
+  /**
+   * Sends a log message. Delivery failures are not reported.
+   * @param text the message, without a timestamp or level. It may span several lines.
+   */
   log(level: LogLevel, text: string): void {
     const priority = this.#facility * 8 + SEVERITIES[level];
     const end = text.endsWith("\n") ? "" : "\n";
@@ -81,7 +78,7 @@ export class Syslog {
     this.#socket.send(encodeText(line));
   }
 
-  /** Sends the waiting lines, for at most {@linkcode CLOSE_MS}, and closes the socket. */
+  /** Waits up to {@linkcode CLOSE_MS} for queued lines to be sent, then closes the socket. */
   async close(): Promise<void> {
     await waitAtMost(this.#clock, this.#socket.drained(), CLOSE_MS);
     this.#socket.close();

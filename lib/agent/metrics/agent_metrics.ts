@@ -8,26 +8,26 @@ import { MemoryMetrics } from "./memory_metrics.ts";
 import { metricLine, MetricSender, type MetricType } from "./metric_sender.ts";
 import { statsd, statsite } from "./metric_targets.ts";
 
-/** The start of every metric's name. */
+/** The prefix for all metric names. */
 const SERVICE = "serf-agent.";
-/** The time between two measurements of the process, if metrics are sent to statsd or statsite. */
+/** How often to sample process metrics when statsd or statsite is configured. */
 const RUNTIME_MS = 1_000;
-/** The time between two samples of the queues' lengths. */
+/** How often to sample the queue lengths. */
 const QUEUES_MS = 30_000;
 
 export interface AgentReadings {
-  /** The value of the metric `num_goroutines`: see `#activities` in agent.ts. */
+  /** The value of the `num_goroutines` metric. See `#activities` in agent.ts. */
   readonly activities: number;
-  /** The number of messages in each gossip queue, by the queue's name. */
+  /** The number of messages in each gossip queue, keyed by queue name. */
   readonly queues: Readonly<Record<string, number>>;
 }
 
 /**
- * Stores the agent's metrics in memory, and sends them to statsd and statsite if these are configured.
+ * Stores the agent's metrics in memory, and sends them to statsd and statsite if configured.
  *
- * With statsd or statsite, the agent measures its memory use every second, and the names of gauges contain the host's
- * name. Otherwise no timer runs: the agent measures its memory use when it stores the first metric of a new interval
- * (memory_metrics.ts).
+ * When either server is configured, memory usage is sampled every second and gauge names include the hostname.
+ * Otherwise there is no timer, and memory usage is sampled when the first metric of each interval is recorded (see
+ * memory_metrics.ts).
  */
 export class AgentMetrics implements MetricsSink {
   readonly #platform: Platform;
@@ -58,15 +58,15 @@ export class AgentMetrics implements MetricsSink {
   }
 
   /**
-   * Starts to measure the process and the queues.
-   * @param read returns the current values. `read` must change nothing, because it can be called at any time.
+   * Starts sampling process and queue metrics.
+   * @param read returns the current values. It may be called at any time, so it must have no side effects.
    */
   start(read: () => AgentReadings): void {
     this.#read = read;
     if (this.#senders.length > 0) this.#platform.clock.arm(this.#timer, RUNTIME_MS);
   }
 
-  /** Sends the metrics that still wait, and stops. Idempotent. */
+  /** Flushes any pending metrics and stops. Idempotent. */
   stop(): void {
     this.#platform.clock.disarm(this.#timer);
     for (const sender of this.#senders) sender.stop();
@@ -103,7 +103,7 @@ export class AgentMetrics implements MetricsSink {
     };
   }
 
-  /** Returns the metrics that SIGUSR1 prints: the complete intervals of the last minute. */
+  /** Returns the text printed on SIGUSR1, which covers the completed intervals in the last minute. */
   dump(): string {
     return this.#memory.dump();
   }
@@ -146,7 +146,7 @@ export class AgentMetrics implements MetricsSink {
   }
 }
 
-/** Returns the host's name for the names of gauges; "" if the host's name is unknown. */
+/** Returns the hostname to use in gauge names, or "" if it is unknown. */
 function hostname(platform: Platform): string {
   try {
     return platform.hostname();

@@ -1,22 +1,22 @@
-/** Stores the metrics of the last minute. The agent prints them when it receives SIGUSR1. See interfaces.md 8. */
+/** Stores the last minute of metrics in memory. The agent prints them when it receives SIGUSR1. See interfaces.md 8. */
 import type { CollectedKind, Metric } from "../../base/metrics.ts";
 import type { Clock } from "../../base/ports.ts";
 import { printableLine } from "../../base/printable.ts";
 import { localTimeText, utcOffsetMs } from "../../support/local_time.ts";
 
-/** The length of the intervals in which metrics are collected. */
+/** The length of each aggregation interval. */
 const INTERVAL_MS = 10_000;
 /** The maximum number of past intervals that stay in memory. */
 const INTERVALS_MAX = 6;
 /**
- * The maximum total length of the metric names in one interval, in characters. When it is reached, values of new
- * metrics are dropped. The limit is necessary because peers choose the names of events.
+ * The maximum total length of the metric names in one interval, in characters. Once it is reached, new metrics are
+ * dropped. The limit is necessary because metric names include event names, which peers control.
  */
 const NAME_CHARS_MAX = 65_536;
 
 /**
- * The number of values of a metric from one reading of the clock to the next, after the first 16 values. This saves
- * processor time, but up to 15 values can be added to the wrong interval. The number must be a power of 2.
+ * After a metric's first 16 values, the clock is read only on every 16th value. This saves CPU time, but up to 15
+ * values may be assigned to the wrong interval. Must be a power of 2.
  */
 const CLOCK_STRIDE = 16;
 
@@ -24,7 +24,7 @@ const CLOCK_STRIDE = 16;
 const LETTERS = { counter: "C", sample: "S" } as const;
 const KINDS = ["counter", "sample"] as const satisfies readonly CollectedKind[];
 
-/** The values of one metric in one interval: their number, sum, minimum and maximum. */
+/** The count, sum, minimum and maximum of one metric over one interval. */
 class Aggregate implements Metric {
   count = 0;
   sum = 0;
@@ -34,8 +34,8 @@ class Aggregate implements Metric {
   updatedWallMs = 0;
   updatedMs = 0;
   /**
-   * True if the metric's name is a constant in the source code. If so, this object is reset at the end of the interval,
-   * and the next interval uses it again.
+   * True if the metric's name is a constant in the source code. If so, this object is reset and reused when the
+   * interval ends.
    */
   readonly isKept: boolean;
   readonly #onTime: (aggregate: Aggregate) => void;
@@ -67,21 +67,21 @@ class Aggregate implements Metric {
   }
 }
 
-/** The metrics of an interval that has ended. */
+/** The metrics for a completed interval. */
 interface Interval {
   readonly startWallMs: number;
   readonly gauges: ReadonlyMap<string, number>;
   readonly added: readonly { readonly letter: string; readonly name: string; readonly values: Totals }[];
 }
 
-/** The values of one metric in an interval that has ended. */
+/** One metric's totals for a completed interval. */
 type Totals = Readonly<
   Pick<Aggregate, "count" | "sum" | "squares" | "min" | "max" | "updatedWallMs" | "updatedMs">
 >;
 
 /**
- * Stores the metrics of the last minute, in intervals of 10 s. No timer is needed, because the first value of an
- * interval ends the previous interval.
+ * Stores the last minute of metrics in 10 s intervals. No timer is needed, because recording the first value in an
+ * interval closes the previous one.
  */
 export class MemoryMetrics {
   readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
@@ -98,10 +98,10 @@ export class MemoryMetrics {
   #nameChars = 0;
   /** The start of the current interval; NaN if there is none. */
   #startWallMs = NaN;
-  // The metrics of the last intervals, oldest first. At most INTERVALS_MAX entries.
+  // Recent intervals, oldest first. At most INTERVALS_MAX entries.
   readonly #completeIntervals: Interval[] = [];
 
-  /** @param onInterval called when an interval has started. It can set gauges. */
+  /** @param onInterval called at the start of each interval. It may set gauges. */
   constructor(clock: Pick<Clock, "nowMs" | "wallMs">, onInterval: () => void = () => {}) {
     this.#clock = clock;
     this.#originMs = clock.nowMs();
@@ -117,7 +117,7 @@ export class MemoryMetrics {
 
   /** Adds a value to a counter or a sample. @param name the full name; spaces become `_`. */
   add(kind: CollectedKind, name: string, value: number): void {
-    // This call comes before the look-up, because a new interval can remove the name.
+    // Do this before the lookup, because starting a new interval may remove the entry.
     this.#startIntervalIfDue(this.#clock.wallMs());
     const key = withoutSpaces(name);
     const known = this.#added[kind];
@@ -141,7 +141,7 @@ export class MemoryMetrics {
     return kept;
   }
 
-  /** Formats the metrics of the last minute, without the current interval. Each line has one metric of one interval. */
+  /** Formats the last minute of metrics, excluding the current interval, with one line per metric per interval. */
   dump(): string {
     const presentMs = startOf(this.#clock.wallMs());
     if (presentMs !== this.#startWallMs) this.#end();
@@ -195,8 +195,8 @@ export class MemoryMetrics {
   }
 
   /**
-   * Adds the length of a new metric's name to the total of the current interval.
-   * @returns false if the total would exceed {@linkcode NAME_CHARS_MAX}. The length is then not added.
+   * Reserves space for a new metric name in the current interval.
+   * @returns false, without reserving anything, if the total would exceed {@linkcode NAME_CHARS_MAX}.
    */
   #takeRoom(name: string): boolean {
     if (this.#nameChars + name.length > NAME_CHARS_MAX) return false;
@@ -208,7 +208,7 @@ export class MemoryMetrics {
     const seconds = ((updatedMs - this.#originMs) / 1_000).toFixed(9);
     const updated = `LastUpdated: ${goTime(updatedWallMs)} m=+${seconds}`;
     const variance = count < 2 ? 0 : (count * squares - sum * sum) / (count * (count - 1));
-    // If all values are equal, rounding can make the variance a little more or less than 0.
+    // Rounding errors can make the variance slightly positive or negative even when all values are equal.
     if (min === max || !(variance > 0)) return `Count: ${count} Sum: ${sum.toFixed(3)} ${updated}`;
     return `Count: ${count} Min: ${min.toFixed(3)} Mean: ${(sum / count).toFixed(3)} Max: ${
       max.toFixed(3)
@@ -226,8 +226,8 @@ function withoutSpaces(name: string): string {
 }
 
 /**
- * Formats a local time as Go does: `2026-11-23 03:54:50.25 +0000 UTC`. For other time zones, the offset replaces the
- * name, because JavaScript does not know the names.
+ * Formats a local time as Go does: `2026-11-23 03:54:50.25 +0000 UTC`. Outside UTC, the offset is printed in place of
+ * the zone abbreviation, which JavaScript does not provide.
  */
 function goTime(wallMs: number): string {
   const time = localTimeText(wallMs).replace("T", " ").replace(/\.?0+$/, "");

@@ -5,11 +5,11 @@ import { Timer } from "../../base/timer_heap.ts";
 import { errorText } from "../../base/error_text.ts";
 import { encodeText } from "../../wire/text.ts";
 
-/** The time for which metrics are collected before they are sent together. */
+/** How long to collect metrics before sending them as a batch. */
 const FLUSH_MS = 100;
-/** The time between a failure and the next attempt to connect. */
+/** Delay before reconnecting after a failure. */
 const RETRY_MS = 5_000;
-/** The maximum number of metrics that wait for the connection or for the next batch. Further ones are dropped. */
+/** Maximum number of metrics to buffer while connecting or between batches. Any more are dropped. */
 const LINES_MAX = 4_096;
 
 // deno-lint-ignore no-control-regex
@@ -19,9 +19,9 @@ const UNFIT = /[: |\x00-\x1f\x7f]/g;
 export type MetricType = "c" | "g" | "ms";
 
 /**
- * Returns a line such as `serf-agent.memberlist.udp.sent:150.000000|c`, with its line end.
- * @param name the full name. `:`, `|`, spaces and control characters become `_`, because peers choose the names of
- *   events.
+ * Returns a line such as `serf-agent.memberlist.udp.sent:150.000000|c`, with a trailing newline.
+ * @param name the full name. `:`, `|`, spaces and control characters become `_`, because the name may include an event
+ *   name chosen by a peer.
  */
 export function metricLine(name: string, value: number, type: MetricType): string {
   return `${name.replace(UNFIT, "_")}:${value.toFixed(6)}|${type}\n`;
@@ -31,7 +31,10 @@ export function metricLine(name: string, value: number, type: MetricType): strin
 export interface MetricTarget {
   /** True if the connection is lost. */
   readonly isBroken: boolean;
-  /** Sends lines. Losses are not reported. @param bytes complete lines. The caller must not change `bytes` later. */
+  /**
+   * Sends metric lines. Delivery failures are not reported.
+   * @param bytes one or more complete lines. The caller must not modify the buffer afterward.
+   */
   send(bytes: Uint8Array): void;
   /** Returns immediately. The connection is closed later, when all queued lines have been sent. */
   close(): void;
@@ -41,14 +44,17 @@ export interface MetricTarget {
 export interface MetricTargetOptions {
   /** The name of the server in the log, such as `statsd at 10.0.0.1:8125`. */
   readonly name: string;
-  /** The maximum number of bytes in one call of {@linkcode MetricTarget.send}. A longer line is sent alone. */
+  /** Maximum number of bytes per call to {@linkcode MetricTarget.send}. A line longer than this is sent on its own. */
   readonly pieceBytesMax: number;
-  /** Connects. @throws {Error} with the reason if the connection fails. */
+  /**
+   * Connects to the server.
+   * @throws {Error} if the connection fails. The message gives the reason.
+   */
   open(): Promise<MetricTarget>;
 }
 
 /**
- * Sends metrics to one server. The states:
+ * Sends metrics to one server. State transitions:
  * ```
  * resting --line--> opening --connected--> open --connection lost--> resting
  * opening --failed--> resting
@@ -61,12 +67,12 @@ export class MetricSender {
   readonly #logger: Logger;
   readonly #options: MetricTargetOptions;
   readonly #timer = new Timer(() => this.#flush());
-  // The lines of the next batch, at most LINES_MAX. Further lines are dropped.
+  // The next batch. Lines beyond LINES_MAX are dropped.
   #lines: string[] = [];
   #state: "resting" | "opening" | "open" | "stopped" = "resting";
   #target: MetricTarget | undefined;
   #retryMs = -Infinity;
-  /** True after a failure was logged. Further failures are not logged until a connection succeeds. */
+  /** True once a failure has been logged. Suppresses repeat warnings until a connection succeeds. */
   #isFailing = false;
 
   constructor(clock: Clock, logger: Logger, options: MetricTargetOptions) {
@@ -75,7 +81,7 @@ export class MetricSender {
     this.#options = options;
   }
 
-  /** Adds a line to the next batch, and connects if there is no connection. @param line with its line end. */
+  /** Adds a line to the next batch, connecting first if necessary. `line` must end with a newline. */
   write(line: string): void {
     if (this.#state === "stopped" || this.#lines.length >= LINES_MAX) return;
     if (this.#state === "resting") {
@@ -86,7 +92,7 @@ export class MetricSender {
     if (this.#state === "open") this.#armFlush();
   }
 
-  /** Sends the waiting lines if there is a connection, and stops. Idempotent. */
+  /** Flushes any buffered lines if connected, then stops. Idempotent. */
   stop(): void {
     if (this.#state === "open") this.#flush();
     this.#state = "stopped";
@@ -110,7 +116,7 @@ export class MetricSender {
     }
   }
 
-  /** A method, because TypeScript assumes that `#state` does not change during an `await`. */
+  /** This check is a separate method because TypeScript assumes that `#state` does not change during an `await`. */
   #isStopped(): boolean {
     return this.#state === "stopped";
   }

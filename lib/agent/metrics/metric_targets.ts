@@ -5,10 +5,10 @@ import type { MetricTarget, MetricTargetOptions } from "./metric_sender.ts";
 
 /** The maximum size of a datagram, so that it fits into one Ethernet packet. */
 const STATSD_PACKET_BYTES_MAX = 1_400;
-/** The time after which the host name of a statsd server is resolved again. */
+/** How often to re-resolve the statsd server's hostname. */
 const STATSD_RESOLVE_MS = 60_000;
 const STATSITE_PIECE_BYTES_MAX = 65_536;
-/** The maximum number of bytes that wait for a slow statsite server. Further lines are dropped. */
+/** Maximum number of bytes to queue for a slow statsite server. Beyond this, lines are dropped. */
 const STATSITE_WAITING_BYTES_MAX = 1_048_576;
 /** The time limit for connecting to a statsite server. */
 const STATSITE_DIAL_MS = 5_000;
@@ -39,15 +39,15 @@ export function statsite(address: string, platform: Platform): MetricTargetOptio
 }
 
 /**
- * Sends to a statsd server. UDP does not report that the server has moved, so its name is resolved again from time to
- * time. If that fails, the old address stays.
+ * Sends metrics to a statsd server. UDP gives no indication that the server has moved, so the hostname is re-resolved
+ * periodically. If a lookup fails, the old address is kept.
  */
 class DatagramTarget implements MetricTarget {
   readonly isBroken = false;
   readonly #host: string;
   readonly #port: number;
   readonly #platform: Platform;
-  /** The addresses of the current socket, the preferred one first. */
+  /** The current socket's destination addresses, in order of preference. */
   #ips: readonly string[] = [];
   #socket: DatagramSender | undefined;
   #resolvedMs = 0;
@@ -61,13 +61,14 @@ class DatagramTarget implements MetricTarget {
   }
 
   /**
-   * Resolves the host name, and opens a socket unless the only address is unchanged. With several addresses, the new
-   * socket returns to the preferred one: the old socket may have failed over to an address that silently drops datagrams.
+   * Resolves the hostname and opens a new socket, unless the name still resolves to the same single address. With
+   * multiple addresses, reopening switches back to the preferred one, in case the old socket failed over to an address
+   * that silently drops datagrams.
    */
   async connect(): Promise<void> {
     this.#resolvedMs = this.#platform.clock.nowMs();
     const found = await this.#platform.resolveHost(this.#host);
-    // The order can differ at each resolution, but the metrics should stay with one server.
+    // DNS may reorder the addresses on each lookup. Keep the previous order, so that metrics go to the same server.
     const ips = [...new Set([...this.#ips.filter((ip) => found.includes(ip)), ...found])];
     if (ips.length === 1 && this.#ips.length === 1 && ips[0] === this.#ips[0]) return;
     const socket = await this.#platform.openDatagrams(ips, this.#port);
