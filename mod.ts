@@ -1,5 +1,5 @@
 /**
- * Members of Serf clusters in programs for Deno and Node.js.
+ * Lets a Deno or Node.js program join a Serf cluster as a member, or connect to a running agent as a client.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
- * Tests of programs that use the library, without a real network: members in one process, faults on demand, and virtual
- * time. See {@linkcode TestNetwork}.
+ * Lets you test programs that use this library without a real network. All members run in one process on virtual time,
+ * and you can inject faults. See {@linkcode TestNetwork}.
  *
  * @module
  */

@@ -1,4 +1,4 @@
-/** Keeps a connection to an agent open: connects again when it has ended. */
+/** Maintains a client's connection to an agent, and reconnects whenever it drops. */
 import { waitAtMost } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
@@ -12,16 +12,16 @@ import type { LibraryPlatform } from "./library_platform.ts";
 import { onAbort } from "./signals.ts";
 
 /**
- * The pause before the first new connection. It doubles after each failure, up to the maximum. That is below
- * {@linkcode WAIT_MS_MAX}, so a request outlasts the pause if the agent has restarted.
+ * The delay before the first reconnect attempt. It doubles after each failure, up to the maximum. The maximum is below
+ * {@linkcode WAIT_MS_MAX}, so that a waiting request does not time out before the next attempt.
  */
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 2_000;
 /** The maximum time that a request waits for a connection. */
 const WAIT_MS_MAX = 5_000;
-/** The maximum time until the agent answers a request. Then the connection counts as broken. */
+/** How long the agent has to answer a request before the connection is considered broken. */
 const ANSWER_MS_MAX = 15_000;
-/** The time between two requests that only check the connection: a host that is gone sends no end of it. */
+/** The interval between keepalive requests. They are needed because a dead host never closes its connections. */
 const CHECK_INTERVAL_MS = 30_000;
 
 export function clientClosed(): SerfError {
@@ -29,16 +29,16 @@ export function clientClosed(): SerfError {
 }
 
 export interface LinkListener {
-  /** The agent can be asked again. The call is not made for the first connection. */
+  /** Called after each reconnect, but not for the first connection. */
   onReconnected(client: RpcClient): void;
-  /** The connection has ended. */
+  /** Called when the connection drops. */
   onLost(reason: Error): void;
-  /** Requests fail with this text from now on. Called once for each reason of an interruption. */
+  /** Called with the error message that requests will now fail with, whenever that message changes. */
   onFault(text: string): void;
 }
 
 /**
- * A connection that is renewed.
+ * A connection that reconnects automatically.
  * ```
  * connected --the connection ends--> pausing --> connecting --> connected, or pausing again
  * any state --close--> closed
@@ -49,23 +49,26 @@ export class AgentLink {
   name = "";
   readonly #platform: LibraryPlatform;
   readonly #locate: AgentLocator;
-  /** That of the last attempt to connect. */
+  /** The address used for the last connection attempt. */
   #address = "";
   readonly #authKey: string | undefined;
   readonly #listener: LinkListener;
   #client: RpcClient | undefined = undefined;
   /** The newest connection. The agent may not have accepted its login yet. */
   #newest: RpcClient | undefined = undefined;
-  /** Why requests fail during an interruption. */
+  /** The error message for requests made while disconnected. */
   #fault = "";
-  /** Resolves at the next connection, or at the end of the link. */
+  /** Resolves when the link reconnects or is closed. */
   #changed!: Promise<void>;
   #resolveChanged!: () => void;
   #wake = new Timer(() => {});
   readonly #check = new Timer(() => this.#checkConnection());
   readonly #closing = new AbortController();
 
-  /** Connects for the first time. @throws {Error} one line that says what to do. */
+  /**
+   * Opens the initial connection.
+   * @throws {Error} with a one-line message that tells the user what to do.
+   */
   static async open(
     platform: LibraryPlatform,
     locate: AgentLocator,
@@ -93,7 +96,7 @@ export class AgentLink {
     this.#expectChange();
   }
 
-  /** The connection; undefined during an interruption. */
+  /** The current connection, or undefined while disconnected. */
   get client(): RpcClient | undefined {
     return this.#client;
   }
@@ -103,9 +106,10 @@ export class AgentLink {
   }
 
   /**
-   * Sends a request. During an interruption, it first waits for a new connection.
-   * @param signal if it aborts before there is a connection, nothing is sent.
-   * @throws {RpcError} the agent's error. @throws {SerfError} if the agent cannot be reached, or has not answered.
+   * Sends a request. If the link is down, waits for it to reconnect first.
+   * @param signal if aborted before a connection is available, nothing is sent.
+   * @throws {RpcError} if the agent returns an error.
+   * @throws {SerfError} if the agent is unreachable or does not answer.
    */
   async ask<T>(request: (client: RpcClient) => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.#client === undefined && !this.isClosed) {
@@ -127,7 +131,7 @@ export class AgentLink {
     this.#resolveChanged();
   }
 
-  /** Sends a request, and closes the connection if the answer does not come. */
+  /** Sends a request, and closes the connection if the request times out. */
   async #answer<T>(client: RpcClient, request: (client: RpcClient) => Promise<T>): Promise<T> {
     const { clock } = this.#platform;
     const late = new Timer(() => client.close());
@@ -198,7 +202,7 @@ export class AgentLink {
     }
   }
 
-  /** Looks for the token each time, because an agent makes new ones at each start. */
+  /** Looks up the token for every connection, because an agent generates new tokens each time it starts. */
   #dial(tokenHost: TokenHost | undefined): Promise<RpcClient> {
     const platform = this.#platform;
     const { signal } = this.#closing;

@@ -1,16 +1,17 @@
-/** Finds the agent that the options of a client name. */
+/** Determines which agent a client should connect to, based on the client's options. */
 import { errorText } from "../base/error_text.ts";
 import type { TokenHost } from "../rpc/local_login.ts";
 import { agentOfCluster, clusterOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/named_agent.ts";
 import { SerfError } from "./errors.ts";
 
 /**
- * It is called for each connection, because the agent of a named cluster can return at another address.
+ * Returns the agent's address. Called for every connection, because the agent of a named cluster may restart at a
+ * different address.
  * @throws {SerfError} if the cluster is unknown or stopped.
  */
 export type AgentLocator = () => { readonly address: string; readonly host: TokenHost | undefined };
 
-/** @param host undefined where a client must not look into files. */
+/** @param host undefined if the client must not read files. */
 export function agentLocator(
   { address, cluster: given }: {
     readonly address?: string | undefined;

@@ -1,4 +1,4 @@
-/** Sends the queries and requests of a client through its agent. */
+/** Sends a client's queries and requests through its agent. */
 import { isHandlerFailure } from "../serf/queries/request_faults.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";
 import { CLIENT_LIMITS } from "../support/regex/re2_engine.ts";
@@ -12,7 +12,7 @@ const NS_PER_MS = 1_000_000;
 export class AgentQueries {
   readonly #logger: Logger;
   readonly #expressions: FilterCheck;
-  /** The calls that the agent runs. They end with the connection. `CallQueue` bounds their number. */
+  /** The calls in progress on the agent. They fail if the connection drops. `CallQueue` limits their number. */
   readonly #running = new Set<Results>();
 
   constructor(clock: Clock, logger: Logger) {

@@ -1,23 +1,23 @@
-/** The events and queries that a client wants from its agent. They are requested again after each reconnect. */
+/** Tracks a client's event and query subscriptions, and restores them after each reconnect. */
 import { errorText } from "../base/error_text.ts";
 import type { Seq } from "../rpc/headers.ts";
 import { CLIENT_CLOSED, type EventRecord, type RpcClient } from "../rpc/rpc_client.ts";
 
 export interface RecordListener {
   onRecord(record: EventRecord, client: RpcClient): void;
-  /** If set, the agent is asked to tell where events are missing. Older agents and HashiCorp's do not tell. */
+  /** If set, the agent is asked to report lost events. Older agents and HashiCorp's agents do not support this. */
   onGap?(): void;
-  /** The agent refuses the stream. */
+  /** Called if the agent rejects the subscription. */
   onRefused(reason: string): void;
 }
 
 export class AgentStreams {
-  /** By filter, such as `query:load`. The program decides how many there are. */
+  /** The subscriptions, keyed by filter (such as `query:load`). The application controls how many there are. */
   readonly #wanted = new Map<string, RecordListener>();
-  /** The streams of the present connection, by filter. */
+  /** The streams open on the current connection, keyed by filter. */
   readonly #open = new Map<string, Promise<Seq | undefined>>();
 
-  /** @param client the present connection; undefined during an interruption. */
+  /** @param client the current connection, or undefined while disconnected. */
   add(filter: string, listener: RecordListener, client: RpcClient | undefined): void {
     this.#wanted.set(filter, listener);
     if (client !== undefined) this.#start(filter, listener, client);

@@ -1,4 +1,4 @@
-/** The functions with which a program answers queries and requests. */
+/** Manages the handlers that an application registers to answer queries and requests. */
 import { errorText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
@@ -10,16 +10,19 @@ import { checkQueryName } from "./query_options.ts";
 
 type Answering = Parameters<Cluster["answer"]>[1];
 
-/** The maximum number of answers that a program prepares at the same time. Further queries get none. */
+/** The maximum number of concurrent handler calls. Queries beyond this limit go unanswered. */
 const RUNNING_MAX = 1_024;
-/** The maximum burst and average rate of log lines. Any member can send queries. */
+/** The log rate limit (burst size and average rate). It is needed because any member can send queries. */
 const LINES_BURST = 20;
 const LINES_PER_SECOND = 1;
 
-/** The way back to the member that asks. */
+/** Sends a reply to the member that asked. */
 export interface Asker {
   respond(reply: Uint8Array): void | Promise<void>;
-  /** No answer will follow. @param reason for the sender of a request; "" if Serf knows it. */
+  /**
+   * Signals that no answer will be sent.
+   * @param reason the explanation for the sender of a request, or "" if Serf already knows the reason.
+   */
   decline(reason: string): void;
 }
 
@@ -38,7 +41,11 @@ export class Answers {
     return this.#functions.has(name);
   }
 
-  /** @returns a function that removes the answer, and returns false if that has already happened. @throws {Error} if the name has an answer, or is reserved. */
+  /**
+   * Registers a handler.
+   * @returns a function that removes the handler. It returns false if the handler was already removed.
+   * @throws {Error} if the name is reserved or already has a handler.
+   */
   add(name: string, answer: Answering): () => boolean {
     checkQueryName(name);
     if (typeof answer !== "function") throw new TypeError("An answer must be a function");
@@ -50,7 +57,7 @@ export class Answers {
     return () => this.#functions.get(name) === entry && this.#functions.delete(name);
   }
 
-  /** Asks the program for an answer, and sends it or declines. Never rejects. */
+  /** Calls the application's handler, then sends its answer or declines the query. Never rejects. */
   async handle(question: Question, asker: Asker): Promise<void> {
     const { name } = question;
     const entry = this.#functions.get(name);
@@ -66,7 +73,7 @@ export class Answers {
     else asker.decline(reason.slice(0, REASON_LENGTH_MAX));
   }
 
-  /** @returns the reason for the decline; undefined if the answer was sent. */
+  /** @returns the reason for declining, or undefined if the answer was sent. */
   async #prepare(answer: Answering, question: Question, asker: Asker): Promise<string | undefined> {
     const { name } = question;
     let reply: Reply;

@@ -1,11 +1,11 @@
-/** Passes items from callbacks to a loop (`for await`) in the user's program. */
+/** Passes items from callbacks to a `for await` loop in the application. */
 
 interface Reader<T> {
   resolve(result: IteratorResult<T, undefined>): void;
   reject(error: Error): void;
 }
 
-/** A queue without a bound. Its users bound the number of items. */
+/** An unbounded queue. Callers are responsible for limiting its size. */
 export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
   #items: T[] = [];
   // The calls of next() that wait for an item. A loop has at most one.
@@ -14,22 +14,22 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
   #isEnded = false;
   #error: Error | undefined = undefined;
 
-  /** @param onReturn called when the program leaves its loop. */
+  /** @param onReturn called when the application exits its loop. */
   constructor(onReturn: () => void = () => {}) {
     this.#onReturn = onReturn;
   }
 
-  /** The number of items that wait for the loop. */
+  /** The number of unread items. */
   get size(): number {
     return this.#items.length;
   }
 
-  /** The newest item that waits. */
+  /** The newest unread item. */
   get last(): T | undefined {
     return this.#items.at(-1);
   }
 
-  /** True if a waiting item passes the test. */
+  /** True if any unread item satisfies `test`. */
   some(test: (item: T) => boolean): boolean {
     return this.#items.some(test);
   }
@@ -41,12 +41,15 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
     else reader.resolve({ done: false, value: item });
   }
 
-  /** Drops the waiting items. */
+  /** Discards all unread items. */
   clear(): void {
     this.#items = [];
   }
 
-  /** Ends the loop after the waiting items. @param error is thrown there; undefined for a normal end. */
+  /**
+   * Ends the iteration once the queued items have been read.
+   * @param error if given, the loop throws this error instead of ending normally.
+   */
   end(error?: Error): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -62,7 +65,7 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
     return error === undefined ? Promise.resolve({ done: true, value: undefined }) : Promise.reject(error);
   }
 
-  /** Called when the program leaves its loop. */
+  /** Called when the application exits its loop. */
   return(): Promise<IteratorResult<T, undefined>> {
     this.clear();
     this.end();

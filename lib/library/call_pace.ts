@@ -1,30 +1,37 @@
 /**
- * Decides how many calls may be on their way at once. A call makes room for the next one when its members have
- * acknowledged it. So a slow handler does not slow the calls down, but an overloaded member or network does.
+ * Limits how many calls (queries and requests) can be in flight. A call is "fresh", and counts toward the limit, until
+ * its recipients acknowledge it. This way, an overloaded member or network throttles new calls, but a slow handler does
+ * not.
  */
 import { BURST_MEMBERS_MAX, type QueryParams } from "../serf/queries/query_sender.ts";
 import type { Load, Ticket } from "./call_queue.ts";
 
-/** For how long a call is fresh without acks. This allows the 100 short queries a second that gossip carries. */
+/** How long a call stays fresh if it requests no acks. Allows 100 short queries per second, which gossip can handle. */
 const FRESH_MS = 80;
 /**
- * The longest wait for acks. A member that has just failed sends none. After a shorter wait, new calls would add to the
- * repeats from which overloaded members cannot recover.
+ * The maximum wait for acks, which never arrive if a member has just failed. With a shorter wait, new calls would pile
+ * on top of retransmissions and keep overloaded members from recovering.
  */
 const ACKS_MS = 4_000;
-/** The same in a large cluster. There, nobody repeats a lost ack. */
+/** The maximum wait for acks in a large cluster, where lost acks are not retransmitted. */
 const GOSSIP_ACKS_MS = 1_000;
-/** A request has the weight 1. A query has 4 for each 160 bytes, with its header. A very long one goes over TCP. */
+/**
+ * A request has a weight of 1. A query has a weight of 4 per 160 bytes, including its header. Very large queries are
+ * sent over TCP.
+ */
 const QUERY_HEADER_BYTES = 120;
 const UNIT_BYTES = 160;
 const UNIT_WEIGHT = 4;
 const UNITS_MAX = 8;
-/** Each member sends an ack and a response. With this weight, those of the fresh calls fill half of a socket's buffer. */
+/**
+ * The weight per recipient. Each recipient sends an ack and a response, and this value lets the replies to all fresh
+ * calls fill half of a socket buffer.
+ */
 const WEIGHT_PER_MEMBER = 0.5;
-/** With this number of other queries, a query belongs to a burst. */
+/** A query counts as part of a burst if at least this many other queries are pending. */
 const BURST_QUERIES_MIN = 4;
 
-/** Each member has a lane, so one that does not answer delays only the requests for it. */
+/** Requests use one lane per member, so an unresponsive member does not delay requests to other members. */
 export function loadOf(name: string, payload: Uint8Array | null, params: QueryParams): Load {
   if (params.isRequest) return { lane: `to ${params.filterNodes[0]}`, weight: 1, freshMs: FRESH_MS };
   const units = Math.ceil((QUERY_HEADER_BYTES + name.length + (payload?.length ?? 0)) / UNIT_BYTES);
@@ -37,7 +44,7 @@ export function paced(params: QueryParams, others: number): QueryParams {
   return { ...params, requestAck: true, isBurst: !params.isRequest };
 }
 
-/** Keeps a call fresh until all its members have acknowledged or answered it. */
+/** Keeps a call fresh until all its recipients have acknowledged or answered it. */
 export class Arrival {
   readonly #ticket: Ticket;
   readonly #hasAcks: boolean;

@@ -1,36 +1,45 @@
-/** Lets the queries and requests of a program wait for their turn, so that a burst of them loses no answers. */
+/**
+ * Queues an application's queries and requests, so that answers are not lost when many are sent in a burst. A call is
+ * "fresh" while its packets are assumed to be in flight (see call_pace.ts).
+ */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 
 const FRESH_WEIGHT_MAX = 32;
-/** The maximum number of running calls: in one lane, and in all. An agent allows 512 for each client. */
+/** The maximum number of running calls, per lane and in total. An agent allows 512 per client. */
 const LANE_RUNNING_MAX = 256;
 const RUNNING_MAX = 448;
 
-/** How much a call strains the network. */
+/** The load that a call puts on the network. */
 export interface Load {
-  /** Calls of different lanes do not wait for each other, unless too many run. */
+  /** Calls in different lanes do not block each other unless the overall limit is reached. */
   readonly lane: string;
-  /** A call begins only while the fresh calls of its lane weigh less than {@linkcode FRESH_WEIGHT_MAX}. */
+  /** A call starts only if the total weight of the fresh calls in its lane is below {@linkcode FRESH_WEIGHT_MAX}. */
   readonly weight: number;
-  /** For how long the call is fresh, unless it arrives or ends. An older call waits for a slow handler, so it delays no others. */
+  /**
+   * The maximum time that the call stays fresh. After that, it is assumed to be waiting for a slow handler, and no
+   * longer delays other calls.
+   */
   readonly freshMs: number;
 }
 
-/** The entry of one call in the queue. Each method can be called at any time, and more than once. */
+/** A handle to a call in the queue. Its methods can be called at any time, and more than once. */
 export interface Ticket {
-  /** The call has ended, or will never begin. */
+  /** Reports that the call has finished or will never start. */
   end(): void;
-  /** The program does not wait for the call any more. It stays fresh for `freshMs`, because its packets are on their way. */
+  /**
+   * Reports that the application is no longer waiting for the call. The call stays fresh for `freshMs`, because its
+   * packets are still in flight.
+   */
   cancel(): void;
-  /** Keeps a fresh call fresh for `freshMs` from now, with at least this weight. */
+  /** If the call is still fresh, resets its timer to `freshMs` and raises its weight to at least `weight`. */
   keepFresh(weight: number, freshMs: number): void;
-  /** The call is no longer fresh, because it has arrived. */
+  /** Reports that the call reached its recipients, so it is no longer fresh. */
   onArrived(): void;
 }
 
 interface Lane {
-  /** The functions that begin the calls, the oldest first. The program decides how many there are. */
+  /** The start functions of the queued calls, oldest first. The application controls how many there are. */
   readonly waiting: Set<() => void>;
   running: number;
   freshWeight: number;
@@ -38,11 +47,11 @@ interface Lane {
 
 export class CallQueue {
   readonly #clock: Clock;
-  /** The lanes that have calls. The one whose turn was longest ago comes first. */
+  /** The non-empty lanes, least recently served first. */
   readonly #lanes = new Map<string, Lane>();
   /** One timer for each fresh call. */
   readonly #fresh = new Set<Timer>();
-  /** Calls end in callbacks of Serf, in which the next one must not begin. */
+  /** Defers the next call. Calls finish inside Serf callbacks, where it is not safe to start a new one. */
   readonly #soon = new Timer(() => this.startNext());
   #running = 0;
   #isStopped = false;
@@ -60,8 +69,9 @@ export class CallQueue {
   }
 
   /**
-   * Adds a call.
-   * @param begin is called by {@linkcode startNext} or later, with the number of other calls of the lane. It must not throw.
+   * Queues a call.
+   * @param begin starts the call, during or after {@linkcode startNext}. It receives the number of other calls in the
+   *   lane, and must not throw.
    */
   add({ lane: key, weight, freshMs }: Load, begin: (others: number) => void): Ticket {
     const lane = this.#lanes.get(key) ?? { waiting: new Set(), running: 0, freshWeight: 0 };
@@ -102,12 +112,12 @@ export class CallQueue {
     return { cancel, keepFresh, onArrived: () => freshness.onTimer(), end };
   }
 
-  /** Begins the calls whose turn it is. */
+  /** Starts as many queued calls as the limits allow. */
   startNext(): void {
     while (!this.#isStopped && this.#running < RUNNING_MAX && this.#startOne()) { /* one call has begun */ }
   }
 
-  /** Begins no more calls, and leaves no timer. */
+  /** Cancels all timers and prevents any more calls from starting. */
   stop(): void {
     this.#isStopped = true;
     for (const timer of [this.#soon, ...this.#fresh]) this.#clock.disarm(timer);

@@ -1,4 +1,4 @@
-/** The queries and requests of a member or a client. */
+/** Manages the outgoing queries and requests ("calls") of a member or client. */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { RunningQuery } from "../serf/queries/query_collector.ts";
@@ -12,7 +12,10 @@ import { keptPayload, textOfPayload } from "./payload.ts";
 import { checkQueryName, noAnswers, toQueryParams, toRequestParams } from "./query_options.ts";
 import { onAbort, signalOf } from "./signals.ts";
 
-/** The end of a request comes from Serf, with the reason. If an agent does not send it, the client waits this much longer. */
+/**
+ * How long to keep waiting after a request's timeout. Serf normally ends the request itself and gives a reason, so this
+ * only matters if an agent fails to do so.
+ */
 const AGENT_GRACE_MS = 1_000;
 const SIZE_ADVICE =
   "A request takes 60 000 bytes, unless it passes an agent of HashiCorp or of an earlier version";
@@ -23,26 +26,29 @@ export interface Call {
   readonly params: QueryParams;
 }
 
-/** Receives the results of a call. Those after its end are ignored. */
+/** Receives the results of a call. Results that arrive after the call has finished are ignored. */
 export interface Results {
-  /** True if nobody waits for the call any more. It must not be sent then. */
+  /** True if nothing is waiting for the call anymore, in which case it must not be sent. */
   readonly isOver: boolean;
-  /** The members that the call is for. HashiCorp's agents do not tell them. */
+  /** Receives the names of the call's recipients. HashiCorp's agents do not report them. */
   onAsked(names: readonly string[]): void;
   onAck(from: string): void;
-  /** @param payload a copy. */
+  /** @param payload a copy that the receiver may keep. */
   onResponse(from: string, payload: Uint8Array): void;
-  /** @param lost the members whose responses are missing, each with the reason. */
+  /** @param lost maps each member whose response is missing to the reason. */
   onDone(lost?: ReadonlyMap<string, string>): void;
   onError(error: unknown): void;
 }
 
-/** Sends a call. It can throw. @returns undefined if the call cannot be cancelled. */
+/**
+ * Sends a call. May throw.
+ * @returns undefined if the call cannot be cancelled.
+ */
 export type SendCall = (call: Call, results: Results) => RunningQuery | undefined;
 
-/** The side of a call that faces the program. `onEnd` is called once, also after an abort. */
+/** The application's side of a call. `onEnd` is called exactly once, even after an abort. */
 interface Caller {
-  /** @returns true if the call needs no further answers. */
+  /** @returns true if the call needs no more answers. */
   onAnswer(answer: Answer): boolean;
   onEnd(end: { readonly error: unknown } | { readonly lost: ReadonlyMap<string, string> | undefined }): void;
   onSent?(results: Results): void;
@@ -53,7 +59,7 @@ export class Calls {
   readonly queue: CallQueue;
   readonly #clock: Clock;
   readonly #send: SendCall;
-  /** The calls that wait or run. The program decides how many there are. */
+  /** All queued and running calls. The application controls how many there are. */
   readonly #open = new Map<Results, Call>();
   #closed: Error | undefined = undefined;
 
@@ -63,7 +69,7 @@ export class Calls {
     this.queue = new CallQueue(clock);
   }
 
-  /** @throws the error of the sending function, if the query need not wait. Otherwise, its loop throws it. */
+  /** @throws if the query is sent immediately and sending fails. For a queued query, the iterator throws instead. */
   query(
     name: string,
     payload: string | Uint8Array | undefined,
@@ -129,7 +135,7 @@ export class Calls {
     });
   }
 
-  /** Ends all calls. Requests throw `error`, and the loops over queries end. */
+  /** Ends all calls. Requests reject with `error`, and query iterators finish normally. */
   close(error: Error): void {
     this.#closed = error;
     this.queue.stop();

@@ -1,4 +1,4 @@
-/** A client of a running agent, with the same methods as a member. */
+/** A client that connects to a running agent and offers the same methods as a member. */
 import { NO_BYTES } from "../base/bytes.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";
@@ -40,7 +40,7 @@ import type { Stats } from "./stats.ts";
 import { type Hints, isAlone, statsOf } from "./stats_report.ts";
 
 /**
- * The options of {@linkcode Client.connect}. All are optional. The `signal` ends only the first attempt to connect.
+ * Options for {@linkcode Client.connect}. All are optional. `signal` only aborts the initial connection attempt.
  *
  * @example
  * ```ts
@@ -53,31 +53,32 @@ export interface ClientOptions extends CallOptions {
   /** The RPC address of the agent: `host:port` or `unix:PATH`. @default {"127.0.0.1:7373"} */
   readonly address?: string | undefined;
   /**
-   * The name of a cluster of this host, in place of `address`, as for `serf members -cluster`.
-   * @default {without `address`, the one in `SERF_CLUSTER`}
+   * The name of a cluster on this host, as in `serf members -cluster`. Use this instead of `address`.
+   * @default {the value of `SERF_CLUSTER`, unless `address` is set}
    */
   readonly cluster?: string | undefined;
   /**
-   * A token of the agent, such as `rpc_auth`. "" sends none.
-   * @default {the one that an agent with `token_dir` has left for this user in `SERF_TOKEN_DIR` or `/run/serf`}
+   * A token that the agent accepts, such as its `rpc_auth` value. Pass "" to send no token.
+   * @default {the current user's token in `SERF_TOKEN_DIR` or `/run/serf`, if the agent uses `token_dir`}
    */
   readonly authKey?: string | undefined;
   /**
-   * Receives the log, for example if the agent is away.
-   * @default {`console.error` for mistakes only, such as an answer that throws}
+   * Receives log messages, such as a warning that the agent is unreachable.
+   * @default {`console.error`, but only for application errors such as a handler that throws}
    */
   readonly log?: Log | undefined;
 }
 
 /**
- * Connects to an agent on any platform.
+ * Connects to an agent using the given platform.
  * @internal
  */
 export let connectClient: (options: ClientOptions, platform: LibraryPlatform) => Promise<Client>;
 
 /**
- * A connection to a running agent, ours or HashiCorp's. If it ends, the client connects again, with growing pauses. Then
- * each stream continues with a `members` event. Requests wait for a connection, at most 5 seconds.
+ * A connection to a running agent, either ours or HashiCorp's. If the connection drops, the client reconnects with
+ * exponential backoff, and each event stream resumes with a `members` event. Calls made while disconnected wait up to 5
+ * seconds for a connection.
  *
  * @example
  * ```ts
@@ -112,7 +113,10 @@ export class Client implements ExtendedCluster, RetainingCluster {
     };
   }
 
-  /** Connects to an agent. @throws {Error} if there is none, or if it refuses the key. */
+  /**
+   * Connects to an agent.
+   * @throws {Error} if the agent is unreachable or rejects the token.
+   */
   static async connect(options: ClientOptions = {}): Promise<Client> {
     return await abortable(
       options,
@@ -129,7 +133,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
   readonly #queries: AgentQueries;
   readonly #calls: Calls;
   #messagesSent = 0;
-  /** The tags of the running calls of {@linkcode setTags}. */
+  /** The tags passed to {@linkcode setTags} calls that are still in progress. */
   readonly #settingTags = new Set<ReadonlyMap<string, string>>();
   readonly #listener = {
     onReconnected: (client: RpcClient) => {
@@ -236,8 +240,8 @@ export class Client implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Replaces all tags of the agent, except those of its checks. After a restart, it has those of its configuration
-   * again, unless it has a `tags_file`.
+   * Replaces all of the agent's tags, except those set by its health checks. Unless the agent uses a `tags_file`, it
+   * reverts to its configured tags when it restarts.
    */
   async setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void> {
     const set = toTags(tags);
@@ -311,7 +315,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
     });
   }
 
-  /** Lists the members for a stream. Waits as long as the agent is away. */
+  /** Fetches the member list for an event stream. Keeps retrying while the agent is unreachable. */
   async #listWhenConnected(signal: AbortSignal | undefined): Promise<readonly MemberInfo[]> {
     for (;;) {
       try {
@@ -332,7 +336,10 @@ async function readHints(client: RpcClient): Promise<Hints> {
   return { joinFault: joinFault?.error, hasMetOtherKey: undecryptable.length > 0 };
 }
 
-/** The RPC protocol can only set and remove single tags. @param unread further names of tags that the agent can have. */
+/**
+ * Replaces all of the agent's tags, although the RPC protocol can only set and remove individual tags.
+ * @param unread the names of tags that concurrent calls are setting, which the agent may not list yet.
+ */
 async function replaceTags(
   client: RpcClient,
   tags: ReadonlyMap<string, string>,

@@ -1,9 +1,11 @@
-/** What a program sees of a cluster. The member in its own process and the client of an agent have the same methods. */
+/** The public cluster API, implemented by both `Member` (in-process) and `Client` (connected to an agent). */
 import type { Stats } from "./stats.ts";
 
 /**
- * Received bytes. They have an `ArrayBuffer` of their own, so the functions of the web platform accept them. The type is
- * not `Uint8Array<ArrayBuffer>`, because TypeScript before 5.7 cannot read that, and a fake could not pass on any array.
+ * A received payload. It is backed by its own `ArrayBuffer`, so you can pass it directly to web APIs.
+ *
+ * The type is not `Uint8Array<ArrayBuffer>`, because that requires TypeScript 5.7 and would keep test fakes from
+ * passing an arbitrary `Uint8Array`.
  *
  * @example
  * ```ts
@@ -18,7 +20,7 @@ export type Payload = Uint8Array & {
 };
 
 /**
- * The last argument of each call that waits.
+ * Options that every asynchronous method accepts as its last argument.
  *
  * @example
  * ```ts
@@ -28,12 +30,13 @@ export type Payload = Uint8Array & {
  * ```
  */
 export interface CallOptions {
-  /** When it aborts, the call or its loop throws its reason. What has been sent by then still takes effect. */
+  /** Aborts the call, making it (or its iterator) throw the abort reason. Anything already sent still takes effect. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * {@linkcode CallOptions}, or the index that `map` and `forEach` pass to their callback, which is ignored.
+ * Either {@linkcode CallOptions} or an array index. An index is ignored, so you can pass the method directly to `map`
+ * or `forEach`.
  *
  * @example
  * ```ts
@@ -48,7 +51,7 @@ export type CallOptionsOrIndex =
   CallOptions | { toFixed(): string } & CallOptions;
 
 /**
- * A member, as the list of members shows it.
+ * An entry in the member list.
  *
  * @example
  * ```ts
@@ -63,15 +66,20 @@ export interface MemberInfo {
   readonly host: string;
   readonly port: number;
   readonly tags: Readonly<Record<string, string>>;
-  /** `leaving`: the member has announced its leave. `failed`: it does not answer. */
+  /** `leaving` means that the member announced it is leaving, and `failed` that it stopped responding. */
   readonly status: "alive" | "leaving" | "left" | "failed";
 }
 
 /**
- * The present members. Each stream begins with this event. It also follows each gap: if messages of another member have
- * not arrived in time, if the program was too slow to read all events, and after a client has connected again. It
- * follows a pause in which the others can have declared this member failed, too.
- * With a snapshot, the first one has `afterGap` if the earlier run may have left messages unread.
+ * The current member list. Every stream starts with this event, and repeats it whenever events may have been lost:
+ *
+ * - Another member's messages did not arrive in time.
+ * - Your program read events too slowly.
+ * - The client reconnected.
+ * - The process paused for so long that other members may have declared it failed.
+ *
+ * If the member uses a snapshot and its previous run may have left messages unread, `afterGap` is also set on the first
+ * event.
  *
  * @example
  * ```ts
@@ -86,12 +94,12 @@ export interface MemberInfo {
 export interface MembersEvent {
   readonly type: "members";
   readonly members: readonly MemberInfo[];
-  /** True if events before this one were lost, possibly also messages. A program then clears what depends on them. */
+  /** True if earlier events, possibly including messages, were lost. Clear any state that depends on them. */
   readonly afterGap: boolean;
 }
 
 /**
- * A change of one member.
+ * An event that reports a change to one member.
  *
  * @example
  * ```ts
@@ -105,13 +113,13 @@ export interface MembersEvent {
  * ```
  */
 export interface MemberChange {
-  /** `member-reap`: the member was removed from the list, because it had failed or left long ago. */
+  /** `member-reap` means that the member was removed from the list because it failed or left long ago. */
   readonly type: "member-join" | "member-update" | "member-leave" | "member-failed" | "member-reap";
   readonly member: MemberInfo;
 }
 
 /**
- * A message that a member has sent to all members with {@linkcode Cluster.emit} or with `serf event`.
+ * A message broadcast to all members with {@linkcode Cluster.emit} or `serf event`.
  *
  * @example
  * ```ts
@@ -126,8 +134,8 @@ export interface MemberChange {
 export interface UserMessage {
   readonly type: "user";
   /**
-   * The name of the member that has sent it. Missing if that is an agent of HashiCorp or of an earlier version, if this
-   * member does not list it, or if the agent of a `Client` is such an agent.
+   * The sender's name. Undefined if the sender is not in the member list. Also undefined if the message came from, or
+   * was received through, a HashiCorp agent or an older agent.
    */
   readonly from?: string;
   readonly name: string;
@@ -137,7 +145,7 @@ export interface UserMessage {
 }
 
 /**
- * What {@linkcode Cluster.events} yields. The field `type` tells them apart.
+ * An event yielded by {@linkcode Cluster.events}. Use the `type` field to tell the variants apart.
  *
  * @example
  * ```ts
@@ -152,7 +160,7 @@ export interface UserMessage {
 export type ClusterEvent = MembersEvent | MemberChange | UserMessage;
 
 /**
- * A question to this member, sent with {@linkcode Cluster.query} or with `serf query`.
+ * An incoming query, sent with {@linkcode Cluster.query} or `serf query`.
  *
  * @example
  * ```ts
@@ -162,7 +170,7 @@ export type ClusterEvent = MembersEvent | MemberChange | UserMessage;
  * ```
  */
 export interface Question {
-  /** The name of the member that asks. Missing if the agent of a `Client` is HashiCorp's or of an earlier version. */
+  /** The sender's name. Undefined for a `Client` that is connected to a HashiCorp agent or an older agent. */
   readonly from?: string;
   readonly name: string;
   readonly payload: Payload;
@@ -171,7 +179,7 @@ export interface Question {
 }
 
 /**
- * The answer of one member to a query.
+ * One member's answer to a query.
  *
  * @example
  * ```ts
@@ -182,7 +190,7 @@ export interface Question {
  * ```
  */
 export interface Answer {
-  /** The name of the member. */
+  /** The name of the member that answered. */
   readonly from: string;
   readonly payload: Payload;
   /** The payload, decoded as UTF-8. */
@@ -190,7 +198,7 @@ export interface Answer {
 }
 
 /**
- * The options of {@linkcode Cluster.query}. All are optional.
+ * Options for {@linkcode Cluster.query}. All are optional.
  *
  * @example
  * ```ts
@@ -200,16 +208,19 @@ export interface Answer {
  * ```
  */
 export interface QueryOptions extends CallOptions {
-  /** The time for answers, in milliseconds from the turn of the query. @default {a time that grows with the size of the cluster} */
+  /**
+   * How long to wait for answers, in milliseconds. Time spent in the send queue does not count.
+   * @default {a timeout that grows with the cluster size}
+   */
   readonly timeoutMs?: number | undefined;
-  /** The names of the members that receive the query. With an empty list, none does. @default {all members} */
+  /** The names of the members to query. An empty list selects no members. @default {all members} */
   readonly nodes?: readonly string[] | undefined;
   /** Regular expressions, such as `{ role: "^web" }`. Only members with matching tags receive the query. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
 }
 
 /**
- * The options of {@linkcode ExtendedCluster.request}. All are optional.
+ * Options for {@linkcode ExtendedCluster.request}. All are optional.
  *
  * @example
  * ```ts
@@ -219,12 +230,12 @@ export interface QueryOptions extends CallOptions {
  * ```
  */
 export interface RequestOptions extends CallOptions {
-  /** The time for the answer, in milliseconds from the turn of the request. @default {10000} */
+  /** How long to wait for the answer, in milliseconds. Time spent in the send queue does not count. @default {10000} */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
- * A cluster, as one of its members sees it. Code for this type works with a `Member`, with a `Client`, and in tests.
+ * One member's view of a cluster. Code written against this interface works with a `Member`, a `Client` or a test fake.
  *
  * @example
  * ```ts
@@ -240,45 +251,44 @@ export interface RequestOptions extends CallOptions {
  * ```
  */
 export interface Cluster {
-  /** The known members, this one included. */
+  /** Returns all known members, including this one. */
   members(options?: CallOptions): Promise<readonly MemberInfo[]>;
   /**
-   * The changes from now on. The first event lists the current members. The stream ends when the program leaves the
-   * loop, or after {@linkcode close}. The first stream of a member with a snapshot also has the messages that have
-   * arrived since its start.
+   * Streams cluster events, starting with the current member list. The stream ends when you exit the loop or call
+   * {@linkcode close}. If a member uses a snapshot, its first stream also includes the messages received since startup.
    */
   events(options?: CallOptions): AsyncIterableIterator<ClusterEvent>;
   /**
-   * Sends a message to all members, this one included. Resolves when it has been sent to another member, or at
-   * once if none is reachable. A member that misses a message is told so by `afterGap`.
-   * @param payload at most 470 bytes together with the name. The option `messageBytesMax` of a `Member` and
-   * `user_event_size_limit` of an agent allow up to 9 170.
+   * Broadcasts a message to all members, including this one. Resolves once the message has been sent to another member,
+   * or immediately if none is reachable. A member that misses a message receives an event with `afterGap` set.
+   * @param payload limited to 470 bytes, including the name. You can raise the limit to 9,170 bytes with the
+   *   `messageBytesMax` option of a `Member`, or an agent's `user_event_size_limit`.
    */
   emit(name: string, payload?: string | Uint8Array, options?: CallOptionsOrIndex): Promise<void>;
   /**
-   * Asks all members. The loop ends when all have answered, or when the time is over. With HashiCorp's agents in the
-   * cluster, it can take the whole time. In a burst, queries and requests wait for their turn.
-   * @param payload at most about 850 bytes, together with the name and the filters.
+   * Sends a query to all members and yields their answers, until all have answered or the timeout expires. If the
+   * cluster includes HashiCorp agents, this may take the full timeout. Bursts of queries and requests are queued.
+   * @param payload limited to about 850 bytes, including the name and filters.
    */
   query(name: string, payload?: string | Uint8Array, options?: QueryOptions): AsyncIterableIterator<Answer>;
   /**
-   * Answers the queries and requests with this name from now on. If `answer` throws or returns undefined, there is no answer.
-   * An answer can have 60 000 bytes, but only about 950 if HashiCorp's agent asks or answers.
-   * @returns a function that stops answering.
+   * Registers a handler for queries and requests with this name. If the handler throws or returns undefined, no answer
+   * is sent. Answers are limited to 60,000 bytes, or about 950 bytes if either side is a HashiCorp agent.
+   * @returns a function that removes the handler.
    */
   answer(
     name: string,
     answer: (question: Question) => Reply | Promise<Reply>,
   ): () => void;
-  /** Replaces all tags of this member. */
+  /** Replaces all of this member's tags. */
   setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void>;
   /** Ends all streams, and frees all resources. Idempotent. */
   close(): void;
 }
 
 /**
- * All that a `Member` and a `Client` have in common. {@linkcode Cluster} stays as small as it is, because programs
- * implement it in their tests.
+ * The full API shared by `Member` and `Client`. It is separate from {@linkcode Cluster} so that `Cluster` stays small
+ * enough to fake in tests.
  *
  * @example
  * ```ts
@@ -293,12 +303,14 @@ export interface Cluster {
  * ```
  */
 export interface ExtendedCluster extends Cluster {
-  /** The name of this member, or of the agent of this client. */
+  /** This member's name. For a client, the name of its agent. */
   readonly name: string;
   /**
-   * Asks one member, and returns the result of its {@linkcode Cluster.answer}. The answer runs at most once.
-   * @param payload at most 60 000 bytes. With an agent of HashiCorp or of an earlier version on the way, as in a query.
-   * @throws {SerfError} whose `code` says why there is no answer. After `SERF_TIMEOUT`, the answer may have run.
+   * Sends a request to one member and returns the result of its {@linkcode Cluster.answer} handler. The handler runs at
+   * most once.
+   * @param payload limited to 60,000 bytes. If a HashiCorp agent or an older agent is involved, the query limit
+   *   applies.
+   * @throws {SerfError} if there is no answer; `code` gives the reason. After `SERF_TIMEOUT`, the handler may have run.
    */
   request(
     member: string,
@@ -306,14 +318,14 @@ export interface ExtendedCluster extends Cluster {
     payload?: string | Uint8Array,
     options?: RequestOptions,
   ): Promise<Answer>;
-  /** The state and the counters, for a health route and for metrics. */
+  /** Returns the current state and counters, for use in health endpoints and metrics. */
   stats(options?: CallOptions): Promise<Stats>;
-  /** For `await using`. A member leaves the cluster, and a client closes. */
+  /** Supports `await using`. On disposal, a member leaves the cluster and a client disconnects. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * What a program answers to a {@linkcode Question}. Undefined means no answer.
+ * A handler's reply to a {@linkcode Question}. Return undefined to send no answer.
  *
  * @example
  * ```ts

@@ -1,11 +1,11 @@
-/** Gives the errors of the engine and of an agent their codes. They keep their classes, which programs can test. */
+/** Adds error codes to errors from the engine or an agent. Each error keeps its class, so `instanceof` still works. */
 import { SizeLimitError, StateError } from "../base/errors.ts";
 import { printableLine } from "../base/printable.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
 import { RequestFault } from "../serf/queries/request_faults.ts";
 import { SerfError, type SerfErrorCode } from "./errors.ts";
 
-/** An agent sends only the text of an error. These patterns also fit those of HashiCorp's agents. */
+/** Maps error messages to codes, since agents send only the message. The patterns also match HashiCorp's messages. */
 const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
   [/^There is no live member /, "SERF_UNKNOWN_MEMBER"],
   [/exceeds .*limit of/, "SERF_TOO_LARGE"],
@@ -14,7 +14,7 @@ const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
   [/shut down$|after (?:Leave or )?Shutdown$/, "SERF_CLOSED"],
 ];
 
-/** The beginnings of the reasons why a request gets no answer. With any other reason, its result is unknown. */
+/** Maps the reason for a failed request to a code, by prefix. Any other reason means that the outcome is unknown. */
 const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   [RequestFault.noHandler, "SERF_NO_HANDLER"],
   [RequestFault.failed, "SERF_HANDLER_FAILED"],
@@ -25,7 +25,7 @@ const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   ["A payload of", "SERF_TOO_LARGE"],
 ];
 
-/** @param reason what the member has said; undefined if nothing. */
+/** @param reason the reason that the member gave, if any. */
 export function requestError(member: string, name: string, reason: string | undefined): SerfError {
   const code = REASONS.find(([start]) => reason?.startsWith(start))?.[1];
   const text = `${member} has not answered the request "${name}"${reason ? `: ${reason}` : " in time"}`;
@@ -39,12 +39,16 @@ export function withCode<E extends Error>(error: E, code: SerfErrorCode): E {
   return Object.assign(error, { code });
 }
 
-/** The code for the text of an error; undefined if it has no special one. */
+/** Returns the code for an error message, or undefined if no specific code applies. */
 export function codeOf(text: string): SerfErrorCode | undefined {
   return CODES.find(([pattern]) => pattern.test(text))?.[1];
 }
 
-/** @param sizeAdvice what to do if something is too large. @returns the same error. */
+/**
+ * Adds a code to the error, if one applies.
+ * @param sizeAdvice a hint to append to size limit errors.
+ * @returns the same error object.
+ */
 export function coded<E>(error: E, sizeAdvice = ""): E {
   if (!(error instanceof Error) || error instanceof SerfError) return error;
   const isRefusal = [SizeLimitError, StateError, RpcError].some((type) => error instanceof type);

@@ -1,21 +1,22 @@
-/** The errors that a program can handle. A wrong argument is a plain `TypeError` or `RangeError` instead. */
+/** Errors that an application can handle. Invalid arguments throw a plain `TypeError` or `RangeError` instead. */
 
 /**
- * Why a call has failed.
+ * The reason a call failed.
  *
- * - `SERF_UNKNOWN_MEMBER`: no live member has the name. The request was not sent.
- * - `SERF_NO_HANDLER`: the member has no answer for the name.
- * - `SERF_HANDLER_FAILED`: the answer of the member has thrown an error.
- * - `SERF_DECLINED`: the answer of the member has run, and returned undefined.
- * - `SERF_TOO_LARGE`: a message, a query, a request, its answer or the tags are too large.
- * - `SERF_TIMEOUT`: no answer has arrived in time. The call may have taken effect.
- * - `SERF_BUSY`: too many calls wait or run. This one has had no effect.
- * - `SERF_CLOSED`: the member or the client is closed.
- * - `SERF_NAME_CONFLICT`: the member has closed, because another one has its name.
+ * - `SERF_UNKNOWN_MEMBER`: there is no live member with that name. The request was not sent.
+ * - `SERF_NO_HANDLER`: the member has no handler for the request.
+ * - `SERF_HANDLER_FAILED`: the member's handler threw an error.
+ * - `SERF_DECLINED`: the member's handler ran, but returned undefined.
+ * - `SERF_TOO_LARGE`: a message, query, request, answer or set of tags is too large.
+ * - `SERF_TIMEOUT`: no answer arrived in time. The call may have taken effect.
+ * - `SERF_BUSY`: too many calls are queued or running. The call had no effect.
+ * - `SERF_CLOSED`: the member or client is closed.
+ * - `SERF_NAME_CONFLICT`: the member shut down because another member has the same name.
  * - `SERF_START_FAILED`: the member cannot use its address or its snapshot.
- * - `SERF_JOIN_FAILED`: no member has accepted the join.
- * - `SERF_AGENT_UNREACHABLE`: the client has no connection. If it has ended during the call, the call may have taken effect.
- * - `SERF_REFUSED`: the call is not allowed or not possible now, for example with this token.
+ * - `SERF_JOIN_FAILED`: no member accepted the join.
+ * - `SERF_AGENT_UNREACHABLE`: the client is not connected. If the connection dropped mid-call, the call may have taken
+ *   effect.
+ * - `SERF_REFUSED`: the call is not allowed (with this token, for example) or is not currently possible.
  *
  * @example
  * ```ts
@@ -40,7 +41,7 @@ export type SerfErrorCode =
   | "SERF_REFUSED";
 
 /**
- * An error with a {@linkcode SerfErrorCode}. Later versions can add codes.
+ * An error with a {@linkcode SerfErrorCode}. Future versions may add codes.
  *
  * @example
  * ```ts
@@ -57,8 +58,9 @@ export type SerfErrorCode =
  */
 export class SerfError extends Error {
   /**
-   * The code decides. So `SERF_TOO_LARGE` can be a `RangeError` too, and two copies of the package know each other's errors.
-   * @internal TypeScript would declare this method twice.
+   * Makes `instanceof` check the error code instead of the class. This lets a `SERF_TOO_LARGE` error also be a
+   * `RangeError`, and lets two copies of the package recognize each other's errors.
+   * @internal Without this tag, TypeScript would declare the method twice.
    */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== SerfError) return super[Symbol.hasInstance](value);

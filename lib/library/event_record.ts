@@ -1,4 +1,4 @@
-/** Converts the events that an agent sends over RPC. Fields of a wrong type count as missing. */
+/** Converts an agent's RPC event records to library events. Fields of the wrong type are treated as missing. */
 import { NO_BYTES } from "../base/bytes.ts";
 import type { EventRecord } from "../rpc/rpc_client.ts";
 import type { RpcValue } from "../rpc/rpc_value.ts";
@@ -12,10 +12,10 @@ const CHANGES: readonly string[] = [
   "member-failed",
   "member-reap",
 ];
-/** The events that `events()` shows, as the filter of the command `stream`. */
+/** The filter for the `stream` RPC command. It selects the events that `events()` yields. */
 export const EVENT_FILTER = [...CHANGES, "user"].join(",");
 
-/** An agent can report the changes of several members in one record. */
+/** Returns a list, because a single record can report changes to several members. */
 export function eventsOf(record: EventRecord): (MemberChange | UserMessage)[] {
   const type = textOf(record.get("Event"));
   if (type === "user") return [{ type, ...questionOf(record) }];

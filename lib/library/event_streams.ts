@@ -1,20 +1,20 @@
-/** The streams that `events()` returns. Each has a bounded queue, so that a slow program costs little memory. */
+/** The streams that `events()` returns. Each has a bounded queue, which caps memory use if the reader is slow. */
 import { AsyncQueue } from "./async_queue.ts";
 import type { ClusterEvent, MemberChange, MemberInfo, UserMessage } from "./cluster.ts";
 import { abortable, onAbort } from "./signals.ts";
 
-/** The maximum number of events that wait in one stream. A user message has at most 9 KiB. */
+/** The maximum number of queued events per stream. A user message is at most 9 KiB. */
 export const WAITING_EVENTS_MAX = 1_024;
 
-/** Stands in a queue for the list of members, which is made when the program reads it. */
+/** A placeholder for a `members` event. The member list is not built until the application reads the event. */
 type ListRequest = "start" | "gap";
 
-/** One stream of events, which begins with the list of members. */
+/** A single event stream, which starts with the member list. */
 class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
   readonly #queue = new AsyncQueue<MemberChange | UserMessage | ListRequest>();
   readonly #onReturn: () => void;
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
-  /** True while a request for the list waits. The list will then include all changes of members. */
+  /** True while a `members` event is queued. Member changes are skipped meanwhile, since the list will reflect them. */
   #awaitsList = true;
   #isEnded = false;
   #signal: AbortSignal | undefined = undefined;
@@ -30,7 +30,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
     this.#queue.push(first);
   }
 
-  /** Makes the loop throw the reason of the signal when it aborts. */
+  /** Makes the iterator throw the abort reason when the signal is aborted. */
   follow(signal: AbortSignal | undefined): this {
     this.#signal = signal;
     this.#forgetSignal = onAbort(signal, (reason) => {
@@ -40,7 +40,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
     return this;
   }
 
-  /** True if a message or a gap waits. */
+  /** True if the queue contains a message or a gap notification. */
   get hasUnread(): boolean {
     return this.#queue.some((item) => typeof item === "object" ? item.type === "user" : item === "gap");
   }
@@ -51,7 +51,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
     else this.signalGap();
   }
 
-  /** Continues the stream with a new list of members, because events were lost. */
+  /** Reports lost events by queuing a new member list. */
   signalGap(): void {
     if (this.#queue.size >= WAITING_EVENTS_MAX) this.#queue.clear();
     this.#awaitsList = true;
@@ -93,18 +93,18 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
   }
 }
 
-/** All streams of one member or client. */
+/** The open event streams of a member or client. */
 export class EventStreams {
   readonly counts = { messagesReceived: 0, gaps: 0 };
   // The program decides how many there are.
   readonly #streams = new Set<EventStream>();
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
-  /** The stream that the next call of {@linkcode open} returns. */
+  /** A stream opened in advance, to be returned by the next {@linkcode open} call. */
   #early: EventStream | undefined = undefined;
-  /** True if a message or a gap has found no stream, or waited when the program left its last loop. */
+  /** True if a message or gap notification was dropped because nothing was reading, or the last reader stopped. */
   #hasDropped = false;
 
-  /** @param list returns the present members. */
+  /** @param list returns the current members. */
   constructor(list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>) {
     this.#list = list;
   }
@@ -113,17 +113,20 @@ export class EventStreams {
     return this.#streams.size;
   }
 
-  /** True if the program would miss a message or a gap if the streams ended now. */
+  /** True if ending the streams now would leave the application unaware of a message or a gap. */
   get hasUnread(): boolean {
     return this.#hasDropped || [...this.#streams].some((stream) => stream.hasUnread);
   }
 
-  /** Starts the first stream now, so that it has the messages that arrive before the program asks for it. */
+  /** Opens the first stream in advance, to buffer messages that arrive before the application calls `events()`. */
   openEarly(afterGap: boolean): void {
     this.#early = this.#add(afterGap ? "gap" : "start", () => {});
   }
 
-  /** Starts a stream. @param onEnd called when the program leaves its loop, unless the stream was started early. */
+  /**
+   * Opens a stream.
+   * @param onEnd called when the application exits its loop. Ignored for a stream opened by {@linkcode openEarly}.
+   */
   open(
     signal: AbortSignal | undefined,
     onEnd: () => void = () => {},
@@ -146,7 +149,10 @@ export class EventStreams {
     for (const stream of this.#streams) stream.signalGap();
   }
 
-  /** Ends all streams. @param error is thrown in the loops of the program. */
+  /**
+   * Ends all streams.
+   * @param error if given, each stream's iterator throws this error.
+   */
   end(error?: Error): void {
     for (const stream of this.#streams) stream.end(error);
     this.#streams.clear();

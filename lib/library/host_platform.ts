@@ -1,4 +1,4 @@
-/** Chooses the platform for the runtime of the user's program. No other file of this folder loads a real platform. */
+/** Selects the platform for the current JavaScript runtime. No other file in this folder loads a real platform. */
 import { faultText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { LogLevel } from "../base/ports.ts";
@@ -12,7 +12,7 @@ const FAULT_LINES_PER_SECOND = 0.1;
 
 let platform: Promise<LibraryPlatform> | undefined;
 
-/** The platform of this process. All members and clients share it. */
+/** Returns the platform shared by all members and clients in this process. */
 export function hostPlatform(): Promise<LibraryPlatform> {
   platform ??= load().then((loaded) => {
     // An error in a timer or a socket is a bug of the library, which input from the network can trigger. It must not end the

@@ -1,7 +1,8 @@
+/** Defines the operating system services that the library depends on. */
 import type { TokenHost } from "../rpc/local_login.ts";
 import type { Platform } from "../platform/platform.ts";
 
-/** The part of the platform that a member or a client in another program needs (lib/library). */
+/** The subset of `Platform` that an embedded member or client needs. */
 export type LibraryPlatform =
   & Pick<
     Platform,
@@ -17,8 +18,8 @@ export type LibraryPlatform =
     | "dialUnix"
   >
   & {
-    /** True in a test network, whose time stands still while the test awaits `emit`. */
+    /** True in a test network, where time does not advance while the test awaits `emit`. */
     readonly isTimeVirtual?: boolean;
-    /** Missing where a client must not look for tokens in files. */
+    /** Undefined if the client must not read token files. */
     readonly tokenHost?: TokenHost;
   };

@@ -1,4 +1,4 @@
-/** A member of a cluster in the user's program. */
+/** A cluster member embedded in the application's process. */
 import type { DiskWatch } from "../support/disk_watch.ts";
 import { sourceOf } from "../handlers/event_source.ts";
 import { PeerCalls } from "../deploy/peers/peer_calls.ts";
@@ -49,16 +49,15 @@ import { UnreadFlag } from "./unread_flag.ts";
 import { answerWithoutHandlers } from "../deploy/peers/calls.ts";
 
 /**
- * Starts a member on any platform. The simulator uses this function.
+ * Starts a member on the given platform. Used by the simulator.
  *
- * The promise resolves after the first attempt to join, or after 3 seconds of the platform's clock.
+ * Resolves after the first join attempt, or after 3 seconds on the platform's clock.
  * @internal
  */
 export let startMember: (options: MemberOptions, platform: LibraryPlatform) => Promise<Member>;
 
 /**
- * A member of a cluster, in the process of your program. The others can be programs with this library, and agents of
- * Serf.
+ * A cluster member that runs inside your process. Its peers can be Serf agents or other programs that use this library.
  *
  * @example
  * ```ts
@@ -97,10 +96,10 @@ export class Member implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Starts a member, and joins the cluster at the addresses in `join` or in the `snapshot`. If none answers within 3
-   * seconds, the member starts alone and tries again in the background: the programs of a cluster can start in any order.
-   * The program then runs until {@linkcode leave} or {@linkcode close}.
-   * @throws {Error} for an invalid option, or if the port is in use.
+   * Starts a member and joins the cluster, using the addresses in `join` or the `snapshot`. If no peer answers within 3
+   * seconds, the member starts alone and keeps retrying in the background, so members can start in any order. The
+   * member keeps the process alive until you call {@linkcode leave} or {@linkcode close}.
+   * @throws {Error} if an option is invalid or the port is in use.
    */
   static async start(options: MemberOptions = {}): Promise<Member> {
     return await abortable(options, async (signal) => {
@@ -113,14 +112,17 @@ export class Member implements ExtendedCluster, RetainingCluster {
   }
 
   readonly name: string;
-  /** The IP address that this member advertises. Without `bind` and `advertise`, it changes if the host loses it. */
+  /**
+   * The IP address that this member advertises. If neither `bind` nor `advertise` specifies it, the member switches to
+   * a new address when the host loses the current one.
+   */
   declare readonly host: string;
   /** The port that this member advertises. */
   readonly port: number;
   /**
-   * Resolves when the member has closed and its snapshot is written, for which it waits at most 5 seconds. The value is an
-   * error if it closed itself, because another member with the same name won the vote of the cluster. The loops over
-   * {@linkcode events} then throw this error, too.
+   * Resolves once the member has closed and written its snapshot (waiting up to 5 seconds for the write). If the member
+   * shut down because it lost a name conflict vote, the promise resolves to an error, and all {@linkcode events}
+   * iterators throw the same error.
    */
   readonly closed: Promise<Error | undefined>;
   readonly #serf: Serf;
@@ -138,10 +140,10 @@ export class Member implements ExtendedCluster, RetainingCluster {
   readonly #isTimeVirtual: boolean;
   #resolveClosed!: (reason: Error | undefined) => void;
   #leaving: Promise<void> | undefined = undefined;
-  /** The number of calls of `emit` that wait. */
+  /** The number of pending `emit` calls. */
   #unsent = 0;
   #messagesSent = 0;
-  /** Why the member cannot be used any more. */
+  /** The reason the member can no longer be used. */
   #end: SerfError | undefined = undefined;
 
   private constructor(
@@ -185,7 +187,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
     this.#joins = new MemberJoins(serf, join, platform, logger);
   }
 
-  /** The known members, this one included, also those that have failed or left in the last 24 hours. */
+  /** Returns all known members, including this one and any that failed or left in the last 24 hours. */
   members(options?: CallOptions): Promise<readonly MemberInfo[]> {
     return this.#call(options, () => Promise.resolve(this.#list()));
   }
@@ -280,8 +282,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Joins the cluster of the members at these addresses, see {@linkcode MemberOptions.join}. Tries once.
-   * @throws {Error} if none of them answers.
+   * Makes one attempt to join a cluster through the given addresses. See {@linkcode MemberOptions.join}.
+   * @throws {Error} if none of the addresses responds.
    */
   join(addresses: readonly string[], options?: CallOptionsOrIndex): Promise<void> {
     return this.#call(options, () =>
@@ -291,9 +293,10 @@ export class Member implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Tells the others that this member leaves, passes unsent messages on, and closes it. Takes a few seconds.
-   * @param options if the signal aborts, the member closes at once.
-   * @throws {Error} if the member is closed before that.
+   * Leaves the cluster gracefully: notifies the other members, flushes unsent messages, and closes this member. Takes a
+   * few seconds.
+   * @param options aborting the signal closes the member immediately.
+   * @throws {Error} if the member is closed before it finishes leaving.
    */
   leave(options: CallOptions | undefined): Promise<void>;
   leave(): Promise<void>;
@@ -308,16 +311,16 @@ export class Member implements ExtendedCluster, RetainingCluster {
     });
   }
 
-  /** Leaves the cluster, unless the member is closed. In a test network, it does not wait for that. */
+  /** Leaves the cluster unless already closed. In a test network, returns without waiting for the leave to finish. */
   async [Symbol.asyncDispose](): Promise<void> {
     const left = this.leave().catch(() => this.closed);
     if (!this.#isTimeVirtual) await left;
   }
 
   /**
-   * Closes the member without a leave, so that the others see a failure. Messages that are not sent yet
-   * are passed on first, for 2 s at most. With a snapshot, the program can then start again as the same member. Wait
-   * for {@linkcode closed} before you end the process. Idempotent.
+   * Closes the member without leaving the cluster, so other members see it as failed. First spends up to 2 seconds
+   * flushing unsent messages. With a snapshot, your program can later restart as the same member. Await
+   * {@linkcode closed} before exiting the process. Idempotent.
    */
   close(): void {
     this.#close(undefined);
@@ -393,7 +396,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
     } else for (const change of memberChanges(event)) this.#streams.push(change);
   }
 
-  /** Serf must know before the end of the callback that an answer can follow. Otherwise, the sender does not wait. */
+  /** The query must be claimed before Serf's callback returns, or the sender will not wait for the answer. */
   #respond(query: QueryEvent): void {
     query.claim();
     void this.#answers.handle(question(query, sourceOf(this.#serf, query)), {

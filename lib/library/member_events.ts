@@ -1,4 +1,4 @@
-/** Converts members and events to the types of the library. */
+/** Converts members and events to the library's public types. */
 import { ipText } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import type { UserEvent } from "../serf/events.ts";
@@ -6,7 +6,7 @@ import { type ListedMember, MEMBER_STATUS_NAMES, type MemberEvent } from "../ser
 import type { MemberChange, MemberInfo, Question, UserMessage } from "./cluster.ts";
 import { textOfPayload } from "./payload.ts";
 
-/** What Serf's list and the messages of agents say about a member. */
+/** The member fields common to Serf's member list and an agent's RPC messages. */
 interface MemberFacts {
   readonly name: string;
   readonly ip: Uint8Array;
@@ -14,7 +14,7 @@ interface MemberFacts {
   readonly tags: Iterable<readonly [string, string]>;
 }
 
-/** @param status `none`, which only agents with a damaged list show, counts as failed. */
+/** @param status `none` is treated as `failed`. Only an agent with a corrupt member list reports it. */
 export function memberInfo({ name, ip, port, tags }: MemberFacts, status: string): MemberInfo {
   const isShown = status === "alive" || status === "leaving" || status === "left";
   return {

@@ -1,4 +1,4 @@
-/** Joins a member in the user's program to its cluster: at the start, and as an agent does later. */
+/** Joins an embedded member to its cluster at startup, and rejoins later in the same way as an agent. */
 import { AddressWatch } from "../agent/address_watch.ts";
 import { choosePrivate, DEFAULT_PORT, isWildcard } from "../agent/config/address_choice.ts";
 import { type AddressChoice, type Contact, contact } from "../agent/contact.ts";
@@ -15,25 +15,25 @@ import type { Serf } from "../serf/serf.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 
-/** The maximum time that the start waits for the first join. A host that does not answer would take longer. */
+/** How long startup waits for the first join. Without this limit, an unresponsive host would hold up startup. */
 const FIRST_JOIN_MS = 3_000;
-/** The maximum pause between two attempts to join while no other member is known. */
+/** The maximum delay between join attempts while no other member is known. */
 const PAUSE_MS_MAX = 30_000;
-/** The number of members from the snapshot that each further attempt tries. */
+/** How many members from the snapshot are contacted on each retry. */
 const REMEMBERED_MAX = 3;
 /**
- * The number of attempts in a row after which a closed connection counts as a rejection, about 8 s. A proxy also closes
- * connections while the member behind it starts.
+ * A closed connection is treated as a rejection only after this many consecutive attempts (about 8 s), because a proxy
+ * also closes connections while the member behind it is starting.
  */
 const CLOSED_ATTEMPTS = 5;
 /** The maximum average rate of log lines about rejected joins. */
 const REJECTIONS_PER_SECOND = 1 / 600;
 
 export interface JoinOptions {
-  /** The option `join`. */
+  /** The value of the `join` option. */
   readonly addresses: readonly string[];
   readonly keepJoining: boolean;
-  /** True if `bind` or `advertise` names the member's address. */
+  /** True if `bind` or `advertise` specifies the member's address. */
   readonly isAddressChosen: boolean;
 }
 
@@ -48,7 +48,7 @@ export function joinOptions(
 }
 
 export class MemberJoins {
-  /** Why addresses of the last attempt have failed; undefined if none has. */
+  /** Describes the failures in the last join attempt. Undefined if there were none. */
   fault: string | undefined = undefined;
   readonly #serf: Serf;
   readonly #hasAddresses: boolean;
@@ -56,7 +56,7 @@ export class MemberJoins {
   readonly #logger: Logger;
   readonly #rejectionLog: LogLimiter;
   readonly #loop: JoinLoop;
-  /** Undefined if the program has chosen the address. */
+  /** Undefined if the application specified the address. */
   readonly #addressWatch: AddressWatch | undefined;
   #closedInRow = 0;
 
@@ -83,9 +83,9 @@ export class MemberJoins {
   }
 
   /**
-   * Resolves after the first attempt to join, or after {@linkcode FIRST_JOIN_MS}. Never rejects. Before a join, the member
-   * has outdated Lamport times, so that the others can drop its messages.
-   * @param rejoined resolves after Serf's own attempts with the members in the snapshot.
+   * Resolves after the first join attempt, or after {@linkcode FIRST_JOIN_MS}. Never rejects. Waiting matters because
+   * the member's Lamport clocks are stale until it joins, so other members might drop its messages.
+   * @param rejoined resolves once Serf has finished trying the members in the snapshot.
    */
   async start(rejoined: Promise<void>): Promise<void> {
     this.#addressWatch?.start();
@@ -102,13 +102,16 @@ export class MemberJoins {
     await waitAtMost(this.#platform.clock, joined, FIRST_JOIN_MS);
   }
 
-  /** Makes no more attempts. */
+  /** Stops trying to join. */
   stop(): void {
     this.#loop.stop();
     this.#addressWatch?.stop();
   }
 
-  /** Tries other addresses, once. @throws {Error} of one line, if the join fails at all of them. */
+  /**
+   * Makes one attempt to join through the given addresses.
+   * @throws {Error} with a one-line message if every address fails.
+   */
   async join(addresses: readonly string[]): Promise<void> {
     try {
       await this.#contact(addresses, false);
@@ -123,13 +126,13 @@ export class MemberJoins {
     return remembered.slice(0, REMEMBERED_MAX);
   }
 
-  /** @param replay true if the member also needs the messages that were sent before. */
+  /** @param replay true if the member should also receive messages sent before it joined. */
   #contact(addresses: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
     const options = { defaultPort: DEFAULT_PORT, family: undefined, choice };
     return contact(this.#serf, addresses, !replay, options, this.#platform, this.#logger);
   }
 
-  /** Logs an error if an address answers, but rejects the join. An address that does not answer yet is no error. */
+  /** Logs an error if a peer responds but rejects the join. A peer that is not responding yet is not an error. */
   #reportRejections(failures: readonly JoinFailure[]): void {
     this.fault = failures.length === 0 ? undefined : joinFaultText(new JoinError(failures));
     const unusable = failures.filter(({ cause }) => cause instanceof WireError);

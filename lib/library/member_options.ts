@@ -1,8 +1,8 @@
-/** The options of a member in the user's program. */
+/** The options for starting an embedded member. */
 import type { CallOptions } from "./cluster.ts";
 
 /**
- * Receives the lines of a log.
+ * A callback that receives log messages.
  *
  * @example
  * ```ts
@@ -16,7 +16,7 @@ import type { CallOptions } from "./cluster.ts";
 export type Log = (level: "info" | "warn" | "error", text: string) => void;
 
 /**
- * The options of {@linkcode Member.start}. All are optional. The `signal` ends only the start.
+ * Options for {@linkcode Member.start}. All are optional. `signal` only aborts startup.
  *
  * @example
  * ```ts
@@ -32,68 +32,76 @@ export type Log = (level: "info" | "warn" | "error", text: string) => void;
  */
 export interface MemberOptions extends CallOptions {
   /**
-   * The name of the member, which no other member of the cluster has.
-   * @default {the host name; with another port than 7946 also the port, such as `web1-7947`. With port 0 in `bind`, it
-   * changes at each start}
+   * The member's name, which must be unique in the cluster. If you bind to port 0, the default changes on every start.
+   * @default {the hostname, followed by the port if it is not 7946, as in `web1-7947`}
    */
   readonly name?: string | undefined;
   /**
-   * The address for traffic with other members, over UDP and TCP: `10.0.0.7`, `10.0.0.7:7946`, or `:0` for any free
-   * port. @default {all addresses of this host, port 7946}
+   * The address to listen on for cluster traffic (UDP and TCP), such as `10.0.0.7` or `10.0.0.7:7946`. Use `:0` for any
+   * free port.
+   * @default {port 7946 on all interfaces}
    */
   readonly bind?: string | undefined;
   /**
-   * The address at which others reach this member, if it is not the one in `bind`, for example behind NAT.
-   * @default {the address in `bind`; if that is missing, a private address of this host}
+   * The address that other members use to reach this one. Set it if it differs from `bind`, for example behind NAT.
+   * @default {the `bind` address if set, otherwise one of this host's private addresses}
    */
   readonly advertise?: string | undefined;
   /**
-   * Addresses of other members, such as `10.0.0.1`, `web1:7946` or `_serf._tcp.example.com`. One that answers is
-   * enough. The default port is 7946. While the member knows no other, it tries again, and resolves the names again.
-   * No member contacts one that has left. So each member, also the first, needs another's address or a `snapshot`.
+   * Addresses of other members, such as `10.0.0.1`, `web1:7946` or `_serf._tcp.example.com`. Only one needs to respond.
+   * The default port is 7946. While the member is alone, it keeps retrying, and resolves hostnames again each time.
+   *
+   * The cluster never contacts a member that has left. To rejoin after a restart, every member (even the first)
+   * therefore needs either a peer's address or a `snapshot`.
    */
   readonly join?: readonly string[] | undefined;
   /**
-   * If true, a member that has others still looks for more, so that clusters which formed separately become one. Once a
-   * minute, it resolves the names in `join`. In its first 15 minutes, it also tries the IP addresses that never answered.
+   * Whether to keep looking for members after joining, so that clusters that formed separately can merge. The member
+   * resolves the hostnames in `join` once a minute. For the first 15 minutes, it also retries IP addresses that never
+   * responded.
    * @default {true}
    */
   readonly keepJoining?: boolean | undefined;
-  /** What others can know about this member, such as `{ role: "api" }`: at most 512 bytes in all. */
+  /** Metadata visible to other members, such as `{ role: "api" }`. Limited to 512 bytes in total. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
   /**
-   * The key of an encrypted cluster, as `serf keygen` prints it. With a list, the first key encrypts, and all decrypt. A
-   * running member follows `serf keys`, but does not store the keys. So after `serf keys -install`, give the program
-   * the new key and the old one, in this order, before it restarts.
+   * The cluster's encryption key, as printed by `serf keygen`. If you pass a list, the first key is used for encryption
+   * and all keys are tried for decryption.
+   *
+   * A running member applies changes made with `serf keys`, but does not save them. After `serf keys -install`, set
+   * this option to `[newKey, oldKey]` before your program restarts.
    */
   readonly encryptKey?: string | readonly string[] | undefined;
   /**
-   * The path of a file in which the member remembers the others. After a restart, it joins them again. No other member
-   * or program may use the file.
+   * The path of a file where the member saves its peers, so that it can rejoin them after a restart. The file must not
+   * be shared with another member or program.
    */
   readonly snapshot?: string | undefined;
-  /** How fast members notice failures: in one network, between distant networks, or on one host. @default {"lan"} */
+  /** Tunes failure detection for a local network, a wide area network, or a single host. @default {"lan"} */
   readonly profile?: "lan" | "wan" | "local" | undefined;
-  /** A text that all members of the cluster have. Members with another one are ignored. */
+  /** A string that must be the same on all members of the cluster. Members with a different label are ignored. */
   readonly label?: string | undefined;
   /**
-   * The maximum size of a message that this member sends with `emit`: its name, its payload and up to 40 further bytes. At
-   * most 9216. Receivers need no option. @default {512}
+   * The size limit for messages sent with `emit`, in bytes (at most 9216). It covers the name, the payload and up to 40
+   * bytes of overhead. Only the sender needs this option.
+   * @default {512}
    */
   readonly messageBytesMax?: number | undefined;
   /**
-   * The largest payload of a UDP packet, from 576 to 1400 bytes. Lower it on all members if a tunnel drops fragments: an
-   * MTU of 1280 carries 1200 bytes. @default {1400}
+   * The maximum UDP payload size, from 576 to 1400 bytes. Lower it on all members if a tunnel drops fragmented packets.
+   * For example, use 1200 for an MTU of 1280.
+   * @default {1400}
    */
   readonly packetSize?: number | undefined;
   /**
-   * True to keep no idle TCP connections to other members. Set it if a sidecar that can restart carries all traffic of
-   * this member. The end of its process is then noticed a few seconds later. @default {false}
+   * Disables the idle TCP connections used to detect crashes quickly. Set this if all of the member's traffic goes
+   * through a sidecar that may restart. Other members then take a few seconds longer to notice when this process exits.
+   * @default {false}
    */
   readonly disableDeathWatch?: boolean | undefined;
   /**
-   * Receives the log, from the level `info` on.
-   * @default {`console.error` for mistakes only, such as a wrong key or an answer that throws}
+   * Receives log messages at the `info` level and above.
+   * @default {`console.error`, but only for application errors such as a wrong key or a handler that throws}
    */
   readonly log?: Log | undefined;
 }

@@ -1,4 +1,4 @@
-/** Starts Serf for a member in the user's program. */
+/** Starts the Serf engine for an embedded member. */
 import { createKeyring } from "../agent/gossip_keys.ts";
 import {
   bridgeFault,
@@ -28,17 +28,20 @@ import { decodeKeys, toSerfOptions } from "./option_checks.ts";
 export interface OpenedMember extends LaunchedSerf, DeployFiles {
   readonly disk: DiskWatch;
   readonly options: SerfOptions;
-  /** Resolves when Serf has joined a member in its snapshot, or has none left to try. */
+  /** Resolves once Serf has rejoined a member from its snapshot, or has tried them all. */
   readonly rejoined: Promise<void>;
 }
 
 export interface MemberListener {
   onEvent(event: SerfEvent): void;
-  /** Called after Serf has shut itself down, because this member lost the vote about its name. See protocol.md D.10. */
+  /** Called after Serf shuts itself down because this member lost a name conflict vote. See protocol.md D.10. */
   onSelfShutdown(): void;
 }
 
-/** Starts Serf. If it fails, no socket and no file stays open. @throws {Error} with one line for the user. */
+/**
+ * Starts Serf. On failure, no sockets or files are left open.
+ * @throws {Error} with a one-line message for the user.
+ */
 export async function openMember(
   options: MemberOptions,
   platform: LibraryPlatform,
@@ -78,12 +81,15 @@ export async function openMember(
   });
 }
 
-/** An agent on this host, and a member with the default port, have the host's name. Others with it could not join them. */
+/**
+ * Appends a non-default port to the name. This avoids a name conflict with a local agent or a member on the default
+ * port, both of which use the plain hostname.
+ */
 function withPort(name: string, port: number): string {
   return port === DEFAULT_PORT ? name : `${name}-${port}`;
 }
 
-/** What the choice of the address to advertise depends on, besides the options. */
+/** The inputs, other than the options, for choosing the advertised address. */
 interface Addresses {
   readonly bind: SerfLaunch["bind"];
   readonly bound: GossipTransport["bound"];
@@ -135,7 +141,7 @@ function firstPrivate(interfaces: ReturnType<LibraryPlatform["interfaces"]>): st
   })?.interfaceName;
 }
 
-/** @throws {Error} that names the option. */
+/** Runs `action`, and prefixes any error with the option's name. */
 async function explained<T>(option: keyof MemberOptions, action: () => Promise<T>): Promise<T> {
   try {
     return await action();
@@ -150,7 +156,10 @@ function startError(option: keyof MemberOptions, error: unknown): SerfError {
   return new SerfError("SERF_START_FAILED", `${option}: ${text}${advice}`, { cause: error });
 }
 
-/** Deno's own error names the flag that the program needs. The ports replace it with "permission denied". */
+/**
+ * Finds Deno's original permission error, which names the missing flag. The platform layer wraps it in a generic
+ * "permission denied" error.
+ */
 function missingPermission(error: unknown): Error | undefined {
   if (!(error instanceof Error)) return undefined;
   return error.name === "NotCapable" ? error : missingPermission(error.cause);

@@ -1,4 +1,4 @@
-/** Checks the options of a member, and converts them to those of Serf. */
+/** Validates a member's options and converts them to Serf options. */
 import { DEFAULT_PORT } from "../agent/config/address_choice.ts";
 import { attempt } from "../base/attempt.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
@@ -33,8 +33,9 @@ const MEMBER_OPTIONS: OptionTypes<MemberOptions> = {
 };
 
 /**
- * JavaScript programs can misspell an option. Without `encryptKey`, for example, a member would be open to all.
- * @throws {TypeError} for an unknown option, and for a value of a wrong type.
+ * Catches misspelled options from JavaScript callers. A typo in `encryptKey`, for example, would leave the member open
+ * to anyone.
+ * @throws {TypeError} if an option is unknown or has the wrong type.
  */
 export function checkOptions<T extends object>(options: T, types: OptionTypes<T>): void {
   if (typeOf(options) !== "object" || options === null) {
@@ -79,7 +80,7 @@ function checkRange(option: keyof MemberOptions, value: number, least: number, m
   throw new RangeError(`${option} must be a whole number from ${least} to ${most}, not ${value}`);
 }
 
-/** @throws {TypeError} if this is no list of addresses. Programs can pass a string, or an unset variable. */
+/** @throws {TypeError} if `join` is not a list of addresses. Callers might pass a string or an unset variable. */
 export function toAddresses(join: readonly string[] | undefined): readonly string[] {
   if (join === undefined) return [];
   // Programs often split a variable such as "10.0.0.1, 10.0.0.2".
@@ -87,7 +88,7 @@ export function toAddresses(join: readonly string[] | undefined): readonly strin
   throw new TypeError(`join must be a list of addresses, such as ["10.0.0.1"], not ${JSON.stringify(join)}`);
 }
 
-/** A URL, or several addresses in one text. A name of a member, before a slash, can have any characters. */
+/** Matches a URL, or several addresses in one string. A member name before a slash may contain any characters. */
 const NO_ADDRESS = /:\/\/|[,\s][^/]*$/;
 
 function hasHost(address: string): boolean {
@@ -95,7 +96,7 @@ function hasHost(address: string): boolean {
     !NO_ADDRESS.test(address.trim());
 }
 
-/** @throws {TypeError} for a list, a `Map`, and a value that is no string. JavaScript programs can pass them. */
+/** @throws {TypeError} if a JavaScript caller passes an array, a `Map`, or a non-string tag value. */
 export function toTags(tags: Readonly<Record<string, string>>): Map<string, string> {
   if (typeof tags !== "object" || tags === null || Symbol.iterator in tags) {
     throw new TypeError('Tags must be an object, such as { role: "api" }');
@@ -106,7 +107,10 @@ export function toTags(tags: Readonly<Record<string, string>>): Map<string, stri
   return new Map(entries);
 }
 
-/** @returns the keys, the one that encrypts first. @throws {Error} that says what a key is. */
+/**
+ * @returns the keys, starting with the one used for encryption.
+ * @throws {Error} if a key is invalid. The message describes the expected format.
+ */
 export function decodeKeys(encryptKey: MemberOptions["encryptKey"]): Uint8Array[] {
   if (encryptKey === undefined) return [];
   // An empty list, as from a missing secret, must not turn the encryption off.

@@ -1,8 +1,8 @@
-/** Notices that the event loop was blocked for so long that the other members can have declared this one failed. */
+/** Detects when the event loop was blocked for so long that other members may have declared this member failed. */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 
-/** A pause is overestimated by at most this time. */
+/** The sampling interval, and therefore the most by which a pause can be overestimated. */
 const TICK_MS = 500;
 
 export class PauseWatch {

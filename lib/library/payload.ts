@@ -1,18 +1,21 @@
-/** Converts the payloads of messages, questions and answers. */
+/** Encodes and decodes the payloads of messages, queries and answers. */
 import { withCode } from "./error_codes.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** No member accepts more, whatever its configured limits. An agent ends the connection of a client at 1 MiB. */
+/** No member accepts a larger payload, regardless of its configuration. At 1 MiB, an agent disconnects the client. */
 const BYTES_MAX = 500_000;
 
-/** @throws {TypeError} for a name that is no string. JavaScript programs can pass an unset variable. */
+/** @throws {TypeError} if the name is not a string. JavaScript callers might pass an unset variable. */
 export function checkName(name: string): void {
   if (typeof name !== "string") throw new TypeError(`A name must be a string, not ${name}`);
 }
 
-/** @throws {TypeError} for another type, which JavaScript programs can pass. @throws {RangeError} if it is far too long. */
+/**
+ * @throws {TypeError} if a JavaScript caller passes an unsupported type.
+ * @throws {RangeError} if the payload exceeds {@linkcode BYTES_MAX}.
+ */
 export function encodePayload(payload: string | Uint8Array): Uint8Array {
   const bytes = typeof payload === "string" ? encoder.encode(payload) : payload;
   // Under Jest, the arrays of a program and those of Node.js have different classes.
@@ -31,12 +34,12 @@ export function textOfPayload(payload: Uint8Array): string {
   return decoder.decode(payload);
 }
 
-/** @returns null without a payload. */
+/** @returns null if there is no payload. */
 export function optionalPayload(payload: string | Uint8Array | undefined): Uint8Array | null {
   return payload === undefined ? null : encodePayload(payload);
 }
 
-/** Like {@linkcode optionalPayload}, for a call that is sent later. The program can reuse its array before that. */
+/** Like {@linkcode optionalPayload}, but makes a copy, since the caller may reuse its array before the call is sent. */
 export function keptPayload(payload: string | Uint8Array | undefined): Uint8Array | null {
   const bytes = optionalPayload(payload);
   return bytes === payload ? new Uint8Array(bytes) : bytes;

@@ -1,11 +1,11 @@
-/** Checks what a program passes to `query` and `answer`. */
+/** Validates the arguments of `query`, `request` and `answer`. */
 import { INTERNAL_PREFIX } from "../serf/queries/internal_queries.ts";
 import { QUERY_DEFAULTS, type QueryParams } from "../serf/queries/query_sender.ts";
 import type { Answer, QueryOptions, RequestOptions } from "./cluster.ts";
 import { checkOptions, toTags } from "./option_checks.ts";
 import { checkName } from "./payload.ts";
 
-/** @throws {Error} for names that Serf itself uses. */
+/** @throws {Error} if the name is empty or reserved by Serf. */
 export function checkQueryName(name: string): void {
   checkName(name);
   if (name === "") throw new Error("A query needs a name");
@@ -14,11 +14,11 @@ export function checkQueryName(name: string): void {
   }
 }
 
-/** The longest timeout, 104 days: a query carries it in nanoseconds, and a number has at most 2^53 of them. */
+/** The maximum timeout, about 104 days. Queries encode it in nanoseconds, and a `number` is only exact up to 2^53. */
 const TIMEOUT_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1_000_000);
 
 /**
- * @returns undefined if the query is for no member. Serf would send a query with an empty list of nodes to all.
+ * @returns undefined if `nodes` is empty, because Serf would treat an empty list as "all members".
  * @throws {Error} that names the invalid option.
  */
 export function toQueryParams(options: QueryOptions): QueryParams | undefined {
@@ -33,7 +33,7 @@ export function toQueryParams(options: QueryOptions): QueryParams | undefined {
   return { ...QUERY_DEFAULTS, ...filters, timeoutMs: Math.min(timeoutMs ?? 0, TIMEOUT_MS_MAX) };
 }
 
-/** Long enough for several repeats of a lost packet, and for a full queue of long requests. */
+/** Long enough to resend a lost packet several times, and to work through a full queue of large requests. */
 const REQUEST_TIMEOUT_MS = 10_000;
 
 /** @throws {Error} that names the invalid argument. */

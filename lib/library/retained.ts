@@ -1,10 +1,10 @@
-/** Retained events in the library. */
+/** The library's API for retained events, which the cluster stores for members that join later. */
 import { payloadOf } from "../deploy/model/entry.ts";
 import type { CallOptions, Payload } from "./cluster.ts";
 import { textOfPayload } from "./payload.ts";
 
 /**
- * The newest payload that the cluster has retained for a name.
+ * The latest payload that the cluster retains for an event name.
  *
  * @example
  * ```ts
@@ -16,18 +16,18 @@ import { textOfPayload } from "./payload.ts";
 export interface RetainedEvent {
   /** The name of the event. */
   readonly name: string;
-  /** The bytes of its payload. */
+  /** The raw payload. */
   readonly payload: Payload;
-  /** The payload as UTF-8. */
+  /** The payload, decoded as UTF-8. */
   readonly text: string;
-  /** The member that has sent it. */
+  /** The sender's name. */
   readonly from: string;
-  /** When that was, by the clock of that member, in milliseconds since the Unix epoch. */
+  /** When the event was sent, according to the sender's clock, in milliseconds since the Unix epoch. */
   readonly atMs: number;
 }
 
 /**
- * What `Member` and `Client` can do with retained events. A `Client` needs an agent of version 1.3.0 or later.
+ * The `Member` and `Client` methods for retained events. A `Client` requires agent version 1.3.0 or later.
  *
  * @example
  * ```ts
@@ -44,11 +44,16 @@ export interface RetainedEvent {
  * ```
  */
 export interface RetainingCluster {
-  /** Sends a coalescing event, and keeps it for members that come later. Resolves when another member has it. */
+  /**
+   * Sends a coalescing event and retains it for members that join later. Resolves once another member has received it.
+   */
   retain(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void>;
-  /** The values that this member has now, by name. A new member gets them within about a second after its join. */
+  /** Lists this member's retained events by name. A new member receives them within about a second of joining. */
   retained(options?: CallOptions): Promise<readonly RetainedEvent[]>;
-  /** Deletes a value in the whole cluster. @returns false if there is none. */
+  /**
+   * Deletes a retained event from the whole cluster.
+   * @returns false if no event with this name is retained.
+   */
   deleteRetained(name: string, options?: CallOptions): Promise<boolean>;
 }
 

@@ -1,12 +1,13 @@
-/** Ends the calls of a program when their `AbortSignal` aborts. */
+/** Helpers for cancelling library calls with an `AbortSignal`. */
 import type { CallOptions } from "./cluster.ts";
 
-/** Node.js warns about a signal with more than 10 listeners. So all calls with one signal share a listener. */
+/** Calls that use the same signal share one listener, because Node.js warns if a signal has more than 10. */
 const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Other fields and values are ignored, because programs pass methods such as `leave` to `process.on`.
- * @throws {TypeError} if the field `signal` is something else, or if the signal is not in an object.
+ * Extracts the signal from a call's options. Anything else is ignored, because applications pass methods such as
+ * `leave` directly to `process.on`.
+ * @throws {TypeError} if `signal` is not an `AbortSignal`, or if a bare signal is passed instead of an options object.
  */
 export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
   const signal = options?.signal;
@@ -14,12 +15,15 @@ export function signalOf(options: CallOptions | undefined): AbortSignal | undefi
   throw new TypeError("Pass an AbortSignal as the option `signal`, such as { signal: controller.signal }");
 }
 
-/** The class of a signal can be that of a test framework. */
+/** Uses duck typing, because a test framework may supply its own `AbortSignal` class. */
 function isSignal(value: unknown): boolean {
   return typeof Object(value).aborted === "boolean" && typeof Object(value).addEventListener === "function";
 }
 
-/** Calls `listener` when the signal aborts, or now if it has. @returns a function that removes the listener. */
+/**
+ * Calls `listener` when the signal is aborted, or immediately if it already was.
+ * @returns a function that removes the listener.
+ */
 export function onAbort(signal: AbortSignal | undefined, listener: (reason: unknown) => void): () => void {
   if (signal?.aborted) listener(signal.reason);
   if (signal === undefined || signal.aborted) return () => {};
@@ -37,9 +41,9 @@ function listenTo(signal: AbortSignal): Set<() => void> {
 }
 
 /**
- * Runs `work`, unless the signal has aborted.
- * @param undo called if the signal aborts during the work, which otherwise continues.
- * @throws the reason of the signal, as soon as it aborts.
+ * Runs `work` unless the signal is already aborted.
+ * @param undo called if the signal is aborted while `work` is running. Aborting does not itself stop the work.
+ * @throws the abort reason, as soon as the signal is aborted.
  */
 export function abortable<T>(
   options: CallOptions | undefined,
@@ -59,7 +63,7 @@ export function abortable<T>(
   });
 }
 
-/** Closes what a start or a connect yields after its signal has aborted. */
+/** Closes a member or client that finishes starting after the caller has aborted. */
 export function closeLater(starting: Promise<{ close(): void }>): void {
   starting.then((started) => started.close(), () => {});
 }

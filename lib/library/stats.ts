@@ -1,14 +1,16 @@
-/** What a program reads for its health route and its metrics. */
+/** The statistics that an application can use for health endpoints and metrics. */
 
 /**
- * Why no other member is alive.
+ * Explains why this member sees no other live members.
  *
- * - `key`: the other side has another `encryptKey`, or only one side has one.
- * - `label`: a host with another `label` has contacted this one.
- * - `rejected`: the other side closes the connection. It has another `label`, does not allow this host, or is no member.
- * - `unreachable`: no address to join answers.
- * - `failed`, `left`: other members were known. At least one has failed, or all have left.
- * - `no-contact`: no join has failed, and no member has joined this one. This is normal for the first member.
+ * - `key`: the peer uses a different `encryptKey`, or only one side uses encryption.
+ * - `label`: a host with a different `label` contacted this member.
+ * - `rejected`: the peer closed the connection. It uses a different `label`, does not allow this host, or is not a Serf
+ *   member.
+ * - `unreachable`: none of the join addresses responded.
+ * - `failed`: all other members are gone, and at least one of them failed.
+ * - `left`: all other members left.
+ * - `no-contact`: no join has failed, but nobody has joined this member yet. This is normal for the first member.
  *
  * @example
  * ```ts
@@ -18,14 +20,15 @@
  * ```
  */
 export interface Alone {
-  /** Later versions can add reasons. */
+  /** Future versions may add reasons. */
   readonly reason: "key" | "label" | "rejected" | "unreachable" | "failed" | "left" | "no-contact";
-  /** The same for people, with the error of the last join. */
+  /** A human-readable explanation, including the error from the last join attempt. */
   readonly text: string;
 }
 
 /**
- * The state of a member, or of the agent of a client. The counters are always those of the program, since its start.
+ * The state of a member, or of a client's agent. In both cases, the counters cover only your program's activity since
+ * it started.
  *
  * @example
  * ```ts
@@ -36,29 +39,31 @@ export interface Alone {
  */
 export interface Stats {
   readonly name: string;
-  /** The number of members with each status, this one included. */
+  /** Member counts by status, including this member. */
   readonly members: Readonly<Record<"alive" | "leaving" | "left" | "failed", number>>;
   /** Present if no other member is alive. */
   readonly alone?: Alone;
-  /** From 0, which is healthy, to 7. It rises when this member gets no answers in time, for example under overload. */
+  /**
+   * Ranges from 0 (healthy) to 7. Rises when replies do not reach this member in time, for example under heavy load.
+   */
   readonly healthScore: number;
   readonly encrypted: boolean;
-  /** The number of messages and queries that wait for gossip. */
+  /** The number of messages and queries waiting to be gossiped. */
   readonly gossipQueue: number;
-  /** The number of queries and requests of the program that run, and of those that wait for their turn. */
+  /** How many of your program's queries and requests are in progress. `callsWaiting` counts those still queued. */
   readonly callsRunning: number;
   readonly callsWaiting: number;
   readonly counters: {
     readonly messagesSent: number;
-    /** A `Client` receives messages only while it has a stream of events. */
+    /** A `Client` receives messages only while it has an open event stream. */
     readonly messagesReceived: number;
-    /** How often events were lost or the member was blocked, so that a stream gets `afterGap`. */
+    /** The number of times that events were lost or the member was blocked. Streams report this as `afterGap`. */
     readonly gaps: number;
     readonly queriesSent: number;
     readonly requestsSent: number;
     readonly requestsFailed: number;
     readonly answersSent: number;
-    /** Answers that have thrown an error, or were too large, too late or too many. */
+    /** The number of answers not sent because the handler threw, or a size, time or concurrency limit was exceeded. */
     readonly answersFailed: number;
   };
 }

@@ -1,11 +1,11 @@
-/** Makes the statistics of a member or a client from the same facts. */
+/** Builds the result of `stats()` for both members and clients. */
 import type { Answers } from "./answers.ts";
 import type { Calls } from "./calls.ts";
 import type { MemberInfo } from "./cluster.ts";
 import type { EventStreams } from "./event_streams.ts";
 import type { Alone, Stats } from "./stats.ts";
 
-/** The parts that count what the program sends and receives. */
+/** The components that count what the application sends and receives. */
 interface Traffic {
   readonly calls: Calls;
   readonly answers: Answers;
@@ -13,16 +13,16 @@ interface Traffic {
   readonly messagesSent: number;
 }
 
-/** What can explain why a member is alone. */
+/** Clues that may explain why a member is alone. */
 export interface Hints {
-  /** The error of the last join, if it has failed. */
+  /** The error from the last join attempt, if it failed. */
   readonly joinFault?: string | undefined;
-  /** True if a packet or a stream has arrived that no key decrypts, or that has another label. */
+  /** True if an incoming packet or stream could not be decrypted. `hasMetOtherLabel` is the equivalent for labels. */
   readonly hasMetOtherKey?: boolean;
   readonly hasMetOtherLabel?: boolean;
 }
 
-/** @param serf the section `serf` of an agent's statistics. */
+/** @param serf the `serf` section of an agent's statistics. */
 export function statsOf(
   name: string,
   serf: Readonly<Record<string, string>>,
@@ -50,7 +50,10 @@ export function isAlone(name: string, list: readonly Pick<MemberInfo, "name" | "
   return !list.some((member) => member.name !== name && member.status === "alive");
 }
 
-/** A rejected join explains most. Members that were known explain more than a stranger's packet, which can be old. */
+/**
+ * Picks the most informative reason. A rejected join comes first, then members that failed or left. Packets from
+ * unknown hosts rank lower, because they may have arrived long ago.
+ */
 function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): Alone {
   const { joinFault = "", hasMetOtherKey, hasMetOtherLabel } = hints;
   const alone = (reason: Alone["reason"], text: string) => ({

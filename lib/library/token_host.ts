@@ -1,10 +1,13 @@
-/** Lets the library's client find the agent of a named cluster, and the tokens of an agent, in Node.js, Bun and Deno. */
+/**
+ * Gives a client the file and environment access that it needs to find a named cluster's agent and its tokens. Works in
+ * Node.js, Bun and Deno.
+ */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import process from "node:process";
 import type { TokenHost } from "../rpc/local_login.ts";
 
-/** A program that runs with `--allow-net` alone must neither fail nor ask its user. */
+/** Checks a Deno permission up front, so that a program run with only `--allow-net` neither fails nor prompts. */
 function isGranted(permission: Deno.PermissionDescriptor): boolean {
   if (!("Deno" in globalThis && "permissions" in Deno)) return true;
   return Deno.permissions.querySync(permission).state === "granted";

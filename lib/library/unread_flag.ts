@@ -1,12 +1,15 @@
-/** Tells the next run of a member with a snapshot that its program may have missed messages. See interfaces.md 5. */
+/**
+ * Saves a flag with the snapshot, so that a restarted member knows whether the application may have missed messages.
+ * See interfaces.md 5.
+ */
 import type { EventJournal } from "../serf/event_log/position_file.ts";
 
 /**
- * The position of a message is saved when it enters the streams, so it does not come again, even if the program never
- * reads it. The flag is set during the whole run, because the process can be killed at any time.
+ * A message is recorded as delivered as soon as it is queued, so it is never redelivered, even if the application did
+ * not read it. The flag stays set while the member runs, because the process can be killed at any time.
  */
 export class UnreadFlag {
-  /** True if the earlier run has ended with the flag set. */
+  /** True if the previous run ended with the flag set. */
   readonly wasSet: boolean;
   readonly #journal: EventJournal;
   #isSet = false;
@@ -20,7 +23,7 @@ export class UnreadFlag {
     this.set(true);
   }
 
-  /** Writes a record only for a change. */
+  /** Writes a record only if the value changed. */
   set(isSet: boolean): void {
     if (isSet === this.#isSet) return;
     this.#isSet = isSet;

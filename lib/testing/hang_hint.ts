@@ -1,14 +1,14 @@
-/** Tells the author of a test why it hangs: it awaits a call of a member, and nothing lets virtual time pass. */
+/** Prints a hint when a test hangs because it awaits a member's method without advancing virtual time. */
 import * as timers from "node:timers";
 import type { Member } from "../library/member.ts";
 
-/** The functions of the runtime. A test can replace those in the module by fakes. */
+/** The real timer functions, captured before a test can replace them with fakes. */
 const { setTimeout, clearTimeout } = timers;
 
-/** In real time. Test runners give up after 2 s (Mocha) or 5 s (Jest, Vitest). */
+/** The real-time delay before the hint is printed. Tests time out after 2 s (Mocha) or 5 s (Jest, Vitest). */
 const PATIENCE_MS = 1_000;
 
-/** A promise that tells when somebody waits for its result. `await` calls `then` only on subclasses. */
+/** A promise that reports when it is awaited. It must be a subclass, because `await` skips `then` on plain promises. */
 class WatchedPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   onAwaited: () => void = () => {};
@@ -32,17 +32,18 @@ function watched<T>(promise: Promise<T>, onAwaited: () => void): Promise<T> {
 }
 
 /**
- * Prints a hint, and does not fail the call: the test may let time pass later, after real work. Only calls that are awaited
- * while the time stands still count. The others belong to the program under test, and can outlast the test.
+ * Prints a hint rather than failing the call, because the test may still advance time after doing some real work. Only
+ * calls awaited while time is stopped are tracked. Other calls belong to the program under test, and may outlive the
+ * test.
  */
 export class HangHint {
-  /** The awaited calls that have not ended and have had no hint, with their names. */
+  /** The names of pending awaited calls that have not triggered a hint yet. */
   readonly #calls = new Map<Promise<unknown>, string>();
-  /** The number of calls that let time pass. */
+  /** The number of calls that are currently advancing virtual time. */
   #drivers = 0;
   #timer: ReturnType<typeof setTimeout> | undefined = undefined;
 
-  /** Watches all methods of a member that return a promise or a stream. */
+  /** Wraps the member's methods to watch the promises and streams that they return. */
   watch(member: Member): Member {
     const methods = Object.getPrototypeOf(member);
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(methods))) {
@@ -58,7 +59,7 @@ export class HangHint {
     return member;
   }
 
-  /** Runs `work`, which lets virtual time pass. */
+  /** Runs `work`, which advances virtual time. */
   async whileTimePasses<T>(work: () => Promise<T>): Promise<T> {
     this.#drivers++;
     this.#update();
@@ -70,7 +71,9 @@ export class HangHint {
     }
   }
 
-  /** @param isEndless true if a loop over the stream is no mistake, because programs run it in the background. */
+  /**
+   * @param isEndless true if applications normally iterate over the stream in the background, so a loop is not a hang.
+   */
   #watchStream(stream: AsyncIterableIterator<unknown>, call: string, isEndless: boolean): void {
     const next: () => Promise<unknown> = stream.next.bind(stream);
     replace(stream, "next", () => this.#watchPromise(next(), call));
@@ -106,7 +109,7 @@ export class HangHint {
   }
 }
 
-/** Gives an object a method of its own, in place of that of its class. */
+/** Overrides a method on a single object, without changing its class. */
 function replace<T extends object>(object: T, key: PropertyKey, value: (...args: unknown[]) => unknown): T {
   return Object.defineProperty(object, key, { value, configurable: true, writable: true });
 }

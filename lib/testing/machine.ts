@@ -1,4 +1,4 @@
-/** One simulated machine: the platform of a member that runs in virtual time, without sockets, files and real timers. */
+/** A simulated machine, which lets a member run on virtual time without real sockets, files or timers. */
 import type { Address } from "../base/address.ts";
 import { TransportError } from "../base/errors.ts";
 import { SeededRandom } from "../base/seeded_random.ts";
@@ -11,7 +11,7 @@ import { SimProcess } from "../sim/sim_process.ts";
 import { SimDisk } from "../sim/sim_storage.ts";
 import type { SimWorld } from "../sim/sim_world.ts";
 
-/** A machine on which one process runs at a time. Its name, its address and its files outlive the process. */
+/** A machine that runs one process at a time. Its name, address and files outlive the process. */
 export class Machine {
   readonly address: Address;
   readonly #world: SimWorld;
@@ -21,14 +21,14 @@ export class Machine {
   #transport: SimTransport | undefined = undefined;
   #lives = 0;
 
-  /** @param index the place of the machine in the network, from which its address follows. */
+  /** @param index the machine's index in the network, which determines its address. */
   constructor(world: SimWorld, readonly name: string, index: number) {
     this.#world = world;
     this.address = world.address(index);
   }
 
   /**
-   * Starts a process, and returns the platform for the member in it. Ends the previous process.
+   * Kills any previous process, starts a new one, and returns the platform for its member.
    * @param onBound called when the member opens its sockets.
    */
   boot(onBound: () => void = () => {}): LibraryPlatform {
@@ -56,7 +56,7 @@ export class Machine {
     };
   }
 
-  /** Ends the process as `kill -9` does. Does nothing if no process runs. */
+  /** Kills the process, like `kill -9`. Does nothing if no process is running. */
   crash(): void {
     this.#process?.kill();
     this.#transport?.close();
@@ -66,12 +66,12 @@ export class Machine {
     for (const disk of this.#disks.values()) disk.open();
   }
 
-  /** True if a member receives packets on this machine. */
+  /** True if a member is listening for packets on this machine. */
   get isListening(): boolean {
     return this.#world.network.host(this.address).receiver !== undefined;
   }
 
-  /** All members have the same port, each on its own machine. */
+  /** All members use the same port, since each has its own machine. */
   #bind(process: SimProcess): GossipTransport {
     this.#transport = this.#world.network.attach(this.address, process, LIBRARY_STREAMS_MAX);
     // They stay at 0: the simulated network counts packets for the whole network, not for each machine.
@@ -85,12 +85,12 @@ export class Machine {
   }
 }
 
-/** There are no names and no streams in the simulation: its members know addresses, and use only gossip. */
+/** Fails a DNS lookup or stream connection. Simulated members use only IP addresses and the gossip transport. */
 function refuse(error: Error): Promise<never> {
   return Promise.reject(error);
 }
 
-/** Calls `work` at once, and returns its result or its error as a promise. */
+/** Calls `work` synchronously and wraps its result or error in a promise. */
 function settled<T>(work: () => T): Promise<T> {
   return new Promise((resolve) => resolve(work()));
 }

@@ -1,4 +1,4 @@
-/** A simulated network for the tests of programs that use the library. */
+/** A simulated network for testing programs that use the library. */
 import { loadRe2 } from "../support/regex/re2_engine.ts";
 import { type Member, startMember } from "../library/member.ts";
 import type { MemberOptions } from "../library/member_options.ts";
@@ -8,10 +8,10 @@ import { HangHint } from "./hang_hint.ts";
 import { Machine } from "./machine.ts";
 import { VirtualTime } from "./virtual_time.ts";
 
-/** The virtual time in which new members must find the others. Without faults, they need a few milliseconds. */
+/** How long new members have to find the others, in virtual time. Without faults, this takes a few milliseconds. */
 const START_MS = 60_000;
 
-/** A member, and what it needs to start again. */
+/** A member and everything needed to restart it. */
 interface Seat {
   readonly machine: Machine;
   readonly options: MemberOptions;
@@ -20,9 +20,9 @@ interface Seat {
 }
 
 /**
- * A network in the memory of a test. Its members are real, but packets, time and files are simulated. The time stands
- * still until the test calls {@linkcode run} or {@linkcode until}, so ten seconds pass in a few milliseconds. The same
- * seed gives the same run.
+ * An in-memory network for tests. The members are real, but packets, time and files are simulated. Time is virtual: it
+ * advances when the test calls {@linkcode run} or {@linkcode until}, and simulating ten seconds takes only a few
+ * milliseconds. Runs with the same seed are identical.
  *
  * @example A program that counts the live members, during a partition
  * ```ts
@@ -55,10 +55,10 @@ export class TestNetwork {
   readonly #hint = new HangHint();
   readonly #seats = new Map<string, Seat>();
   #machines = 0;
-  /** Groups of names. Members in none of them are one more group. */
+  /** The member names on each side of the partition. Unlisted members form an additional group. */
   #groups: readonly (readonly string[])[] = [];
 
-  /** @param options `seed`: an integer. Another seed gives other delays, losses and choices of the members. */
+  /** @param options `seed` is an integer that determines delays, packet loss and the members' random choices. */
   constructor(options: { readonly seed?: number } = {}) {
     checkOptions(options, { seed: "number" });
     this.#world = new SimWorld(options.seed ?? 1, "ipv4", false);
@@ -66,8 +66,8 @@ export class TestNetwork {
   }
 
   /**
-   * Starts members, each on a machine of its own, and waits until they and the others know each other.
-   * @param members names, or the options of members with a name. `bind`, `advertise` and `join` are ignored.
+   * Starts each member on its own machine, and waits until the new and existing members have discovered each other.
+   * @param members names, or member options that include a name. `bind`, `advertise` and `join` are ignored.
    */
   async start<T extends readonly (string | MemberOptions & { readonly name: string })[]>(
     ...members: T
@@ -82,8 +82,8 @@ export class TestNetwork {
   }
 
   /**
-   * Splits the network into groups of members that cannot reach each other. Members in no group form one more group, so
-   * `cut(["a"])` separates `a` from all others. Replaces the previous cut.
+   * Partitions the network into groups that cannot reach each other. Unlisted members form an additional group, so
+   * `cut(["a"])` isolates `a` from all the others. Replaces any previous partition.
    */
   cut(...groups: readonly (readonly string[])[]): void {
     if (!groups.every(Array.isArray)) {
@@ -98,19 +98,22 @@ export class TestNetwork {
     this.#applyCut();
   }
 
-  /** Loses packets at random, until {@linkcode heal}. @param ratio from 0 (none) to 1 (all). */
+  /**
+   * Drops packets at random until you call {@linkcode heal}.
+   * @param ratio the fraction of packets to drop, from 0 (none) to 1 (all).
+   */
   lose(ratio: number): void {
     this.#world.faults.setEverywhere({ lossRatio: ratio });
   }
 
-  /** Ends {@linkcode cut} and {@linkcode lose}. The members need some time to find each other again. */
+  /** Undoes {@linkcode cut} and {@linkcode lose}. The members need some time to find each other again. */
   heal(): void {
     this.#groups = [];
     this.#world.faults.heal();
     this.lose(0);
   }
 
-  /** Ends the process of a member, as `kill -9` does. Calls of this `Member` then fail, and its loops end. */
+  /** Kills a member's process, like `kill -9`. The member's iterators end, and later calls to its methods fail. */
   crash(name: string): void {
     const seat = this.#seat(name);
     seat.machine.crash();
@@ -119,8 +122,8 @@ export class TestNetwork {
   }
 
   /**
-   * Starts a member again, with the same options and files, and waits until it and the others know each other. If it
-   * still runs, it crashes first.
+   * Restarts a member with the same options and files, and waits until it and its peers have discovered each other. If
+   * the member is still running, it is killed first.
    */
   async restart(name: string): Promise<Member> {
     this.crash(name);
@@ -130,18 +133,18 @@ export class TestNetwork {
   }
 
   /**
-   * Lets virtual time pass. Code that waits for members runs at the right moments. Other waiting, such as `setTimeout`
-   * and files, takes real time. To include timers of the program, fake them with your test framework, and let both
-   * times pass in turn, in small steps.
+   * Advances virtual time. Code that is waiting on a member resumes at the correct virtual time, but `setTimeout`, file
+   * I/O and the like still take real time. To include your program's timers, fake them with your test framework and
+   * advance the two clocks alternately in small steps.
    */
   async run(durationMs: number): Promise<void> {
     await this.#hint.whileTimePasses(() => this.#time.run(durationMs));
   }
 
   /**
-   * Lets virtual time pass until a promise is settled, or until a condition returns something true.
-   * @returns the result of the promise or of the condition.
-   * @throws {Error} after `limitMs` milliseconds of virtual time.
+   * Advances virtual time until a promise settles or a condition returns a truthy value.
+   * @returns the result of the promise or condition.
+   * @throws {Error} if this takes more than `limitMs` milliseconds of virtual time.
    */
   async until<T>(goal: PromiseLike<T> | (() => T | PromiseLike<T>), limitMs = 60_000): Promise<T> {
     return await this.#until(goal, limitMs);
@@ -187,7 +190,7 @@ export class TestNetwork {
     return seat.member;
   }
 
-  /** Waits until the members `names` and all that they can reach know each other. */
+  /** Waits until the named members and all their reachable peers have discovered each other. */
   async #meet(names: readonly string[]): Promise<void> {
     const failure = `${names.join(", ")} and the other members do not know each other`;
     await this.#until(() => this.#haveMet(names), START_MS, failure);

@@ -1,17 +1,17 @@
-/** Lets virtual time pass, and the asynchronous code of a test with it. */
+/** Advances virtual time while letting a test's asynchronous code run. */
 import * as timers from "node:timers";
 import type { SimClock } from "../sim/sim_clock.ts";
 
-/** The function of the runtime. A test can replace the one in the module by a fake. */
+/** The real `setImmediate`, captured before a test can replace it with a fake. */
 const { setImmediate } = timers;
 
-/** The maximum length of a condition in an error. */
+/** The maximum length of a condition's source code in an error message. */
 const CONDITION_CHARS_MAX = 100;
 
 /**
- * Runs a simulation and asynchronous code in turn. After each timer of the simulation, which can deliver one packet,
- * the runtime runs all code that waits for a promise. So this code reacts at the same virtual time as in a process of
- * its own, and its order depends only on the seed.
+ * Interleaves a simulation with asynchronous code. All pending promise callbacks run after each simulated timer, which
+ * may deliver one packet. The code therefore reacts at the same virtual time as it would in its own process, and the
+ * execution order depends only on the seed.
  */
 export class VirtualTime {
   readonly #clock: SimClock;
@@ -20,7 +20,7 @@ export class VirtualTime {
     this.#clock = clock;
   }
 
-  /** Lets `durationMs` milliseconds pass. */
+  /** Advances time by `durationMs` milliseconds. */
   async run(durationMs: number): Promise<void> {
     const endMs = this.#after(durationMs);
     await promisesRun();
@@ -28,10 +28,10 @@ export class VirtualTime {
   }
 
   /**
-   * Lets time pass until a promise is settled, or until a function returns something true, itself or by a promise.
-   * @param failure what was not reached, for the error. @default {the text of the function}
-   * @returns the result of the promise or of the function.
-   * @throws {Error} when `limitMs` milliseconds have passed.
+   * Advances time until a promise settles or a function (which may be async) returns a truthy value.
+   * @param failure describes the unmet goal in the timeout error. By default, it quotes the function's source code.
+   * @returns the result of the promise or function.
+   * @throws {Error} if this takes more than `limitMs` milliseconds.
    */
   async until<T>(
     goal: PromiseLike<T> | (() => T | PromiseLike<T>),
@@ -62,7 +62,10 @@ export class VirtualTime {
     return await promise;
   }
 
-  /** Fires the next timer. @returns false if there is none until `endMs`. The time is then `endMs`. */
+  /**
+   * Fires the next timer.
+   * @returns false if no timer is due by `endMs`, in which case the clock advances to `endMs`.
+   */
   async #step(endMs: number): Promise<boolean> {
     const clock = this.#clock;
     const { steps } = clock;
@@ -84,7 +87,7 @@ function failureOf(goal: unknown): string {
   return `The condition ${isLong ? `${text.slice(0, CONDITION_CHARS_MAX)}...` : text} is not true`;
 }
 
-/** Resolves when no code can go on without a further event. */
+/** Resolves once all pending promise callbacks have run. */
 function promisesRun(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
