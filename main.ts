@@ -1,4 +1,7 @@
-/** The program `serf`, with all commands. The executable has entries of its own: scripts/build/executable/entries. */
+/**
+ * The entry point of the `serf` CLI, including all commands. The compiled executable uses separate entry points, in
+ * scripts/build/executable/entries.
+ */
 import { runCli } from "./lib/cli/all_commands.ts";
 import { createPlatform } from "./lib/platform/deno_platform.ts";
 import { keepLibraryOpen, shareOneArena } from "./lib/platform/process/c_library.ts";

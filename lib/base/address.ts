@@ -1,4 +1,4 @@
-/** Endpoints: an IP address of 4 or 16 bytes, and a port. */
+/** Parses, formats and compares network addresses, which consist of an IP address (4 or 16 bytes) and a port. */
 import { bytesEqual, containsAt, slotOf } from "./bytes.ts";
 import { OptionError } from "./errors.ts";
 import { Slab } from "./slab.ts";

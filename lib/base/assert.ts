@@ -1,3 +1,5 @@
+/** Assertions for internal invariants. */
+
 /** A bug in this project's code. Input from a peer or a user never causes this error. */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";

@@ -1,3 +1,5 @@
+/** A helper for calls whose exceptions can safely be ignored. */
+
 /** Returns the result of `action`; undefined if it throws. For calls whose failure changes nothing, or is expected. */
 export function attempt<T>(action: () => T): T | undefined {
   try {

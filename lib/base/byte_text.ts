@@ -1,8 +1,9 @@
 /**
- * Encodes strings as UTF-8. Names from the network can contain invalid UTF-8, which must not change when the names are
- * sent again. So `wire/text.ts` decodes each invalid byte to a lone surrogate, U+DC80..U+DCFF. The functions below
- * encode this surrogate as the original byte.
+ * Encodes strings as UTF-8. Names received from the network may contain invalid UTF-8, and must be forwarded unchanged.
+ * To allow this, `wire/text.ts` decodes each invalid byte as a lone surrogate (U+DC80..U+DCFF), and these functions
+ * convert it back to the original byte.
  */
+
 const ENCODER = new TextEncoder();
 
 /**

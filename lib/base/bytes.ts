@@ -1,4 +1,4 @@
-/** Compares, joins, hashes, reads and writes bytes. */
+/** Helpers for comparing, concatenating, hashing, reading and writing byte arrays. */
 
 /** An empty array that all callers can share. */
 export const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -1,3 +1,4 @@
+/** The error classes shared by all layers. */
 import { printableLine } from "./printable.ts";
 
 /** Thrown for an invalid option, before anything is started or changed. */

@@ -1,4 +1,4 @@
-/** Decodes text files as people and their programs save them. */
+/** Decodes text files saved as UTF-8 or UTF-16, and strips any byte order mark. */
 
 /** The byte order marks. Windows' editors and PowerShell write them. */
 const BYTE_ORDER_MARKS = [

@@ -1,4 +1,4 @@
-/** Base64 as in Go's standard decoder: padding is required, line ends are ignored, errors have an offset. */
+/** Go-compatible Base64. The decoder requires padding, ignores line breaks, and reports the offset of any error. */
 
 /** Encodes at most 64 KiB as Base64. The limit exists because each byte becomes an argument of one function call. */
 export function encodeBase64(bytes: Uint8Array): string {

@@ -1,4 +1,4 @@
-/** Durations in Go's syntax: `300ms`, `1m30s`, `1.5h`. */
+/** Parses and formats durations in Go syntax, such as `300ms`, `1m30s` and `1.5h`. */
 import { OptionError } from "./errors.ts";
 
 const NS_PER_MS = 1_000_000;

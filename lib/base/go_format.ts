@@ -1,4 +1,4 @@
-/** Formats JSON values as Go does in its messages. */
+/** Formats JSON values the way they appear in Go's error messages. */
 import { compareBytewise } from "./go_text.ts";
 
 /** Finished text, or a value that is still to be formatted. */

@@ -1,4 +1,4 @@
-/** A JSON decoder with the error texts of Go's decoder. */
+/** A JSON decoder that produces the same error messages as Go's. */
 import { goQuote } from "./go_text.ts";
 
 /** Invalid JSON. The message is the same as in Go. */

@@ -1,4 +1,4 @@
-/** Prints values in Go's syntax. The command `serf monitor` of HashiCorp prints the fields of events in this way. */
+/** Formats values as Go literals, which is how HashiCorp's `serf monitor` prints event fields. */
 import { compareBytewise, goQuote } from "./go_text.ts";
 
 /** A value that can be printed in Go's syntax. Maps are printed in the order of their keys. */

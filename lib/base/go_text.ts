@@ -1,4 +1,4 @@
-/** Quoting, trimming, ordering and number formats with the same results as in Go. */
+/** Go-compatible string quoting, trimming, ordering and number formatting. */
 import { unicodePattern } from "./unicode_pattern.ts";
 
 const ESCAPES = new Map<number, string>([

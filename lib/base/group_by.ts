@@ -1,3 +1,5 @@
+/** Groups items by key. */
+
 /** Like `Map.groupBy`, which Node.js 20 lacks. For code that the library can load. */
 export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, T[]> {
   const groups = new Map<Key, T[]>();

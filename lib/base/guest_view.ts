@@ -1,6 +1,6 @@
 /**
- * Hides the output of handlers and checks from guests, who are the clients without a token. The output can contain
- * secrets. A schema marks the fields that carry it, and the servers pass each reply to a guest through its schema.
+ * Hides handler and health check output from guests (clients without a token), because it may contain secrets. Schemas
+ * mark the fields that contain output, and the servers use them to redact every reply sent to a guest.
  */
 import { listOf, type Schema, TEXT } from "./schema.ts";
 

@@ -1,3 +1,5 @@
+/** A histogram with fixed buckets. */
+
 /** Counts how many values are in each of several ranges. */
 export class Histogram {
   /** The upper limit of each range, in ascending order. The last range has no limit. */

@@ -1,4 +1,4 @@
-/** Splits and checks addresses of the form `host:port`, with the error texts of Go's `net` package. */
+/** Splits and validates `host:port` addresses, with the same error messages as Go's `net` package. */
 import { joinHostPort } from "./address.ts";
 import { OptionError } from "./errors.ts";
 import { RANGE_ERROR } from "./go_number.ts";

@@ -1,7 +1,7 @@
 /**
- * Shares a limited resource, such as connections, among all remote hosts. One host can use everything that is free.
- * When not enough is free, **the host with the largest share loses its least recently active connection**. So one host
- * cannot exclude the others.
+ * Shares a limited resource, such as connections, among remote hosts. A single host may use all the spare capacity, but
+ * when the resource runs out, **the host with the largest share loses its least recently active connection**. This
+ * prevents one host from starving the others.
  */
 
 /** A connection that uses a part of a limited resource. */

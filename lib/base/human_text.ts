@@ -1,4 +1,4 @@
-/** Formats lists, durations and addresses for people. */
+/** Formats lists, durations and addresses in human-readable form. */
 
 /** Joins names, such as `a, b and c`, or `a, b, c, d, e and 7 others`. @param names at least one. */
 export function listNames(names: readonly string[]): string {

@@ -1,4 +1,4 @@
-/** IP networks, such as `10.0.0.0/8`. */
+/** Parses CIDR networks such as `10.0.0.0/8`, and tests whether they contain an address. */
 import { isV4Mapped, parseIp } from "./address.ts";
 
 /** An IP network: all addresses that begin with the first `prefixLength` bits of `ip`. */

@@ -1,4 +1,4 @@
-/** Describes invalid JSON for the person who wrote it. */
+/** Turns JSON syntax errors into user-friendly messages. */
 import type { GoJsonError } from "./go_json.ts";
 
 /** A fault in a JSON text. */

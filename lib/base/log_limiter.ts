@@ -1,4 +1,4 @@
-/** Limits the rate of log lines that peers can cause. */
+/** Rate-limits log messages that peers can trigger. */
 import { type Clock, type Logger, LogLevel } from "./ports.ts";
 import { TokenBucket } from "./token_bucket.ts";
 

@@ -1,4 +1,4 @@
-/** What a node observes about other members. `serf status` and `serf doctor` show these observations. */
+/** The interface for reporting what a node observes about other members. Feeds `serf status` and `serf doctor`. */
 import type { Address } from "./address.ts";
 
 export type MemberStatusName = "none" | "alive" | "leaving" | "left" | "failed";

@@ -1,4 +1,4 @@
-/** The interface for metrics. The core reports values. The agent or the simulator decides what happens with them. */
+/** The metrics interface. The core reports values, and the agent or simulator decides what to do with them. */
 
 /** The kinds of metrics that combine many values. The third kind, a gauge, has only its latest value. */
 export type CollectedKind = "counter" | "sample";

@@ -1,4 +1,7 @@
-/** Reads Linux's table of mounts. Only it shows a bind mount of the same file system. See proc_pid_mountinfo(5). */
+/**
+ * Parses the Linux mount table, which is the only way to detect a bind mount within the same file system. See
+ * proc_pid_mountinfo(5).
+ */
 
 export const MOUNT_TABLE_PATH = "/proc/self/mountinfo";
 

@@ -1,4 +1,4 @@
-/** Maps that keep only their newest entries. */
+/** Caps the size of a map by evicting its oldest entry. */
 
 /**
  * Adds or replaces an entry, which becomes the newest one. If there are more than `entriesMax`, removes the oldest one.

@@ -1,4 +1,4 @@
-/** Values that are created at first use, so that an idle agent does not need memory for them. */
+/** Lazy initialization, so that an idle agent does not spend memory on values it never uses. */
 
 /** Returns a function that calls `make` the first time and returns the same value each time. */
 export function once<T extends object>(make: () => T): () => T {

@@ -1,4 +1,4 @@
-/** Runs long tasks one after another, with pauses in which packets and small requests are handled. */
+/** Runs long tasks one at a time, pausing between them so that packets and small requests can be handled. */
 import type { Clock } from "./ports.ts";
 import { Timer } from "./timer_heap.ts";
 

@@ -1,9 +1,10 @@
 /**
- * The ports: the interfaces through which the deterministic core uses the operating system.
+ * Defines the ports: the interfaces through which the deterministic core accesses the operating system.
  *
- * Two rules apply to all ports. A byte array that is passed to a method is valid only until the method returns, unless
- * the method's comment says otherwise. A method of a port does not call the core before the method has returned, except
- * {@linkcode RegexMatcher.matches} and {@linkcode Storage.write}.
+ * Two rules apply to all ports:
+ * - A byte array passed to a method is valid only until the method returns, unless documented otherwise.
+ * - Methods never call back into the core synchronously, except for {@linkcode RegexMatcher.matches} and
+ *   {@linkcode Storage.write}.
  */
 import type { Address } from "./address.ts";
 import type { StorageError, TransportError } from "./errors.ts";
@@ -11,31 +12,28 @@ import type { MemberObserver } from "./member_observer.ts";
 import type { MetricsSink } from "./metrics.ts";
 import type { Timer } from "./timer_heap.ts";
 
-/** The time and the timers of the core. In the simulator, the time is virtual. */
+/** Provides the current time and timers. In the simulator, time is virtual. */
 export interface Clock {
-  /** Milliseconds since an arbitrary moment, with fractions. Never goes back. */
+  /** Monotonic time in fractional milliseconds, measured from an arbitrary starting point. */
   nowMs(): number;
-  /** Milliseconds since the Unix epoch. May jump. Only for values that people read, such as log timestamps. */
+  /** Milliseconds since the Unix epoch. This clock can jump, so use it only for display, such as log timestamps. */
   wallMs(): number;
   /**
-   * The processor time that the process has used, in milliseconds. A simulated clock has none, because virtual time
-   * does not pass during a call.
+   * The CPU time used by the process, in milliseconds. Simulated clocks omit this method, because virtual time does not
+   * advance during a call.
    */
   cpuMs?(): number;
-  /**
-   * Makes `timer` fire after `delayMs` milliseconds (0 or more). If the timer is already armed, only the new deadline
-   * counts.
-   */
+  /** Schedules `timer` to fire after `delayMs` milliseconds (0 or more), replacing any existing deadline. */
   arm(timer: Timer, delayMs: number): void;
-  /** Stops `timer`, if it is armed. */
+  /** Cancels `timer` if it is armed. */
   disarm(timer: Timer): void;
 }
 
-/** Random numbers: from the operating system in production, from a seed in the simulator. */
+/** A source of random numbers: the operating system in production, or a seeded generator in the simulator. */
 export interface Random {
-  /** A random integer from 0 to `bound - 1`, all equally likely. `bound` is 1 to 2^32. */
+  /** Returns a uniformly distributed integer in [0, `bound`). `bound` must be between 1 and 2^32. */
   below(bound: number): number;
-  /** A uniform float in [0, 1). */
+  /** Returns a uniformly distributed float in [0, 1). */
   uniform(): number;
   /** Fills `bytes` with random bytes (nonces, keys). */
   fill(bytes: Uint8Array): void;
@@ -44,20 +42,23 @@ export interface Random {
 /**
  * Finds the end of the first message in a byte stream. Each stream needs its own reader.
  *
- * A reader continues where its previous call stopped. So a peer that sends single bytes does not cause much work.
+ * Each scan resumes where the previous one stopped, so a peer cannot waste CPU time by sending one byte at a time.
  */
 export interface FrameReader {
   /**
    * Looks for the end of the first message.
-   * @param bytes all bytes that the stream has received so far. Each call can pass a different buffer.
+   * @param bytes everything received on the stream so far. The buffer may differ between calls.
    * @param length the number of valid bytes in `bytes`.
-   * @returns the length of the message, or 0 if more bytes are needed. For an invalid message, returns `length`: the
-   *   decoder then reports the error.
+   * @returns the message length, or 0 if more bytes are needed. If the message is invalid, returns `length` and leaves
+   *   it to the decoder to report the error.
    */
   scan(bytes: Uint8Array, length: number): number;
   /** The message length that the sender announced; 0 or undefined while it is unknown. */
   readonly announcedBytes?: number;
-  /** A message up to this length gets all its memory as soon as its length is announced. Only for a bounded number of streams. */
+  /**
+   * For messages up to this size, the whole buffer is allocated as soon as the length is announced. Set this only if
+   * the number of streams is bounded.
+   */
   readonly trustedBytes?: number;
 }
 
@@ -70,77 +71,76 @@ export interface TransportSink {
    */
   newFrameReader(from: Address): FrameReader | null;
   /**
-   * Answers a complete request from an inbound connection. `request` stays valid after this call.
-   * @param stream valid only during this call. Use it to request that the connection stays open after the reply.
-   * @returns the reply, which must not change later, or null to close the connection without a reply.
+   * Handles a complete request from an inbound connection. `request` remains valid after this call.
+   * @param stream lets you keep the connection open after the reply. Valid only during this call.
+   * @returns the reply, which must not be modified afterwards, or null to close the connection without replying.
    */
   onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | LateReply | null;
-  /** An inbound connection ended before its request was complete, after `received` bytes. */
+  /** Called if an inbound connection ends mid-request. `received` is the number of bytes that arrived. */
   onExchangeFailed(from: Address, received: number, error: TransportError): void;
 }
 
 /**
- * A reply that takes time, for example because it is read from a disk. Its connection stays open for the next request of
- * a channel (lib/platform/net/channel.ts).
+ * A reply that is produced asynchronously, for example by reading from disk. The connection stays open afterwards, so
+ * that a channel (lib/platform/net/channel.ts) can reuse it for its next request.
  */
 export interface LateReply {
-  /** The time for creating and sending it. It replaces the usual time limit. */
+  /** The timeout for producing and sending the reply. Overrides the normal timeout. */
   readonly timeoutMs: number;
   /**
-   * Called once.
-   * @param done must be called once, with the reply, or with null for none. `windowBytes` is the part that may be sent
-   *   before the peer allows more; 0 for all of it.
+   * Produces the reply. Called once.
+   * @param done must be called once with the reply, or with null to send nothing. `windowBytes` is how many bytes may
+   *   be sent before waiting for the peer to allow more; 0 means no limit.
    */
   create(done: (reply: Uint8Array | null, windowBytes?: number) => void): void;
-  /** Called once, when the peer has the reply or the stream has ended. */
+  /** Called once, when the peer has received the reply or the stream has ended. */
   onEnd(): void;
 }
 
 /**
- * Receives the result of a request to another node: exactly one call of `onReply` or `onError`. There is no call if the
+ * Receives the result of a request to another node. Either `onReply` or `onError` is called exactly once, unless the
  * transport is closed during the exchange.
  */
 export interface ExchangeSink {
   /**
-   * Called at most once, after the connection was established. The request can already be sent.
-   * @returns a reader that finds the end of the reply, or null if no reply is expected. `onReply(null)` then means that
-   *   the request was sent.
+   * Called at most once, after the connection is established. The request may already have been sent.
+   * @returns a reader that finds the end of the reply, or null if no reply is expected. In that case, `onReply(null)`
+   *   signals that the request was sent.
    */
   newFrameReader(): FrameReader | null;
   /**
-   * The exchange has ended without an error.
-   * @param reply the complete reply. The caller does not reuse its bytes. Null if the peer closed the connection
-   *   without a reply.
-   * @param stream can keep the connection open. Valid only during this call. Undefined if there is no reply.
+   * Called when the exchange completes without an error.
+   * @param reply the complete reply, which is safe to keep, or null if the peer closed the connection without replying.
+   * @param stream lets you keep the connection open. Valid only during this call, and undefined if there is no reply.
    */
   onReply(reply: Uint8Array | null, stream?: ExchangeStream): void;
-  /** The exchange failed. `error.remote` is true if the cause is probably the peer or the network, not this host. */
+  /** Called if the exchange fails. `error.remote` is true if the peer or the network is the likely cause. */
   onError(error: TransportError): void;
 }
 
-/** The connection of one exchange. It can be used only during the callback that receives it. */
+/** The connection used for an exchange. Valid only during the callback that receives it. */
 export interface ExchangeStream {
-  /** Keeps the connection open and idle after the exchange, until one end closes it. Can be called once. */
+  /** Keeps the connection open and idle after the exchange, until either side closes it. Call this at most once. */
   keepOpen(sink: IdleStreamSink): IdleStream;
 }
 
 /**
- * An idle connection. When the peer's process ends, the peer's operating system closes the connection, and this node is
- * notified at once.
+ * An idle connection. When the peer's process exits, its operating system closes the connection, so this node finds out
+ * immediately.
  */
 export interface IdleStream {
   /**
-   * Tells the peer with one byte that the connection is closed on purpose, and closes the connection. `onEnd` is not
-   * called. Idempotent.
+   * Sends a goodbye byte to tell the peer that the close is intentional, then closes the connection. Does not call
+   * `onEnd`. Idempotent.
    */
   close(): void;
 }
 
 export interface IdleStreamSink {
   /**
-   * The peer or the network ended the stream. Called at most once, and not after the transport was closed.
-   * @param isGoodbye true if the peer closed the stream on purpose. False if the peer's process ended or the
-   *   network cut the connection.
+   * Called when the peer or the network ends the stream. Called at most once, and never after the transport is closed.
+   * @param isGoodbye true if the peer closed the stream intentionally; false if its process exited or the network
+   *   dropped the connection.
    */
   onEnd(isGoodbye: boolean): void;
 }
@@ -148,26 +148,26 @@ export interface IdleStreamSink {
 /** Sends datagrams and opens exchanges. An exchange is one request and at most one reply on a TCP stream. */
 export interface Transport {
   /**
-   * Sends one datagram. It can be lost without an error.
-   * @returns false if the transport refuses the datagram, for example because it is too large. Later errors of the
-   *   operating system are not returned.
+   * Sends one datagram, which may be lost silently.
+   * @returns false if the transport rejects the datagram, for example because it is too large. The result does not
+   *   reflect errors that the operating system reports later.
    */
   sendPacket(to: Address, bytes: Uint8Array): boolean;
-  /** Connects, sends `request` and waits for at most one reply. `request` must not change later. */
+  /** Connects, sends `request` and waits for at most one reply. Do not modify `request` afterwards. */
   openExchange(to: Address, request: Uint8Array, timeoutMs: number, sink: ExchangeSink): void;
 }
 
 export const LogLevel = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 } as const;
 export type LogLevel = typeof LogLevel[keyof typeof LogLevel];
 
-/** The core's log. Each text begins with the name of a component: `"memberlist: Suspect x has failed, ..."`. */
+/** The core's logger. Each message starts with a component name: `"memberlist: Suspect x has failed, ..."`. */
 export interface Logger {
-  /** True if lines of this level are logged. Check this before you build an expensive text. */
+  /** True if this level is logged. Check it before building an expensive message. */
   enabled(level: LogLevel): boolean;
   /**
    * Logs one entry.
-   * @param text one line. If it contains line ends, they are escaped.
-   * @param lines more text, which is appended to `text`. It can have several lines, such as a handler's output.
+   * @param text a single line. Any line breaks are escaped.
+   * @param lines extra text to append, such as a handler's output. It may span several lines.
    */
   log(level: LogLevel, text: string, lines?: string): void;
 }
@@ -175,10 +175,10 @@ export interface Logger {
 /** Matches RE2 regular expressions, in linear time and with the same result on every node. */
 export interface RegexMatcher {
   /**
-   * Searches for `expression` anywhere in each text (unanchored).
+   * Searches for `expression` anywhere in each string (unanchored).
    *
-   * @param done called once, during this call or later, with one result for each text. For an invalid expression,
-   *   `matched` is undefined and `fault` is the reason.
+   * @param done called once, possibly synchronously, with one result per string. If the expression is invalid,
+   *   `matched` is undefined and `fault` gives the reason.
    */
   matches(
     expression: string,
@@ -187,41 +187,41 @@ export interface RegexMatcher {
   ): void;
 }
 
-/** A larger file is not read. The snapshot of 10 000 members has less than 6 MiB. */
+/** Files larger than this are not read. For comparison, a snapshot of 10,000 members is under 6 MiB. */
 export const STORAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * - `append` adds bytes to the file. They survive the end of the process, but perhaps not a power failure.
- * - `sync` also makes the whole file survive a power failure.
- * - `replace` exchanges the content atomically, and syncs it.
+ * - `append` adds bytes to the file. They survive a process exit, but not necessarily a power failure.
+ * - `sync` appends, then flushes the whole file to disk so that it survives a power failure.
+ * - `replace` atomically replaces the contents and flushes them to disk.
  *
- * If `replace` fails, the file is unchanged. If one of the others fails, the file can have a part of the bytes.
+ * A failed `replace` leaves the file unchanged. A failed `append` or `sync` may leave a partial write.
  */
 export type WriteMode = "append" | "sync" | "replace";
 
-/** An open file, such as the snapshot. No method waits for the disk. The core writes it through state_file.ts. */
+/** An open file, such as the snapshot. No method blocks on disk I/O. The core writes to it through state_file.ts. */
 export interface Storage {
   readonly path: string;
-  /** The size that the file had when it was opened, in bytes. */
+  /** The file's size in bytes when it was opened. */
   readonly size: number;
   /**
-   * Returns the content that the file had when it was opened; nothing if that exceeds {@linkcode STORAGE_BYTES_MAX}. Call
-   * this method only once, before the first write.
+   * Returns the file's contents as of when it was opened, or an empty array if the file exceeds
+   * {@linkcode STORAGE_BYTES_MAX}. Call this only once, before the first write.
    */
   read(): Uint8Array;
   /**
-   * Begins a write. The previous one must have ended.
-   * @param bytes must not change until the write has ended.
-   * @param done called once, during this call or later. A disk that has stalled can take any time.
+   * Starts a write. The previous write must have finished.
+   * @param bytes must not be modified until the write finishes.
+   * @param done called once, possibly synchronously. A stalled disk can delay it indefinitely.
    */
   write(mode: WriteMode, bytes: Uint8Array, done: (error?: StorageError) => void): void;
-  /** Closes the file. The last write must have ended. Idempotent. */
+  /** Closes the file. The last write must have finished. Idempotent. */
   close(): void;
 }
 
 /**
- * The records of a table, by name. A table can replace a record, but never changes it. So the simulator can store equal
- * records of several members only once. `values` returns the records in the order in which their names were added.
+ * A table's records, keyed by name. Records are replaced but never mutated, which lets the simulator share identical
+ * records between members. `values` returns them in insertion order.
  */
 export interface RecordMap<T> {
   readonly size: number;
@@ -231,7 +231,7 @@ export interface RecordMap<T> {
   values(): Iterable<T>;
 }
 
-/** The interfaces through which the core uses the operating system and reports what happens. */
+/** The interfaces that the core uses to access the operating system and report its activity. */
 export interface CorePorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -240,12 +240,12 @@ export interface CorePorts {
   readonly metrics?: MetricsSink;
   readonly observer?: MemberObserver | undefined;
   /**
-   * Creates the agent report (lib/report/report.ts) that another agent requests. If missing, no report is sent.
-   * @param request 1 to `ASK_BYTES_MAX` bytes. Every host that can send gossip can also send a request.
-   * @returns the report, or null for no report. Valid until the next call. A report of more than `ANSWER_BYTES_MAX` bytes
-   *   is not sent.
+   * Builds this agent's report (lib/report/report.ts) when another agent asks for it. If omitted, no report is sent.
+   * @param request 1 to `ASK_BYTES_MAX` bytes. Any host that can send gossip can also send a request.
+   * @returns the report, valid until the next call, or null to send nothing. Reports larger than `ANSWER_BYTES_MAX` are
+   *   not sent.
    */
   readonly onReportRequest?: ((request: Uint8Array) => Uint8Array | null) | undefined;
-  /** Creates the map of memberlist's or Serf's table. @default creates a `Map` */
+  /** Creates the map that backs memberlist's node table or Serf's member table. @default creates a `Map` */
   readonly createRecords?: <T extends object>(table: "nodes" | "members") => RecordMap<T>;
 }

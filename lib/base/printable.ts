@@ -1,9 +1,9 @@
 /**
- * Escapes text from the network for logs and terminals. Unescaped, a name or tag could add or hide log lines, control
- * the terminal, or look like another name.
+ * Escapes text from the network for logs and terminals. Without escaping, a name or tag could forge or hide log lines,
+ * control the terminal, or impersonate another name.
  *
- * Escapes control characters, line separators, invisible characters, characters that change the writing direction, and
- * bytes that are not UTF-8. The escapes are those of Go's `%q`: `\n`, `\x1b`, `\u202e`. A backslash is not escaped.
+ * Control characters, line separators, invisible characters, bidirectional controls and invalid UTF-8 bytes are escaped
+ * in the style of Go's `%q`: `\n`, `\x1b`, `\u202e`. Backslashes are not escaped.
  */
 import { goEscape, hexEscape } from "./go_text.ts";
 import { unicodePattern } from "./unicode_pattern.ts";

@@ -1,6 +1,6 @@
 /**
- * The line with which a command `explain` tells the state of the checked process. The command prints it last, where no
- * cut of a long output removes it. `serf app` writes such commands.
+ * Encodes and parses the line that a health check's `explain` command prints to report the state of a process. The line
+ * comes last, so it survives if long output is truncated. `serf app` generates these commands.
  */
 
 /**

@@ -1,4 +1,4 @@
-/** The line with which a handler tells the agent that a service runs the new version, while the handler goes on. */
+/** Encodes and parses the line that a running handler prints to tell the agent that a service is on the new version. */
 
 const PREFIX = "serf: restarted ";
 

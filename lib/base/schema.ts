@@ -1,5 +1,6 @@
 /**
- * Describes JSON values once. Their type, the checks of input, and the OpenAPI document follow from the description:
+ * Schemas for JSON values. The TypeScript type, input validation and OpenAPI document are all derived from a single
+ * definition:
  *
  * ```ts
  * const ACCUSER = objectOf({ name: TEXT, atMs: NUMBER });

@@ -1,4 +1,7 @@
-/** A service is a tag of a check. Each value that the checks of a member give to this tag is one copy. See checks.md. */
+/**
+ * Types and helpers for services and their copies (instances). A service is a tag set by a health check. Each value
+ * that a member's checks assign to the tag represents one copy. See checks.md.
+ */
 import { groupBy } from "./group_by.ts";
 
 /** The states of a copy, by their numbers on the wire. A `standby` copy fails, and its check says that this is normal. */

@@ -1,4 +1,4 @@
-/** Copies of small byte strings that often repeat, such as equal tags of many members. */
+/** Deduplicates small byte strings that occur often, such as tags that are identical on many members. */
 import { bytesEqual, slotOf } from "./bytes.ts";
 import { Slab } from "./slab.ts";
 

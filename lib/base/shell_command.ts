@@ -1,8 +1,9 @@
 /**
- * Writes the commands that messages suggest. Users paste them, often as root, and a name can come from any member.
+ * Builds the shell commands suggested in messages. Safe quoting matters: users paste these commands, often as root, and
+ * the names in them can come from any member.
  *
- * A command is one line of visible characters without a backtick. So no screen has to escape it, and a message can put it
- * between backticks.
+ * Each command is a single line of visible characters with no backticks, so it can be displayed without escaping and
+ * wrapped in backticks.
  */
 import { unicodePattern } from "./unicode_pattern.ts";
 import { printableLine } from "./printable.ts";

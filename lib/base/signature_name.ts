@@ -1,2 +1,4 @@
+/** The signature file name, shared by the agent and the CLI. */
+
 /** The name of the file that carries a version's signature. Both the agent and `serf app` look for it. */
 export const SIGNATURE_FILE = "serf.sig";

@@ -1,4 +1,4 @@
-/** Stores small byte strings in shared buffers. A separate buffer for each of them would take about 400 bytes. */
+/** Packs small byte strings into shared buffers. Separate buffers would cost about 400 bytes each. */
 
 /**
  * Copies byte strings into large buffers, the chunks. A chunk stays in memory until none of its copies is in use. So

@@ -1,4 +1,4 @@
-/** Runs long computations in short slices. Other timers and packets are handled between two slices. */
+/** Runs long computations in short time slices, so that timers and packets can be handled in between. */
 import type { Clock } from "./ports.ts";
 import { Timer } from "./timer_heap.ts";
 

@@ -1,4 +1,4 @@
-/** Keeps a state that is in memory in a file too, and never waits for the disk. */
+/** Persists in-memory state to a file without blocking on disk I/O. */
 import { concatBytes } from "./bytes.ts";
 import { StorageError } from "./errors.ts";
 import type { Clock, Storage, WriteMode } from "./ports.ts";

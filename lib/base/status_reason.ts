@@ -1,4 +1,4 @@
-/** Why a member has its status, as far as this node has seen it. lib/report/reason_text.ts has the sentences. */
+/** The reasons this node can record for a member's status. The user-facing text is in lib/report/reason_text.ts. */
 
 export type ReasonKind =
   /** The member has announced that it is alive. */

@@ -1,9 +1,8 @@
 /**
- * Limits the part of the time that one kind of work takes. After long work, new work has to wait.
+ * Limits the fraction of time spent on one kind of work, by delaying new work after a busy period.
  *
- * Work that took `t` ms adds `t / share` ms to a debt. Each millisecond, the debt decreases by 1 ms. New work has to
- * wait while the debt is more than `burstMs / share`. Time in which the process is paused, or waits for a processor,
- * is not work.
+ * Work that takes `t` ms adds `t / share` ms of debt, which is paid off in real time. New work must wait while the debt
+ * exceeds `burstMs / share`. Time that the process spends suspended or waiting for a CPU does not count as work.
  */
 import type { Clock } from "./ports.ts";
 

@@ -1,4 +1,4 @@
-/** Keeps timers in the order of their deadlines. With equal deadlines, the timer that was armed first comes first. */
+/** A heap of timers ordered by deadline. Timers with the same deadline fire in the order they were armed. */
 import { assert } from "./assert.ts";
 
 /** A timer. It fires once each time it is armed. If it is armed again before it fires, only the new deadline counts. */

@@ -1,4 +1,4 @@
-/** Limits the rate of actions, and allows short bursts. */
+/** A rate limiter that allows short bursts. */
 
 /** A token bucket. Each action takes tokens, and new tokens arrive at a constant rate. The bucket is full at first. */
 export class TokenBucket {

@@ -1,3 +1,5 @@
+/** Packet and stream statistics for the gossip transport. */
+
 /** Counters of a gossip transport since it was bound. */
 export class TransportCounters {
   packetsReceived = 0;

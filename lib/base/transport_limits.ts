@@ -1,9 +1,9 @@
 /**
- * Limits the streams and the memory that peers can use. The real and the simulated transport share these limits.
+ * Limits the streams and memory that peers can use. The real and simulated transports share these limits.
  *
  * Two resources are limited: the number of streams, and the total size of their large buffers. When a limit is reached,
  * the host with the largest share loses its least recently active stream (host_quota.ts). Small requests, such as a
- * ping or the join of a new member, need no large buffer. So they are never refused for lack of memory.
+ * ping or a new member's join, do not need a large buffer, so they are never refused for lack of memory.
  */
 import { type Address, isV4Mapped } from "./address.ts";
 import { HostQuota, type QuotaUser } from "./host_quota.ts";

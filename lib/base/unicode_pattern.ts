@@ -1,4 +1,4 @@
-/** Regular expressions with Unicode properties, for the modules that each command loads. */
+/** Lazily compiles regular expressions that use Unicode properties, so that they do not slow down CLI startup. */
 import { once } from "./once.ts";
 
 /**

@@ -1,4 +1,4 @@
-/** Converts times of the monotonic clock to dates. */
+/** Converts monotonic timestamps to wall-clock time. */
 import type { Clock } from "./ports.ts";
 
 /**

@@ -1,4 +1,4 @@
-/** The local node's coordinate, and the last known coordinates of other nodes. See protocol.md D.12. */
+/** Tracks the local node's network coordinate and the last known coordinates of other nodes. See protocol.md D.12. */
 import type { Random } from "../base/ports.ts";
 import {
   type Coordinate,

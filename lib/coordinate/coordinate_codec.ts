@@ -1,11 +1,12 @@
 /**
- * The wire format of coordinates. Acks to direct UDP pings contain the sender's coordinate. See protocol.md D.12.
+ * The wire format for network coordinates. An ack to a direct UDP ping carries its sender's coordinate. See protocol.md
+ * D.12.
  *
  * ```
  * ack payload   01 (version) | coordinate
  * coordinate    84 (a map of 4) "Adjustment" f64, "Error" f64, "Height" f64, "Vec" [f64 ...]
  * ```
- * With 8 dimensions, the payload of an ack has 130 bytes.
+ * With 8 dimensions, the ack payload is 130 bytes.
  */
 import { WireError } from "../base/errors.ts";
 import type { MsgpackReader } from "../wire/msgpack_reader.ts";

@@ -1,10 +1,10 @@
 /**
- * The latest coordinate and the latest few round-trip times of each node.
+ * Stores each node's latest coordinate and its last few round-trip times.
  *
  * ```
  * row    components, error, adjustment, height | number of all round-trip times so far | the latest round-trip times
  * ```
- * All rows are in one array of numbers. This array takes a quarter of the memory that objects would take.
+ * All rows share one flat array of numbers, which uses a quarter as much memory as objects would.
  */
 import type { Coordinate, MutableCoordinate } from "./coordinate.ts";
 import type { CoordinateOptions } from "./options.ts";

@@ -1,10 +1,10 @@
 /**
- * Chooses the one member that runs a handler with the option `once`. For each live member, a hash of the event and the
- * member's name is computed. The member with the lowest hash runs the handler (rendezvous hashing). All members compute
- * the same result from their member lists, without a message.
+ * Chooses which member runs a handler that sets `once`, using rendezvous hashing: the event is hashed with each live
+ * member's name, and the lowest hash wins. Every member computes the same result from its own member list, so no
+ * messages are needed.
  *
- * The member lists differ for some seconds after a failure, and until a new agent has joined. Then two members can run
- * the handler, or none.
+ * Member lists can disagree for a few seconds after a failure, or while a new agent is joining. During that time, the
+ * handler may run on two members or not at all.
  */
 import { createHash } from "node:crypto";
 import type { SerfEvent } from "../serf/events.ts";

@@ -1,7 +1,7 @@
 /**
- * Selects events for a stream or a handler. A filter text is a list, separated by commas, of `*`, `member-join`,
- * `member-leave`, `member-failed`, `member-update`, `member-reap`, `user`, `user:NAME`, `query`, `query:NAME`
- * (handlers.md).
+ * Filters events for a stream or handler. Filters are written as a comma-separated list of `*`, `member-join`,
+ * `member-leave`, `member-failed`, `member-update`, `member-reap`, `user`, `user:NAME`, `query` or `query:NAME`. See
+ * handlers.md.
  */
 import type { SerfEvent } from "../serf/events.ts";
 import type { MemberEventType } from "../serf/members/member.ts";

@@ -1,56 +1,56 @@
-/** A configured event handler. See handlers.md. */
+/** Defines an event handler's configuration, and matches handlers to events. See handlers.md. */
 import type { SerfEvent } from "../serf/events.ts";
 import { acceptsEvent, type EventFilter } from "./event_filter.ts";
 import type { TaggedNode } from "./script_input.ts";
 
-/** With this exit code, a handler with `restarts` says that no restart is needed, and `only_if` that no run is needed. */
+/**
+ * The exit code for "not needed". An `only_if` command uses it to skip the run, and a handler that sets `restarts` uses
+ * it to skip the restart.
+ */
 export const NOT_NEEDED_CODE = 99;
 
 export interface EventHandler {
   readonly script: string;
   /** The script runs once for each filter that matches an event. */
   readonly filters: readonly EventFilter[];
-  /** True if it is written as text, which is HashiCorp's form, and not as an object. */
+  /** True if the handler was configured as a string (HashiCorp's format) rather than an object. */
   readonly isText?: boolean;
   /** The script runs only while the local node has all these tags. */
   readonly tags: ReadonlyMap<string, string>;
-  /** The time limit of the script, in milliseconds; 0 for no limit. */
+  /** The script's timeout in milliseconds, or 0 for no timeout. */
   readonly timeoutMs: number;
-  /** How many processes of this script can run at the same time. */
+  /** How many instances of the script can run concurrently. */
   readonly parallel: number;
-  /** True if only one of the members with the handler's tags runs the script for an event (chosen_member.ts). */
+  /** True if each event is handled by only one of the members with matching tags. See chosen_member.ts. */
   readonly once: boolean;
-  /** True if the script also runs for a retained event that this host has missed. */
+  /** True if the script also runs for retained events that this host missed. */
   readonly retained: boolean;
-  /** In a roll-out or a catch-up: how long the services are drained before the script starts. Missing for no drain. */
+  /** How long to drain services before the script starts in a rollout or catch-up. Default: no drain. */
   readonly drainMs?: number;
-  /** The services that are drained and checked then. Missing for all. */
+  /** The services to drain and health-check in a rollout or catch-up. Default: all. */
   readonly services?: readonly string[];
-  /** How often a failed catch-up is repeated. Missing for never. */
+  /** How many times to retry a failed catch-up. Default: no retries. */
   readonly retries?: number;
-  /** What must start anew before a roll-out or a catch-up counts as a success. */
+  /** What must restart before a rollout or catch-up counts as successful. */
   readonly restarts?: "agent" | "host";
-  /** True if the script gets the files of the version in the directory `SERF_FILES`. */
+  /** True if the script receives the version's files in the `SERF_FILES` directory. */
   readonly files?: boolean;
-  /** The time that the checks have to pass, unless a roll-out names one. Missing for the default. */
+  /** How long to wait for health checks to pass, unless the rollout overrides it. If unset, the default applies. */
   readonly checkMs?: number;
-  /** A command that runs before the script, and before any drain. It says whether the script is needed. */
+  /** A command that decides whether the script needs to run. It runs before any services are drained. */
   readonly onlyIf?: string;
-  /** A command that runs after the condition and before any drain. It gets the same files as the script. */
+  /** A command that runs after `only_if` and before any services are drained. It gets the same files as the script. */
   readonly prepare?: string;
-  /** The path of an allowed-signers file. No command runs unless one of its keys has signed the version. */
+  /** The path of an allowed-signers file. A version must be signed by a key in this file before any command runs. */
   readonly signers?: string;
 }
 
-/** True if the handler has the filter `user:NAME`. */
+/** True if the handler has a `user:NAME` filter for this event name. */
 export function namesEvent({ filters }: EventHandler, name: string): boolean {
   return name !== "" && filters.some((filter) => filter.kind === "user" && filter.name === name);
 }
 
-/**
- * Returns the handlers with a filter that matches the event. If several filters of a handler match, the result contains
- * the handler several times.
- */
+/** Returns the handlers that match the event. A handler appears once for each matching filter. */
 export function handlersFor(event: SerfEvent, handlers: readonly EventHandler[]): EventHandler[] {
   const accepting: EventHandler[] = [];
   for (const handler of handlers) {

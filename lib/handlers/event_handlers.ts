@@ -1,4 +1,4 @@
-/** Runs scripts when events arrive. See handlers.md. */
+/** Dispatches incoming events to the configured handler scripts. See handlers.md. */
 import { type MetricsSink, NO_METRICS } from "../base/metrics.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";

@@ -1,4 +1,4 @@
-/** Tells programs who has sent a user event or a query. */
+/** Identifies the member that sent a user event or query. */
 import type { EventReports } from "../serf/event_log/event_log.ts";
 import type { QueryEvent, UserEvent } from "../serf/events.ts";
 

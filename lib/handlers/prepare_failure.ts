@@ -1,4 +1,7 @@
-/** The failure of a handler's `prepare`. Earlier agents know no cause for it, so its text identifies it. */
+/**
+ * Builds and recognizes the error message for a failed `prepare` command. The failure is identified by its message
+ * because older agents have no cause code for it.
+ */
 
 const PREFIX = "it could not prepare this version: ";
 

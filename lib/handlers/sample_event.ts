@@ -1,4 +1,4 @@
-/** Creates an event with which `serf handlers test` runs a handler, without a cluster. */
+/** Creates sample events, so that `serf handlers test` can run a handler without a cluster. */
 import { encodeText } from "../base/byte_text.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import { MemberStatus } from "../serf/members/member.ts";

@@ -1,4 +1,4 @@
-/** The records of waiting user events in the file of positions. See interfaces.md 5. */
+/** Encodes and decodes the records that store queued user events in the event position file. See interfaces.md 5. */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { UserEvent } from "../serf/events.ts";

@@ -1,4 +1,4 @@
-/** Gives each script of an event handler a name without arguments, because arguments can contain secrets. */
+/** Derives display names for handler scripts. Arguments are left out because they may contain secrets. */
 
 /** Matches the first word of a script if it is the name or the path of a program. `TOKEN=x ./run.sh` does not match. */
 const PROGRAM = /^[\p{L}\p{N}_.+/\\:-]+(?=\s|$)/u;

@@ -1,4 +1,4 @@
-/** The runs of one script that have not ended. */
+/** Tracks the queued and active runs of one handler script. */
 import type { SerfEvent } from "../serf/events.ts";
 import type { EventHandler } from "./event_handler.ts";
 import type { SavedEvent } from "./saved_records.ts";

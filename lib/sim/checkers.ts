@@ -1,6 +1,6 @@
 /**
- * Rules of memberlist that must hold under every fault. They are checked each time a simulated node has handled a
- * packet, a request or a timer.
+ * Checks the memberlist invariants, which must hold no matter which faults are injected. The checks run each time a
+ * simulated node handles a packet, request or timer.
  */
 import type { Address } from "../base/address.ts";
 import { AssertionError } from "../base/assert.ts";

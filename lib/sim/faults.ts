@@ -1,7 +1,7 @@
 /**
- * The faults of the simulated network: bad links, cuts between two hosts, and partitions between groups of hosts.
- * `sim_network.ts` applies them to datagrams. `sim_exchange.ts`, `sim_idle_stream.ts` and `sim_segment.ts` apply them
- * to TCP connections.
+ * The faults that can be injected into the simulated network: degraded links, broken links between two hosts, and
+ * partitions between groups of hosts. `sim_network.ts` applies them to datagrams. `sim_exchange.ts`,
+ * `sim_idle_stream.ts` and `sim_segment.ts` apply them to TCP connections.
  */
 import { OptionError } from "../base/errors.ts";
 

@@ -1,3 +1,5 @@
+/** Traffic and fault statistics for the simulated network. */
+
 /** Counters of the simulated network. Tests read them to check that the simulated faults really occurred. */
 export class NetworkCounters {
   /** Datagrams sent by nodes, and their bytes. */

@@ -1,3 +1,5 @@
+/** Simulates stateful firewalls, which allow inbound UDP packets only in reply to recent outbound traffic. */
+
 /** Linux forgets a UDP exchange after this time without a packet (`nf_conntrack_udp_timeout`). */
 const FORGET_MS = 30_000;
 

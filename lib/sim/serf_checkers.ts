@@ -1,4 +1,4 @@
-/** Rules of Serf that must hold under every fault. They are checked together with the rules of memberlist. */
+/** Checks the Serf invariants, which must hold under any injected fault. Runs alongside the memberlist checks. */
 import { NodeStatus } from "../memberlist/state/node_state.ts";
 import { MemberStatus } from "../serf/members/member.ts";
 import type { SerfEvent } from "../serf/events.ts";

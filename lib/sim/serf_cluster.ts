@@ -1,3 +1,4 @@
+/** Extends the simulated cluster to run Serf on every node and check its invariants. */
 import type { SerfEvent } from "../serf/events.ts";
 import { SerfChecker } from "./serf_checkers.ts";
 import { type MemberSight, SerfLife, type SerfLifeOptions } from "./serf_life.ts";

@@ -1,6 +1,6 @@
 /**
- * Stores what the members of a simulated cluster know about each other. Among 1 000 members, these are a million
- * records, and most of them are equal. The tables of the core never change a record, so members can share equal ones.
+ * Deduplicates the member records in a simulated cluster. A cluster of 1,000 members holds a million records, most of
+ * them duplicates. The core never mutates a record, so identical records can safely be shared.
  */
 import type { RecordMap } from "../base/ports.ts";
 

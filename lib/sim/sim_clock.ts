@@ -1,4 +1,4 @@
-/** Virtual time. The clock jumps from the deadline of one timer to the deadline of the next. */
+/** The simulator's virtual clock, which jumps straight from one timer deadline to the next. */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/ports.ts";
 import { ArmingOrder, type Timer, TimerHeap } from "../base/timer_heap.ts";

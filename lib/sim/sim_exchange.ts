@@ -1,4 +1,4 @@
-/** A request over a simulated TCP connection, and at most one reply. */
+/** Simulates a TCP exchange: one request, followed by at most one reply. */
 import { TransportError } from "../base/errors.ts";
 import type { ExchangeSink, FrameReader, LateReply, TransportSink } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";

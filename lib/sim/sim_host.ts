@@ -1,3 +1,4 @@
+/** Tracks the sockets that are open at one address in the simulated network. */
 import type { Address } from "../base/address.ts";
 import type { TransportSink } from "../base/ports.ts";
 import type { SimProcess } from "./sim_process.ts";

@@ -1,3 +1,4 @@
+/** An in-memory logger for simulated nodes. */
 import type { Logger } from "../base/ports.ts";
 import { LogLevel } from "../base/ports.ts";
 import type { SimClock } from "./sim_clock.ts";

@@ -1,4 +1,4 @@
-/** The simulated network. Timers of the virtual clock deliver packets and TCP segments. */
+/** The simulated network. It delivers packets and TCP segments using timers on the virtual clock. */
 import type { Address } from "../base/address.ts";
 import { StateError, TransportError } from "../base/errors.ts";
 import type { ExchangeSink, Transport, TransportSink } from "../base/ports.ts";

@@ -1,4 +1,4 @@
-/** A simulated machine. Its process can end and start again. The time from a start to the next end is called a life. */
+/** A simulated machine whose process can exit and restart. Each run of the process is called a "life". */
 import type { Address } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import type { JoinFailure } from "../base/errors.ts";

@@ -1,3 +1,4 @@
+/** The regular expression matcher used in simulations. */
 import type { RegexMatcher } from "../base/ports.ts";
 
 /**

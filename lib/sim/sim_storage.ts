@@ -1,4 +1,4 @@
-/** A simulated disk with one file. It can be full, refuse operations, stall, and lose power. */
+/** A simulated disk that holds one file. It can fill up, fail operations, stall, and lose power. */
 import { assert } from "../base/assert.ts";
 import { concatBytes, NO_BYTES } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";

@@ -1,3 +1,4 @@
+/** The environment shared by all nodes in a simulation. */
 import { Address, type AddressFamily } from "../base/address.ts";
 import type { CorePorts } from "../base/ports.ts";
 import { Faults } from "./faults.ts";

@@ -1,4 +1,4 @@
-/** Random decisions for TCP connections: losses, breaks, and the sizes of the pieces in which data arrive. */
+/** Makes the random decisions for simulated TCP connections: segment loss, disconnects, and how data is chunked. */
 import type { FrameReader } from "../base/ports.ts";
 import { SeededRandom } from "../base/seeded_random.ts";
 

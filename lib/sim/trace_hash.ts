@@ -1,7 +1,4 @@
-/**
- * A hash of everything that happens in a simulation. If two simulations have the same hash, the same things happened in
- * both.
- */
+/** Hashes everything that happens in a simulation. Two runs with the same hash behaved identically. */
 
 const SCRATCH = new DataView(new ArrayBuffer(8));
 

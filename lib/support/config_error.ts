@@ -1,4 +1,4 @@
-/** Errors that users can correct by a change of the configuration or of the system. */
+/** Errors that users can fix by changing their configuration or system setup. */
 
 import { AssertionError } from "../base/assert.ts";
 import { errorText } from "../base/error_text.ts";

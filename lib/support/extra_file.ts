@@ -1,6 +1,7 @@
 /**
- * `SNAPSHOT.extra`: JSON values by their keys. It has all that an agent stores beyond the formats of version 1.4.0, which
- * discards a line with an unknown field. A release keeps the keys that it does not know. See interfaces.md 5.
+ * Manages `SNAPSHOT.extra`, a key-value store of JSON values. It holds any state that the file formats of version 1.4.0
+ * do not cover. Those formats cannot be extended, because 1.4.0 discards lines with unknown fields. In this file,
+ * unknown keys are preserved. See interfaces.md 5.
  */
 import type { Clock, Logger, Storage } from "../base/ports.ts";
 import { readStored, type Schema } from "../base/schema.ts";

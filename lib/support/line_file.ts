@@ -1,4 +1,7 @@
-/** A file beside the snapshot: a line with its format and version, and then one JSON value in each line. */
+/**
+ * Reads and writes a state file stored next to the snapshot. A header line gives the format and version, and is
+ * followed by one JSON value per line.
+ */
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";

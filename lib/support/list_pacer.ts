@@ -1,6 +1,6 @@
 /**
- * Creates long lists, such as reports about all members, one after another and with pauses. Without the pauses, the
- * requests of many clients could block the agent's gossip.
+ * Builds long lists, such as reports on all members, one at a time with pauses in between. Without the pauses, requests
+ * from many clients could keep the agent from gossiping.
  */
 import { PacedWork } from "../base/paced_work.ts";
 import type { Clock } from "../base/ports.ts";

@@ -1,6 +1,6 @@
 /**
- * Converts between Unix time and local time. Use this file instead of the local-time methods of `Date`, which can have
- * the wrong time zone: see lib/platform/process/time_zone.ts.
+ * Converts between Unix time and local time. Use these functions instead of `Date`'s local-time methods, which may use
+ * the wrong time zone. See lib/platform/process/time_zone.ts.
  */
 
 const DAY_MS = 86_400_000;

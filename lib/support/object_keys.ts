@@ -1,4 +1,4 @@
-/** Reads an object in a list of the configuration, such as an event handler or a check, by a table of its keys. */
+/** A table-driven parser for objects in config lists, such as event handlers and health checks. */
 import { attempt } from "../base/attempt.ts";
 import { parseGoDuration } from "../base/go_duration.ts";
 import type { JsonObject } from "../base/go_json.ts";

@@ -1,4 +1,4 @@
-/** Waits for a time, for a callback, or with a time limit. */
+/** Promise helpers for sleeping, awaiting a callback, and waiting with a timeout. */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 

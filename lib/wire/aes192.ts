@@ -1,6 +1,6 @@
 /**
- * AES-192-GCM from @noble/ciphers. Loading this package takes time, so import this file dynamically, and only if the
- * cluster is encrypted. An agent without a key of 24 bytes also needs it, because any member can install such a key.
+ * AES-192-GCM from @noble/ciphers. The package is slow to load, so import this file dynamically, and only if the
+ * cluster is encrypted. Even an agent with no 24-byte key needs it, because any member can install one later.
  */
 import { gcm } from "npm:@noble/ciphers@2.4.0/aes.js";
 import type { Aes192Gcm } from "./packet_cipher.ts";

@@ -1,5 +1,5 @@
 /**
- * Several messages in one packet.
+ * Encodes and decodes compound messages, which bundle several messages into one packet.
  *
  * ```
  * 07 | count u8 | count x length u16 big-endian | the messages, one after the other

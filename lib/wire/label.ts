@@ -1,11 +1,11 @@
 /**
- * The label of a cluster. It is in the outermost header of every packet and of every request on a stream.
+ * The cluster label, sent as the outermost header of every packet and stream request.
  *
  * ```
  * f4 | length u8 (1..255) | label
  * ```
- * If the cluster is encrypted, the encryption also authenticates the label. By default there is no label. HashiCorp's
- * Serf never has a label, and refuses packets with a label. See protocol.md A.8.
+ * In an encrypted cluster, the label is also authenticated. There is no label by default. HashiCorp's Serf never uses
+ * one, and rejects labeled packets. See protocol.md A.8.
  */
 import { containsAt } from "../base/bytes.ts";
 import { OptionError, WireError } from "../base/errors.ts";

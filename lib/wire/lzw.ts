@@ -1,13 +1,13 @@
 /**
- * LZW as in GIF: least significant bit first, 8-bit literals. The output equals that of Go's compress/lzw.
+ * GIF-style LZW compression (least significant bit first, 8-bit literals). The output matches Go's compress/lzw.
  *
  * ```
  * codes   0..255 literals | 256 clear | 257 end | 258..4095 sequences, numbered in order of appearance
  * width   9 bits at first and after a clear; one more when `high` reaches 512, 1024, 2048; at most 12
  * stream  clear, data codes..., end, zero bits up to the next byte
  * ```
- * `high` is the highest code in use. It starts at 257 and grows by one after every data code. The encoder sends a clear
- * when `high` reaches 4095. The decoder's table has no codes above 4095. See protocol.md A.6.
+ * `high` is the highest code in use. It starts at 257 and increases by one after every data code. The encoder emits a
+ * clear code when `high` reaches 4095. The decoder's table has no codes above 4095. See protocol.md A.6.
  */
 import { WireError } from "../base/errors.ts";
 import { once } from "../base/once.ts";

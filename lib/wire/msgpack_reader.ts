@@ -1,5 +1,5 @@
 /**
- * A MessagePack reader that accepts and refuses the same input as HashiCorp's agents (protocol.md A.2).
+ * A MessagePack reader that accepts and rejects the same input as HashiCorp's agents (protocol.md A.2).
  *
  * ```
  * requested      accepted
@@ -10,10 +10,10 @@
  * bytes          like string; also bin, and an array of integers from 0 to 255
  * struct         map (unknown keys skipped, last duplicate wins), or array of the values in the order of the fields
  * ```
- * Nil is also accepted for every type. It gives the zero value of the type.
+ * Nil is accepted for every type, and decodes to the type's zero value.
  *
- * Nothing here is recursive. Every count is checked against the number of remaining bytes before it is used. Exception:
- * {@linkcode MsgpackReader.mapCount}.
+ * The reader does not use recursion. Every count is checked against the number of remaining bytes before it is used,
+ * except in {@linkcode MsgpackReader.mapCount}.
  */
 import { assert } from "../base/assert.ts";
 import { WireError } from "../base/errors.ts";

@@ -6,11 +6,11 @@
  * version 0   00 | nonce 12 | ciphertext of plaintext and padding   | tag 16
  *             padding: 1 to 16 bytes, up to a multiple of 16. Each byte is the padding's length; only the last is read
  * ```
- * The additional authenticated data of a packet is the label. On streams, it is the five bytes `0a | length`, and then
- * the label. Keys of 16, 24 or 32 bytes select AES-128, AES-192 or AES-256. See protocol.md A.7.
+ * For packets, the additional authenticated data is the label. For streams, it is the five bytes `0a | length` followed
+ * by the label. Keys of 16, 24 or 32 bytes select AES-128, AES-192 or AES-256. See protocol.md A.7.
  *
- * node:crypto encrypts, although code of our own would save 3 to 5 us per packet: its table look-ups would depend on
- * the key, and so would its time.
+ * Encryption uses node:crypto. A custom implementation would save 3 to 5 microseconds per packet, but its key-dependent
+ * table lookups would create a timing side channel.
  */
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { assert } from "../base/assert.ts";

@@ -1,13 +1,13 @@
 /**
- * Describes each MessagePack message once. Its type, its defaults, its encoder and its decoder follow from the
- * description:
+ * Declarative MessagePack codecs. A message's type, defaults, encoder and decoder are all derived from a single
+ * definition:
  *
  * ```ts
  * const FORCE_LEAVE = record({ node: ["Node", text], prune: ["Prune", flag] });
  * type ForceLeave = Of<typeof FORCE_LEAVE>; // { node: string; prune: boolean }
  * ```
- * Messages of which an agent handles thousands per second have an encoder and a decoder written by hand, which take
- * about half the time.
+ * Messages that an agent handles thousands of times per second use specialized codecs instead, which are about twice as
+ * fast.
  */
 import { NO_BYTES } from "../base/bytes.ts";
 import type { MsgpackReader } from "./msgpack_reader.ts";

@@ -1,6 +1,6 @@
 /**
- * The field names of a Go struct. MessagePack has two forms of a struct: a map with these names as keys, or an array of
- * the values in the same order.
+ * Describes the field names of a Go struct. In MessagePack, a struct is encoded either as a map keyed by field name, or
+ * as an array of values in field order.
  */
 import { encodeText } from "./text.ts";
 

@@ -1,8 +1,8 @@
 /**
- * Decodes text from the network. The text should be UTF-8, but a node's name can contain any bytes. base/byte_text.ts
- * describes how the text represents invalid bytes, and converts the text back to the original bytes. See protocol.md
- * F.2.1.
+ * Decodes text received from the network. It is normally UTF-8, but node names can contain arbitrary bytes.
+ * base/byte_text.ts explains how invalid bytes are represented, and converts them back. See protocol.md F.2.1.
  */
+
 export { encodeText, encodeTextInto } from "../base/byte_text.ts";
 
 /** Replaces invalid bytes with U+FFFD. A strict decoder would throw, which takes longer than all other work for a short text. */

@@ -1,8 +1,9 @@
 /**
- * Parses `serf.sig`, and compares it with a version. The file contains the output of `sha256sum` (the manifest), followed
- * by an SSH signature of that output. See docs/signing.md.
+ * Parses `serf.sig` and checks a version against it. The file contains `sha256sum` output (the manifest), followed by
+ * an SSH signature of that output. See docs/signing.md.
  *
- * No error contains a hash or any unverified text. With the hash of a `.env` file, a reader could test guesses of a secret.
+ * Error messages never include hashes or unverified text. The hash of a `.env` file, for example, would let an attacker
+ * brute-force a secret in it.
  */
 import { printableLine } from "../../base/printable.ts";
 import { SIGNATURE_FILE } from "../../base/signature_name.ts";

@@ -1,4 +1,4 @@
-/** Measures the members' traffic and the length of their queues. */
+/** Measures the traffic and queue lengths of simulated members. */
 import type { SimCluster } from "../sim_cluster.ts";
 import type { SerfLife } from "../serf_life.ts";
 

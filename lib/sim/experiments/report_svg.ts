@@ -1,6 +1,6 @@
 /**
- * Draws the results of a simulation as an SVG picture, for light and dark backgrounds. It shows how fast user events
- * spread, and how fast the members detected that others were killed.
+ * Renders simulation results as an SVG chart that works on light and dark backgrounds. The chart shows how quickly user
+ * events spread and how quickly crashes were detected.
  */
 import { describeScenario, time } from "./report_text.ts";
 import { type Box, lineAt, percentAxis, px, svgPage, textAt, timeAxis } from "./svg_axes.ts";

@@ -1,4 +1,4 @@
-/** Decides which simulated members have which faults. The choice is random and depends only on the seed. */
+/** Assigns faults to simulated members at random. The assignment depends only on the seed. */
 import type { SeededRandom } from "../../base/seeded_random.ts";
 import { shuffle } from "../../base/sampling.ts";
 import type { SerfLife } from "../serf_life.ts";

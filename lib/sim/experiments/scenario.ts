@@ -1,4 +1,4 @@
-/** The description of a simulation: the cluster, its network and its faults. */
+/** Defines a simulation scenario: the cluster, its network, and the faults to inject. */
 import { OptionError } from "../../base/errors.ts";
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { type ProfileName, PROFILES } from "../../memberlist/options.ts";

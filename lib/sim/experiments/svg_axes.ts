@@ -1,4 +1,4 @@
-/** Draws the background, texts and axes of an SVG picture, for light and dark backgrounds. */
+/** Draws the background, labels and axes of an SVG chart, with support for light and dark themes. */
 
 /** A rectangle in pixels. */
 export interface Box {

@@ -1,6 +1,4 @@
-/**
- * Simulates a cluster with the faults of a scenario. Measures how fast the members receive events and detect faults.
- */
+/** Runs a scenario on a simulated cluster, and measures how quickly members receive events and detect failures. */
 import { SeededRandom } from "../../base/seeded_random.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,4 +1,4 @@
-/** Checks the tag filters of a query at its sender. Members ignore a query with a bad filter, and do not say so. */
+/** Validates a query's tag filters before it is sent, because members silently ignore queries with invalid filters. */
 import { printableLine } from "../../base/printable.ts";
 import type { WorkClock } from "../../base/time_share.ts";
 import {

@@ -1,14 +1,14 @@
 /**
- * Regular expressions (RE2) from peers and clients. The engine for them is a separate package, which is loaded for the
- * first expression.
+ * Evaluates RE2 regular expressions from peers and clients. The engine is a separate package, loaded on first use.
  *
- * The engine runs on the agent's only thread and cannot be interrupted. Three bounds keep the agent responsive:
+ * The engine runs on the agent's only thread and cannot be interrupted. To keep the agent responsive, this module
+ * limits:
  *
- * - the length of an expression, and the estimated effort to compile it. Both are checked before it is compiled;
- * - the size of the compiled expression, which bounds the time of a match;
- * - the measured share of time that expressions take ({@linkcode TimeShare}).
+ * - an expression's length and estimated compilation cost, both checked before compiling;
+ * - the size of the compiled expression, which bounds the matching time;
+ * - the measured fraction of time spent on expressions ({@linkcode TimeShare}).
  *
- * Plain words need no engine, and these bounds do not apply to them.
+ * Plain literals bypass the engine, so these limits do not apply to them.
  */
 import type { RE2JS } from "npm:re2js@2.10.0";
 import { TimeShare, type WorkClock } from "../../base/time_share.ts";

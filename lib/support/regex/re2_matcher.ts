@@ -1,4 +1,4 @@
-/** Regular expressions of RE2 for the filters of queries. */
+/** Matches query filters using RE2 regular expressions. */
 import type { RegexMatcher } from "../../base/ports.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { WorkClock } from "../../base/time_share.ts";
