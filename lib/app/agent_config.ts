@@ -1,4 +1,4 @@
-/** The configuration file that gives the agent the checks and the handlers of an application. */
+/** Generates the agent config file that defines an application's health checks and handlers. */
 import { isObject, type JsonObject } from "../base/go_json.ts";
 import {
   type App,

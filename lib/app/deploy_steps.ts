@@ -1,4 +1,7 @@
-/** The two steps of a deployment. systemd starts them as the application's user, one at a time. */
+/**
+ * Implements the two steps that deploy an application: `prepare` and `switch`. systemd runs them one at a time, as the
+ * application's user.
+ */
 import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
 import { attempt } from "../base/attempt.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads the variables of `.env`. The package dotenv gives the values. But it skips a line that it cannot read, and cuts a
- * value at `#`, both in silence. So it gets only entries that have a clear form.
+ * Parses the environment variables in a `.env` file. The dotenv package silently skips malformed lines and truncates
+ * values at `#`, so only unambiguous entries are passed to it.
  */
 import { parse } from "npm:dotenv@18.0.10";
 import { decodeSavedText, lineAt, lineError } from "./saved_text.ts";

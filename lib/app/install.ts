@@ -1,4 +1,6 @@
-/** Adds an application to this host, or removes it. This runs as root, and opens no file of the application. */
+/**
+ * Installs or removes an application on this host. This code runs as root and never opens the application's own files.
+ */
 import { attempt } from "../base/attempt.ts";
 import { decodeFirstValue, isObject, type JsonObject } from "../base/go_json.ts";
 import type { Platform } from "../platform/platform.ts";

@@ -1,4 +1,4 @@
-/** The step `logs`, which reads the lines of an application's processes from the journal. */
+/** Implements the `logs` step, which reads an application's log lines from the systemd journal. */
 import { attempt } from "../base/attempt.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";

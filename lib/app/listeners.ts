@@ -1,4 +1,4 @@
-/** Tells whether other hosts can connect to a port of this one. */
+/** A shell function that checks whether a local port is listening on an address that other hosts can reach. */
 
 /**
  * Defines the shell function `reach PORT`. It prints `public`, `loopback`, or nothing if no process listens.

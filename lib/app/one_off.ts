@@ -1,4 +1,4 @@
-/** A command that `serf app run` starts by hand, in a unit of its own. */
+/** Sets up one-off commands for `serf app run`. Each command runs in its own systemd unit. */
 import { stateDirectory, STEPS } from "./app.ts";
 import { asApplication } from "./units.ts";
 import { ENV_SCRIPT } from "./variables.ts";

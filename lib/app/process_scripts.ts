@@ -1,4 +1,7 @@
-/** The shell scripts that start and stop a process. They run as the application's user, and take the name of the process. */
+/**
+ * Generates the shell scripts that start and stop an application process. The scripts run as the application's user and
+ * take the process name as an argument.
+ */
 import { killedLink, stateDirectory, UNIT_DIRECTORY } from "./app.ts";
 
 /** The beginnings of the lines that the script `start` adds to the log of a process. */

@@ -1,4 +1,4 @@
-/** Tells the state of an application's process, from what systemd has recorded. It needs no D-Bus. */
+/** Determines the state of an application process from systemd's records, without using D-Bus. */
 import { attempt } from "../base/attempt.ts";
 import { encodeProcessLine, type ProcessFacts } from "../base/process_line.ts";
 import type { Platform } from "../platform/platform.ts";

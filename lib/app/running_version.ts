@@ -1,4 +1,7 @@
-/** Lets root read the running version. The application's user does the reading, because it can plant links there. */
+/**
+ * Lets root inspect the running version of an application. The files are read as the application's user, because that
+ * user could plant symlinks among them.
+ */
 import { Buffer } from "node:buffer";
 import type { Platform } from "../platform/platform.ts";
 import { type App, AppError, stateDirectory, userOf } from "./app.ts";

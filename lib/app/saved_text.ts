@@ -1,4 +1,4 @@
-/** Reads a small text file as editors save it. */
+/** Decodes small text files, allowing for the byte order marks and line endings that different editors write. */
 import { AppError } from "./app.ts";
 
 /** Linux starts no program with a longer argument or variable. */

@@ -1,4 +1,4 @@
-/** The shell scripts of an application: those that the agent runs, and those of the steps. */
+/** Generates an application's shell scripts, which are run by the agent and by the application's systemd units. */
 import { restartNotice } from "../base/restart_notice.ts";
 import { type App, killedLink, publicLink, publicPortOf, RUNTIME_PARENT, stateDirectory } from "./app.ts";
 import { REACH_FUNCTION } from "./listeners.ts";

@@ -1,4 +1,6 @@
-/** Finds the archive and `.env` among the files of a roll-out. This runs in the handler, as the agent's user. */
+/**
+ * Finds the application archive and `.env` among a rollout's files. This code runs in the handler, as the agent's user.
+ */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";

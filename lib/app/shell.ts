@@ -1,4 +1,4 @@
-/** Writes and runs shell commands. */
+/** Helpers for quoting shell arguments and running shell commands. */
 import { concatBytes, NO_BYTES } from "../base/bytes.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError } from "./app.ts";

@@ -1,9 +1,10 @@
 /**
- * How a handler talks to a step, over the step's socket.
+ * The socket protocol between a handler and an application step (`prepare`, `switch` or `logs`).
  *
- * The step sends text for the user, and two control bytes. {@linkcode SEND} asks for the next part: first the request,
- * which is a line of JSON, and then perhaps the archive. Its unit sends {@linkcode SUCCESS} last. The handler keeps the
- * connection open until the end, so a step whose connection closes knows that the handler was killed.
+ * The step sends text for the user, mixed with two control bytes. {@linkcode SEND} asks the handler for the next input:
+ * first the request (one line of JSON), then the archive if needed. {@linkcode SUCCESS} is sent last, by the step's
+ * systemd unit. The handler keeps the connection open throughout, so if it closes early, the step knows that the
+ * handler was killed.
  */
 import { concatBytes } from "../base/bytes.ts";
 import { attempt } from "../base/attempt.ts";

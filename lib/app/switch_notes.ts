@@ -1,4 +1,7 @@
-/** What a host tells the user when it switches to a version. No note has the value of a variable. */
+/**
+ * Builds the notes shown to the user when a host switches to another application version. Notes never include the
+ * values of environment variables.
+ */
 import { attempt } from "../base/attempt.ts";
 import { ONE_OFF_COMMANDS, type Process } from "./app.ts";
 import { ENV_SCRIPT, variablesIn } from "./variables.ts";

@@ -1,4 +1,4 @@
-/** The systemd units of an application. */
+/** Generates an application's systemd units and parses the installed ones. */
 import {
   type App,
   type Process,

@@ -1,4 +1,4 @@
-/** How a version stores its environment variables, and how they are read again. */
+/** Serializes and parses the environment variables that are stored with each application version. */
 import { attempt } from "../base/attempt.ts";
 import { AppError } from "./app.ts";
 import { parseEnvFile } from "./env_file.ts";

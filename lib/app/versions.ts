@@ -1,17 +1,18 @@
 /**
- * The unpacked versions of an application. Only its own user runs this code.
+ * Manages the unpacked versions of an application. This code only runs as the application's user.
  *
  * ```
- * current                  a link to the version that runs
- * public-NAME              a link that records a fact about a process, as does killed-NAME: see app.ts
+ * current                  a link to the running version
+ * public-NAME              a link that records process state, like killed-NAME (see app.ts)
  * versions/7/app           the content of the archive
  * versions/7/run/NAME      a script for each line of the Procfile
- * versions/7/run/.env      enters app, and exports the variables of .env
+ * versions/7/run/.env      changes to the app directory and exports the variables from .env
  * versions/7/env           .env as it was sent, for `serf app env`
  * versions/7/label         the payload of its last deployment
  * versions/7/record.json   exists once the build has succeeded
  * ```
- * A version has a number and not its hash as its name, because paths appear in logs, and the hash depends on the secrets.
+ * Version directories are numbered rather than named by hash, because paths appear in logs and the hash is derived
+ * partly from secrets.
  */
 import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";

@@ -1,9 +1,9 @@
 /**
- * Builds the deployments of an agent, and connects their parts. architecture.md follows a deployment through them.
+ * Creates an agent's deployment components and wires them together. See "Deployment flow" in architecture.md.
  *
- * Each folder imports only those before it. The named file says what its folder does: model/revision.ts,
- * peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts, files/local_set_manager.ts, host/host.ts,
- * rollback/history.ts, leader/leader.ts, status/survey.ts.
+ * Each subfolder is introduced in one of the files below, and may only import from the subfolders listed before it:
+ * model/revision.ts, peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts,
+ * file_sets/local_set_manager.ts, host/host.ts, rollback/history.ts, leader/leader.ts, status/survey.ts.
  */
 import { SizeLimitError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";

@@ -1,4 +1,4 @@
-/** Keeps the connections of a download open between its requests. */
+/** Keeps a download's connections open for reuse between requests. */
 import type { Address } from "../base/address.ts";
 import { TransportError } from "../base/errors.ts";
 import type { FrameReader, Transport } from "../base/ports.ts";

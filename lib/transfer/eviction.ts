@@ -1,4 +1,4 @@
-/** Chooses the old sets that make room on a full disk. */
+/** Chooses which old file sets to evict when the disk is full. */
 import type { PieceStore } from "./piece_store.ts";
 import type { StoredSet } from "./stored_set.ts";
 

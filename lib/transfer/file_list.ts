@@ -1,4 +1,7 @@
-/** The list of a set: the names and sizes of its files, and the SHA-256 of each piece. See protocol.md D.16. */
+/**
+ * Encodes and decodes a set's file list, which contains the file names and sizes and the SHA-256 hash of each piece.
+ * See protocol.md D.16.
+ */
 import { Buffer } from "node:buffer";
 import { WireError } from "../base/errors.ts";
 import { MsgpackReader } from "../wire/msgpack_reader.ts";

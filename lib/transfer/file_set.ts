@@ -1,12 +1,12 @@
 /**
- * lib/transfer stores sets of files, and moves them between members. It knows nothing of roll-outs.
+ * lib/transfer stores file sets and transfers them between members. It knows nothing about rollouts.
  *
- * - upload.ts cuts files into pieces, and piece_store.ts keeps each piece under its SHA-256.
- * - download.ts fetches missing pieces from peers, where piece_server.ts answers.
- * - private_copy.ts joins the pieces into files for a handler.
- * - file_sets.ts is the entry point. It decides which sets stay on the disk.
+ * - upload.ts splits files into pieces, and piece_store.ts stores each piece under its SHA-256 hash.
+ * - download.ts fetches missing pieces from peers, and piece_server.ts serves them.
+ * - private_copy.ts reassembles the pieces into files for a handler.
+ * - file_sets.ts is the entry point. It decides which sets stay on disk.
  *
- * This file says how members and commands name a set, and has the limits of a set.
+ * This file defines how members and commands identify a set, and the limits that apply to a set.
  */
 import type { Random } from "../base/ports.ts";
 import { listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";

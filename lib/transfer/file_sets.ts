@@ -1,6 +1,6 @@
 /**
- * The sets of files of one member. It keeps those that are claimed or listed by {@linkcode FileSets.keep}, gives their
- * pieces to other members, and deletes all other sets. See protocol.md D.16.
+ * Manages one member's file sets. Sets that are claimed or passed to {@linkcode FileSets.keep} are kept and served to
+ * other members. All other sets are deleted. See protocol.md D.16.
  */
 import { errorText } from "../base/error_text.ts";
 import type { MetricsSink } from "../base/metrics.ts";

@@ -1,5 +1,5 @@
 /**
- * The frames of requests and replies, with the key of the cluster. See protocol.md D.16.
+ * Frames file transfer requests and replies, and encrypts them with the cluster key. See protocol.md D.16.
  *
  * ```
  * f5 | length u32 | 01 | nonce 12 | ciphertext | tag 16      the first six bytes and the label are authenticated too

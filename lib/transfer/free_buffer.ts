@@ -1,3 +1,5 @@
+/** Frees large buffers immediately instead of waiting for garbage collection. */
+
 /** Smaller buffers can be shared, as by Node's pool, and do not matter. */
 const LARGE_BYTES = 128 * 1024;
 

@@ -1,4 +1,4 @@
-/** The request for a piece, and its reply. See protocol.md D.16. */
+/** Defines the request and reply messages used to fetch a piece of a file set. See protocol.md D.16. */
 import { MsgpackReader } from "../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import {

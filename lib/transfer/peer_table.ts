@@ -1,4 +1,7 @@
-/** Some of the members that have a set, or fetch it. They name each other in requests and replies. */
+/**
+ * Tracks a limited number of peers that have a file set or are downloading it. Peers discover each other through the
+ * names included in requests and replies.
+ */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";
 import { Peer } from "./peer.ts";

@@ -1,4 +1,4 @@
-/** Sends the requests of one download, watches their time limits, and keeps the connections that work. */
+/** Sends a download's requests, enforces their timeouts, and reuses working connections. */
 import type { Channel } from "../platform/platform.ts";
 import { ChannelPool } from "./channel_pool.ts";
 import {

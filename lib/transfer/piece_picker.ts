@@ -1,6 +1,6 @@
 /**
- * Picks the piece of a set that answers a request: among the wanted ones, one that this member has sent least often. So
- * the origin sends each piece once before it repeats one.
+ * Chooses which of the requested pieces to send, preferring those that this member has sent least often. As a result,
+ * the original source sends every piece once before repeating any.
  */
 import type { Random } from "../base/ports.ts";
 

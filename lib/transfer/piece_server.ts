@@ -1,4 +1,4 @@
-/** Answers the requests of other members for pieces. */
+/** Serves file pieces to other members. */
 import type { Address } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";

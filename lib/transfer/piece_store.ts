@@ -1,6 +1,6 @@
 /**
- * Keeps each piece, and each list, in a file whose name is its SHA-256. So sets share their equal pieces, and a transfer
- * resumes with whatever the directory has. Reads verify the content.
+ * Stores each piece and file list in a file named after its SHA-256 hash. This lets sets share identical pieces, and
+ * lets an interrupted transfer resume from whatever is already on disk. Content is verified when it is read.
  */
 import { errorText } from "../base/error_text.ts";
 import type { Clock } from "../base/ports.ts";

@@ -1,4 +1,4 @@
-/** Puts the files of a set together for a handler, which may then change or move them. */
+/** Assembles a private copy of a file set for a handler, which is then free to modify or move the files. */
 import { freeBuffer } from "./free_buffer.ts";
 import type { FileList, Piece } from "./file_list.ts";
 import { totalBytes } from "./file_set.ts";

@@ -1,7 +1,7 @@
 /**
- * Decides how many bytes may be on their way to this member: as many as have arrived within the last 150 ms.
- * So a transfer doubles its speed with each round trip until the link is full, and builds only a short queue in a
- * router. TCP alone fills a queue of seconds, and the probes of the failure detector would wait in it.
+ * Limits the bytes in flight to this member to the amount received in the last 150 ms. A transfer therefore doubles its
+ * speed with each round trip until the link is saturated, while keeping router queues short. TCP on its own would queue
+ * seconds' worth of data, delaying the failure detector's probes.
  */
 
 /** The failure detector waits 500 ms for an answer. Packets come in bursts, so the queue can be twice as long for a moment. */

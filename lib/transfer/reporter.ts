@@ -1,4 +1,4 @@
-/** The counters and the warnings of lib/transfer. */
+/** Maintains counters and logs warnings for file transfers. */
 import { LogLimiter } from "../base/log_limiter.ts";
 import type { MetricsSink } from "../base/metrics.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";

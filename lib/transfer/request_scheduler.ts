@@ -1,9 +1,9 @@
 /**
- * Decides which peer a download asks next, and for what. A request names several pieces, and the peer sends one of them
- * (piece_picker.ts). So nobody has to track who has which piece.
+ * Decides which peer a download should ask next, and for which pieces. A request lists several pieces and the peer
+ * sends one of them (see piece_picker.ts), so there is no need to track which peer has which piece.
  *
- * The first request to a peer is a _probe_, which asks for no piece. Behind a firewall, it can hang for seconds, and
- * meanwhile blocks neither a stream nor a piece.
+ * The first request to a peer is a _probe_, which does not ask for any pieces. If a firewall makes the probe hang for
+ * several seconds, it does not tie up a stream or a piece.
  */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";

@@ -1,6 +1,6 @@
 /**
- * Lets requests for files share the gossip port. The first byte of a stream tells them from gossip. This is the only file
- * of lib/transfer that an agent without files loads.
+ * Lets file transfers share the gossip port. The first byte of a stream distinguishes a file request from gossip. An
+ * agent that does not use files loads only this module and file_set.ts from lib/transfer.
  */
 import type { Address } from "../base/address.ts";
 import type { TransportError } from "../base/errors.ts";

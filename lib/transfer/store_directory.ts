@@ -1,4 +1,4 @@
-/** Decides whether the store has its directory to itself, and remembers what it has failed to delete there. */
+/** Detects whether another agent shares the store's directory, and tracks the entries that could not be deleted. */
 import { errorText } from "../base/error_text.ts";
 import { setNewest } from "../base/newest_entries.ts";
 import type { FileDisk } from "../platform/platform.ts";

@@ -1,13 +1,13 @@
 /**
- * The entries that the store makes in its directory. It deletes no others.
+ * Defines the entries that the store creates in its directory. The store never deletes anything else.
  *
  * ```
  * HASH           a piece or a list, named by its SHA-256 in hexadecimal
- * HASH.part      the same while it is written
- * copy-ID/       the files of one handler
+ * HASH.part      a piece or a list that is still being written
+ * copy-ID/       one handler's private copy of the files
  * ```
  *
- * The disk adds a note for each agent. See lib/platform/files/store_notes.ts.
+ * The disk layer also adds one note file per agent. See lib/platform/files/store_notes.ts.
  */
 import type { Random } from "../base/ports.ts";
 import type { DiskEntry } from "../platform/platform.ts";

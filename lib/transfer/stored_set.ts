@@ -1,4 +1,7 @@
-/** A set that this member stores, whole or in part. The work for one piece does not grow with the size of the set. */
+/**
+ * Represents a file set that this member stores in full or in part. The cost of handling a piece is independent of the
+ * set's size.
+ */
 import type { Random } from "../base/ports.ts";
 import { decodeFileList, type FileList, LIST_BYTES_MAX, type Piece } from "./file_list.ts";
 import type { FileSet, NamedSize } from "./file_set.ts";

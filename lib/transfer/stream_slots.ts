@@ -1,4 +1,4 @@
-/** Limits the pieces that a member receives at a time, and those that it sends. */
+/** Limits how many pieces a member sends and receives concurrently. */
 
 export const STREAMS_MAX = 4;
 /** After this time, a stream can be _overdue_. It then frees its slot, because the other member may have stopped. */

@@ -1,4 +1,4 @@
-/** The collaborators of both sides of a transfer. */
+/** The dependencies shared by the sending and receiving sides of a file transfer. */
 import type { Address } from "../base/address.ts";
 import type { Clock, Random } from "../base/ports.ts";
 import type { ChannelTransport } from "../platform/platform.ts";

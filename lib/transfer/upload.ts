@@ -1,4 +1,4 @@
-/** Cuts the files that a command sends into pieces, and makes a set of them. */
+/** Splits the files that a client uploads into pieces, and builds a file set from them. */
 import { compareBytewise } from "../base/go_text.ts";
 import type { Random } from "../base/ports.ts";
 import { freeBuffer } from "./free_buffer.ts";

@@ -1,4 +1,7 @@
-/** The requests between members about the files of deployments. Members before 1.5.0 reply with the defaults. */
+/**
+ * Defines the requests that members send each other about file sets. Members older than 1.5.0 reply with default
+ * values.
+ */
 import { FLAG, listOf, NUMBER, objectOf, type Of, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";
 import { REVISION_FIELD } from "../model/revision.ts";

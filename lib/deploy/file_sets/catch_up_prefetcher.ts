@@ -1,5 +1,6 @@
 /**
- * Gets the files of a retained value before its catch-up begins, so that nothing waits behind a run that cannot start.
+ * Downloads a retained value's files before its catch-up run starts, so that a run that is waiting for files does not
+ * block other runs.
  */
 import type { Clock } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";

@@ -1,4 +1,7 @@
-/** The files that one client sends for its roll-out. They stay until the client is gone, and the roll-out has ended. */
+/**
+ * Receives the files that a client uploads for a rollout. The files are kept until the client has disconnected and the
+ * rollout has finished.
+ */
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import type { FileList } from "../../transfer/file_list.ts";

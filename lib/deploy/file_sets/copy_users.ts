@@ -1,6 +1,6 @@
 /**
- * Remembers which process was given each private copy. A handler can outlive an agent that is killed, and the next agent
- * must not delete the handler's files.
+ * Tracks which handler process is using each private copy of a file set. If the agent is killed, a handler may keep
+ * running, and the restarted agent must not delete that handler's files.
  */
 import { listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,6 +1,7 @@
 /**
- * A rollback can go to a version from before a handler had `files`. That handler then gets an empty directory, and the
- * empty set stands for it. No run records this set, and version 1.5.0 ignores it as invalid.
+ * Defines the empty file set. It is used when rolling back to a version that predates the handler's `files` setting, in
+ * which case the handler receives an empty directory. This set is never recorded with a run, and Serf 1.5.0 ignores it
+ * as invalid.
  */
 import type { FileSet } from "../../transfer/file_set.ts";
 

@@ -1,4 +1,7 @@
-/** The files of one run: it finds their set, waits for its transfer, and makes a private copy for each handler. */
+/**
+ * Prepares the files for one run: finds the file set, waits for the download, and makes a private copy for each
+ * handler.
+ */
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { type FileSet, filesText } from "../../transfer/file_set.ts";

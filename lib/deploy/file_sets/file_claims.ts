@@ -1,6 +1,6 @@
 /**
- * The sets on this host. A _claim_ keeps a set, and fetches its missing pieces. This file loads lib/transfer at the first
- * need, and remembers the claims over a restart.
+ * Manages claims on this host's file sets. A _claim_ keeps a set on disk and downloads any missing pieces. Claims
+ * survive a restart. lib/transfer is loaded on first use.
  */
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";

@@ -1,6 +1,6 @@
 /**
- * Lets the targets of a roll-out fetch its files, and follows their progress. The roll-out starts no host before the
- * transfer has ended.
+ * Tells a rollout's targets to download its files, and tracks their progress. No host starts deploying until the
+ * transfer is over.
  */
 import type { Of } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,7 +1,8 @@
 /**
- * The folder `files` connects deployments with lib/transfer, which stores and transfers sets of files. It decides which
- * set belongs to a run, when a host fetches it, and how long the host keeps it. This file is its entry, for an agent as
- * a target and as a leader. set_policy.ts has the decisions. See files.md.
+ * The `file_sets` folder connects deployments to lib/transfer, which stores and transfers file sets. The folder decides
+ * which set belongs to a run, when a host downloads it, and how long the host keeps it.
+ *
+ * This file is the entry point for both targets and leaders. The decision logic is in set_policy.ts. See files.md.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

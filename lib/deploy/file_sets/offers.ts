@@ -1,4 +1,7 @@
-/** Fetches the files of a roll-out on a target before its turn, and keeps them for the other targets until the end. */
+/**
+ * Downloads a rollout's files before this host is due to deploy, and keeps them available to the other targets until
+ * the rollout ends.
+ */
 import type { Clock } from "../../base/ports.ts";
 import type { Of } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

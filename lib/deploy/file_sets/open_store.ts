@@ -1,4 +1,4 @@
-/** Opens the store of lib/transfer with the ports and the member list of an agent. */
+/** Opens the file store (lib/transfer) and connects it to the agent's I/O interfaces and member list. */
 import type { MetricsSink } from "../../base/metrics.ts";
 import type { Logger } from "../../base/ports.ts";
 import type { FileSet } from "../../transfer/file_set.ts";

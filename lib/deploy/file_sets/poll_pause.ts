@@ -1,4 +1,4 @@
-/** Decides when the leader asks the targets of a transfer again. Each poll costs both sides a connection. */
+/** Decides how often the leader polls its targets during a file transfer. Each poll costs both sides a connection. */
 
 /** The short pause is a tenth of the time without progress, within these limits. */
 const SHORT_MS_MIN = 20;

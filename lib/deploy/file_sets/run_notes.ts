@@ -1,6 +1,7 @@
 /**
- * Keeps a second record of which set each run has had, in the note of the store. The first one is in `SNAPSHOT.extra`,
- * which a full disk or a damage can lose. The run would then pass for one without files, and the store would delete them.
+ * Saves a backup record of each run's file set in the store's note file. The primary record, in `SNAPSHOT.extra`, can
+ * be lost to a full disk or corruption. Without the backup, the run would then appear to have no files, and the store
+ * would delete its set.
  */
 import { attempt } from "../../base/attempt.ts";
 import { listOf, NUMBER, objectOf, readStored, TEXT } from "../../base/schema.ts";

@@ -1,4 +1,4 @@
-/** Decides which sets a host keeps, and which set a deployment gets if it names none. */
+/** Decides which file sets a host keeps, and which set to use when a deployment does not specify one. */
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { KnownSet } from "./calls.ts";

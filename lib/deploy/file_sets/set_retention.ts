@@ -1,4 +1,4 @@
-/** Lists the sets that stay on this host without a claim, and lets those of a removed handler expire. */
+/** Determines which file sets stay on this host even when unclaimed, and expires sets whose handler was removed. */
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { NUMBER } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,4 +1,4 @@
-/** Asks members for sets of files. In a large cluster, a host asks only as many as it needs. */
+/** Searches other members for file sets. In a large cluster, only as many members as necessary are queried. */
 import { shuffle } from "../../base/sampling.ts";
 import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
 import { type Cluster, peersOf } from "../peers/cluster.ts";

@@ -1,6 +1,6 @@
 /**
- * Remembers which set belongs to each retained value. The value has no field for that, and its run drops out of the
- * record after later runs.
+ * Remembers which file set belongs to each retained value. The mapping is stored separately because the value has no
+ * field for it, and the run that deployed the value is eventually dropped from the records.
  */
 import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";

@@ -1,4 +1,4 @@
-/** Tells whether the host has booted since a run began. */
+/** Detects whether the host has rebooted since a run started. */
 import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import type { Boot } from "../records/record.ts";

@@ -1,6 +1,6 @@
 /**
- * The checks that count for the rules of a roll-out: all except those with `may_fail`, and those that an operator has
- * drained.
+ * Selects the health checks that a rollout's safety rules take into account. Checks are excluded if they set `may_fail`
+ * or were drained by an operator.
  */
 import { portsOf } from "../../base/service_copy.ts";
 import type { ServiceCheck } from "../../report/service_checks.ts";

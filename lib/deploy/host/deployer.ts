@@ -1,4 +1,7 @@
-/** The owner of all runs on this host. After each change, it starts what the verdict wants, and publishes the holds. */
+/**
+ * Manages all deployment runs on this host. After each state change, it starts any runs that are due (see verdict.ts)
+ * and publishes which services must stay out of DNS.
+ */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,4 +1,4 @@
-/** Gets the output of `explain` for runs whose checks fail. */
+/** Collects the output of the `explain` command when a run's health checks fail. */
 import type { Clock } from "../../base/ports.ts";
 import type { HostServices } from "../../checks/host_services.ts";
 import { sleep } from "../../support/timing.ts";

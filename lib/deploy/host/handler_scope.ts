@@ -1,4 +1,4 @@
-/** Reads from the settings of handlers what they deploy, drain and check. */
+/** Works out from handler settings which events are deployments, and which services to drain and check. */
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import { ALL } from "../../checks/targets.ts";
 

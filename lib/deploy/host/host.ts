@@ -1,7 +1,7 @@
 /**
- * The folder `host` runs deployments on this host, whether a leader, a retained value or an event asks for them.
- * verdict.ts decides whether a handler runs, run_steps.ts takes one run from its drain to its checks, and deployer.ts
- * owns all runs. target.ts answers the leaders of roll-outs.
+ * The `host` folder runs deployments on this host, whether they are triggered by a leader, a retained value or an
+ * event. verdict.ts decides whether a handler should run, run_steps.ts performs the steps of a run, and deployer.ts
+ * manages all runs. target.ts handles requests from rollout leaders. This file defines their shared dependencies.
  */
 import type { Clock, Logger } from "../../base/ports.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";

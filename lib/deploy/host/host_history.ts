@@ -1,4 +1,7 @@
-/** What this host tells a leader about its releases, and whether a deployment is a release here. It changes nothing. */
+/**
+ * A read-only view of this host's release history, as reported to leaders. It also determines whether a deployment
+ * counts as a release on this host.
+ */
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";

@@ -1,6 +1,6 @@
 /**
- * Answers questions about this host from its records, open runs, handlers, services and retained values. It changes
- * nothing.
+ * A read-only view of this host's deployment state, based on its records, active runs, handlers, services and retained
+ * values.
  */
 import { shellWord } from "../../base/shell_command.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";

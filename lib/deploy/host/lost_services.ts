@@ -1,6 +1,7 @@
 /**
- * An application can register its own check, and remove it when it stops. A service that loses its check in a run is
- * not serving. The failed run records it, so that the next run must bring it back too.
+ * Detects services whose health check disappeared during a run. This can happen when an application registers its own
+ * check and removes it on shutdown. The service is considered down and is recorded with the failed run, so that the
+ * next run only succeeds if the service comes back.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { HostServices } from "../../checks/host_services.ts";

@@ -1,4 +1,4 @@
-/** The runs on this host that have not ended. */
+/** Tracks the deployment runs in progress on this host. */
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { Run } from "./run.ts";
 

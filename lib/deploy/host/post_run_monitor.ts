@@ -1,4 +1,4 @@
-/** Corrects the result of a run by what its checks show afterwards. */
+/** Watches the health checks after a run finishes, and updates the run's result if they later fail or recover. */
 import { versionIn } from "../model/entry.ts";
 import { causeOf, type Failure, relapseOf } from "../model/failure.ts";
 import { identityOf, isCompatible } from "../model/version_identity.ts";

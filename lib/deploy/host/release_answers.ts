@@ -1,4 +1,7 @@
-/** Records what leaders tell this member about releases and rollbacks, and adds that to its facts. */
+/**
+ * Records the releases and rollbacks that leaders announce to this member, and includes them in later replies to
+ * leaders.
+ */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { NAME_BYTES_MAX } from "../model/entry.ts";
 import {

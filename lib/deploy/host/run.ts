@@ -1,4 +1,7 @@
-/** One deployment on this host, from its request to its result. It alone changes its phase: see phases.ts. */
+/**
+ * Represents one deployment on this host, from request to result. All of a run's phase transitions happen here (see
+ * phases.ts).
+ */
 import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { Admission, HandlerFiles, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";

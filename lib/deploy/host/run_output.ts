@@ -1,4 +1,4 @@
-/** Keeps the beginning and the end of what the handlers of a run print, and what explains its failing check. */
+/** Captures the head and tail of a run's handler output, plus the `explain` output of a failing health check. */
 import { concatBytes, NO_BYTES } from "../../base/bytes.ts";
 import { lastLineOf, readableOutput } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";

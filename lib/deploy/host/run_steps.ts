@@ -1,4 +1,7 @@
-/** The steps of a roll-out or a catch-up on this host: prepare, drain, run the handlers, restart, and wait for the checks. */
+/**
+ * Performs the steps of a rollout or catch-up on this host: prepare, drain, run the handlers, restart, and wait for the
+ * health checks.
+ */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { UNVERIFIED_TEXT } from "../../handlers/prepare_failure.ts";

@@ -1,6 +1,7 @@
 /**
- * Ends the drain of a run for each service on its own, so that a slow service does not keep the others out of DNS. A
- * service returns once it is known to run the new version, and its checks have passed `threshold` times since.
+ * Puts the services that a run drained back into DNS individually, so that a slow service does not delay the others. A
+ * service is put back once it is known to be running the new version and has then passed its health checks `threshold`
+ * times.
  */
 import { serviceInNotice } from "../../base/restart_notice.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";

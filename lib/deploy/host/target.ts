@@ -1,4 +1,4 @@
-/** Answers the agents that lead roll-outs, and runs each roll-out at most once. */
+/** Handles requests from rollout leaders, and ensures that each rollout runs at most once on this host. */
 import type { Of } from "../../base/schema.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";

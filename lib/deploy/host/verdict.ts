@@ -1,4 +1,4 @@
-/** Decides from the record whether a handler runs, and whether a host is in DNS. */
+/** Uses the deployment record to decide whether a handler should run and whether the host's services belong in DNS. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";

@@ -1,4 +1,7 @@
-/** What a leader has seen. fleet.ts collects it, and next_step.ts decides from it. */
+/**
+ * Types for the leader's observations during a rollout. fleet.ts collects the observations, and next_step.ts bases its
+ * decisions on them.
+ */
 import type { BatchLeaseState } from "../leases/batch_lease.ts";
 import type { TargetPhase } from "../model/phases.ts";
 import type { Settings } from "../model/request.ts";

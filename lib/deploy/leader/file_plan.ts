@@ -1,4 +1,4 @@
-/** What files add to the plan of a roll-out. */
+/** Handles the file-related parts of rollout planning, such as which file set to use and which targets need it. */
 import { listNames } from "../../base/human_text.ts";
 import { CHANGES } from "../file_sets/calls.ts";
 import { newestSet } from "../file_sets/set_policy.ts";

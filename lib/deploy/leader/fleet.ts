@@ -1,4 +1,6 @@
-/** Collects what a leader knows about the members: their last answers, and what gossip says. It decides nothing. */
+/**
+ * Collects the leader's view of each member from gossip and the member's latest reply. Decisions are made elsewhere.
+ */
 import { type ServiceCopy, tagsOf } from "../../base/service_copy.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";

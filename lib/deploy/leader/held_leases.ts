@@ -1,4 +1,4 @@
-/** The two leases of a roll-out. An automatic rollback takes them over. */
+/** Bundles the two leases that a rollout holds, so that an automatic rollback can take them over. */
 import { BatchLease } from "../leases/batch_lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
 import type { Settings } from "../model/request.ts";

@@ -1,4 +1,4 @@
-/** Asks the members what they have recorded about a name. The result is the input of the folder `rollback`. */
+/** Fetches each member's deployment history for an event name. The result is the input to the `rollback` folder. */
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { encodePayload, versionIn } from "../model/entry.ts";

@@ -1,4 +1,4 @@
-/** The leader's requests to one target, which it repeats while an answer can still be expected. */
+/** Sends the leader's requests to one target, and retries them for as long as the target might still reply. */
 import { MemberStatus } from "../../serf/members/member.ts";
 import { sleep } from "../../support/timing.ts";
 import type { Cluster } from "../peers/cluster.ts";

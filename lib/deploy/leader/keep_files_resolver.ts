@@ -1,4 +1,4 @@
-/** `-keep-files`: chooses the _base_, which is the version that gives a roll-out the files that it does not name. */
+/** Chooses the _base_ for `-keep-files`: the version that supplies any files not given on the command line. */
 import { attempt } from "../../base/attempt.ts";
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";

@@ -1,9 +1,9 @@
 /**
- * The folder `leader` leads roll-outs and rollbacks. planner.ts finds the targets, fleet.ts collects what is known
- * about them, next_step.ts decides what to do, and rollout_controller.ts does it. target_tracker.ts follows one target.
+ * The `leader` folder coordinates rollouts and rollbacks. planner.ts finds the targets, fleet.ts collects their state,
+ * next_step.ts decides what to do, and rollout_controller.ts does it. target_tracker.ts tracks a single target.
  *
- * This file has the list of the roll-outs that this agent leads. It loads the rest of the folder on demand, because few
- * agents ever lead one.
+ * This file manages the rollouts that this agent leads. It loads the rest of the folder on demand, because few agents
+ * ever lead a rollout.
  */
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { listNames } from "../../base/human_text.ts";

@@ -1,4 +1,4 @@
-/** What all roll-outs of one leader share. */
+/** The dependencies shared by all rollouts that this agent leads. */
 import type { ExtraFile } from "../../support/extra_file.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";

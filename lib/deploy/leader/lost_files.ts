@@ -1,6 +1,6 @@
 /**
- * Finds the files of runs whose host has lost its record of them. Such a run looks like one from before the handler had
- * `files`, and a rollback to it would give the handler an empty directory.
+ * Works out which file set a run used when the host has lost that information. Otherwise the run would appear to
+ * predate the handler's `files` setting, and rolling back to it would give the handler an empty directory.
  */
 import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

@@ -1,4 +1,7 @@
-/** Finds the members that a roll-out selects, by asking them, and those that cannot take part. It changes no state. */
+/**
+ * Queries the members to find out which of them match a rollout's filters and which cannot take part. No state is
+ * modified.
+ */
 import { compareBytewise } from "../../base/go_text.ts";
 import { hasExtension } from "../../serf/extension.ts";
 import { MemberStatus } from "../../serf/members/member.ts";

@@ -1,6 +1,6 @@
 /**
- * The four rules of a roll-out: spare, proof, evidence and turns. Each decision is a function of what the leader has
- * seen. deploy.md states the rules for users.
+ * Decides a rollout's next step, based only on what the leader has observed. It implements the four safety rules
+ * described in deploy.md: Spare, Proof, Evidence and Turns.
  */
 import { listNames } from "../../base/human_text.ts";
 import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";

@@ -1,4 +1,6 @@
-/** Counts for how long the leader has seen a host serving, and for how long something has hidden its health. */
+/**
+ * Measures how long the leader has seen a host healthy, and how long it has been unable to confirm the host's health.
+ */
 import type { Clock } from "../../base/ports.ts";
 import type { Observation } from "./evidence.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Keeps `-keep-files` from putting the files of one payload under another, and from undoing a newer change. Each release
- * records which files `-file` has named, and these belong to its payload. The functions are pure.
+ * Pure functions that prevent `-keep-files` from deploying one payload with another payload's files, or from undoing a
+ * newer change. Each release records the files that were passed with `-file`, and those files are considered to belong
+ * to its payload.
  */
 import { isFileName } from "../../transfer/file_set.ts";
 import { listNames } from "../../base/human_text.ts";

@@ -1,4 +1,4 @@
-/** Makes the plan of a roll-out or a rollback from the answers of the members. Planning changes no state. */
+/** Plans a rollout or rollback based on the members' replies. Planning does not modify any state. */
 import { listNames } from "../../base/human_text.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import type { RolloutPlan, Version } from "../model/progress.ts";

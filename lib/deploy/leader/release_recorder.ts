@@ -1,4 +1,4 @@
-/** Makes the members record the intent and the outcome of one roll-out or rollback. */
+/** Tells the members to record the intent (such as release or repair) and the outcome of a rollout or rollback. */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";

@@ -1,4 +1,4 @@
-/** Follows the run on one target by asking it, until the host reports a result or the leader can see none. */
+/** Polls one target until it reports the result of its run, or until the leader gives up on getting a result. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";

@@ -1,4 +1,4 @@
-/** Prepares the hosts for the retention of a roll-out's payload. */
+/** Prepares the hosts before a rollout's payload becomes the retained value. */
 import { listNames } from "../../base/human_text.ts";
 import type { OrderedEvent } from "../model/entry.ts";
 import { MINORITY_TEXT } from "../model/outcome.ts";

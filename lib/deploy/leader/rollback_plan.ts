@@ -1,4 +1,4 @@
-/** Turns the decisions of the folder `rollback` into the plan of a rollback, and into that of `-auto-rollback`. */
+/** Builds the plan for a manual or automatic rollback, using the decision logic in the `rollback` folder. */
 import { listNames } from "../../base/human_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";

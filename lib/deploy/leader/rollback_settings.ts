@@ -1,4 +1,7 @@
-/** Decides what a rollback takes back, and where it goes. In doubt, it tells the user what runs, and what to type. */
+/**
+ * Determines which releases a rollback undoes and which version it restores. If that is ambiguous, the user is shown
+ * the running versions and a suggested command.
+ */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import { listNames } from "../../base/human_text.ts";

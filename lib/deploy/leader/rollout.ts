@@ -1,6 +1,6 @@
 /**
- * One roll-out or rollback that this agent leads, as its clients see it. It owns the leases, and ends them at its end.
- * rollout_controller.ts drives it. See deploy.md.
+ * The client-facing side of a rollout or rollback that this agent leads. A rollout owns its leases and releases them
+ * when it finishes. It is driven by rollout_controller.ts. See deploy.md.
  */
 import { errorText } from "../../base/error_text.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";

@@ -1,4 +1,7 @@
-/** Does what next_step.ts says, from the wait for the lease to the retention. */
+/**
+ * Drives a rollout by carrying out the steps that next_step.ts chooses, from acquiring the lease to retaining the
+ * payload.
+ */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { BatchLease } from "../leases/batch_lease.ts";

@@ -1,4 +1,7 @@
-/** Gets the files of one roll-out to its targets. With `-keep-files`, its set can change until it has its turn. */
+/**
+ * Delivers a rollout's files to its targets. With `-keep-files`, the file set can still change while the rollout is
+ * waiting for its lease.
+ */
 import type { FileDistribution } from "../file_sets/file_distribution.ts";
 import type { Revision } from "../model/revision.ts";
 import type { TransferView } from "../model/transfer_view.ts";

@@ -1,4 +1,7 @@
-/** The state of a roll-out: its plan, its targets, and their results. Clients see it as progress, or as a view. */
+/**
+ * Holds a rollout's plan, targets and per-host results, and presents them to clients as progress updates or a status
+ * view.
+ */
 import type { OrderedEvent } from "../model/entry.ts";
 import { excerptOf } from "../model/log_lines.ts";
 import { type Outcome, outcomeOf } from "../model/outcome.ts";

@@ -1,7 +1,9 @@
 /**
- * What a leader saves before its own run restarts it. The next process can be of version 1.4.0, as after a rollback of
- * the agent itself. That version discards a saved roll-out with an unknown field. So the records get only the fields
- * that it knows, and `SNAPSHOT.extra` gets all.
+ * Saves a rollout's state before the deployment restarts the leader itself, and reads the state back afterwards.
+ *
+ * The agent may come back as version 1.4.0, for example after Serf itself is rolled back. That version discards a saved
+ * rollout that contains unknown fields. The deployment records therefore store only the fields that 1.4.0 understands,
+ * and the full state goes into `SNAPSHOT.extra`.
  */
 import { attempt } from "../../base/attempt.ts";
 import {

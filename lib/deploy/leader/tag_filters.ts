@@ -1,4 +1,4 @@
-/** Selects members by tags as the filters of a query do, and finds filters that are probably mistakes. */
+/** Selects members by tag, using the same matching rules as queries, and detects filters that are probably mistakes. */
 import { compareBytewise } from "../../base/go_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { portsOf } from "../../base/service_copy.ts";

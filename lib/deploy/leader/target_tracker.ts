@@ -1,4 +1,4 @@
-/** The leader's side of one target: start its run, follow it, and then observe the host. */
+/** Tracks one target on behalf of the leader: starts its run, waits for the result, and then monitors its health. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep } from "../../support/timing.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";

@@ -1,4 +1,4 @@
-/** Limits the waits of a roll-out to `-wait`, and says what it waits for. */
+/** Enforces a rollout's `-wait` timeout, and describes what the rollout is waiting for. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { Clock } from "../../base/ports.ts";
 import { shellCommand } from "../../base/shell_command.ts";

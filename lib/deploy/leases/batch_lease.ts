@@ -1,7 +1,7 @@
 /**
- * The right to take hosts of a service out of DNS, or to reboot hosts, for one batch. Two roll-outs need not have a
- * common target that could grant this lease. So the _arbiters_ grant it: the first members of the cluster by name. See
- * protocol.md D.15.
+ * A batch lease allows a rollout to take one batch of a service's hosts out of DNS, or to reboot a batch of hosts.
+ * Competing rollouts may have no target in common, so the lease is granted by the _arbiters_: the first few cluster
+ * members in name order. See protocol.md D.15.
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";

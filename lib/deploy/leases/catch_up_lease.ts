@@ -1,4 +1,7 @@
-/** Lets hosts that repeat a catch-up take turns, so that their drains do not empty DNS again and again. */
+/**
+ * Makes hosts take turns when retrying a catch-up, so that their drains do not repeatedly leave a service with no hosts
+ * in DNS.
+ */
 import { versionIn } from "../model/entry.ts";
 import type { RunRequest } from "../model/run_request.ts";
 import { type Cluster, isCallable, newId } from "../peers/cluster.ts";

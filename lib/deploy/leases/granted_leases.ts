@@ -1,4 +1,4 @@
-/** The leases that this member has granted to leaders. lease.ts lists the ways in which they end. */
+/** Tracks the leases that this member has granted to leaders. See lease.ts for the ways a lease can end. */
 import { LIMITS_MAX } from "../model/limits.ts";
 import { type HostFacts, WATCH } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";

@@ -1,22 +1,23 @@
 /**
- * The folder `leases` makes deployments take turns. A lease is a member's promise to one leader. It has claims, such as
- * a name or a service, and the member refuses every other lease with one of these claims. See protocol.md D.15.
+ * The `leases` folder keeps conflicting deployments from running at the same time. A member grants a lease to one
+ * leader. The lease claims resources, such as an event name or a service, and the member refuses any other lease that
+ * claims one of them. See protocol.md D.15.
  *
- * A leader holds two kinds: rollout_lease.ts for the whole roll-out, and batch_lease.ts for one batch.
- * granted_leases.ts is the side of the members that grant them.
+ * A leader holds two kinds of lease: one for the whole rollout (rollout_lease.ts) and one per batch (batch_lease.ts).
+ * granted_leases.ts implements the granting side.
  *
  * A lease ends in one of four ways:
- * 1. Its leader gives it back. `Rollout.#end` does that with both kinds at the end of the roll-out, unless it transfers them to
- *    an automatic rollback. `RolloutController` gives them back earlier: after a batch, to yield to another roll-out,
- *    and when a stopped roll-out only waits for its last hosts. A catch-up gives its lease back in catch_up_lease.ts.
- *    A leader that one member refuses also gives the lease back to all others.
- * 2. Another leader wants it, it was not renewed for {@linkcode LEASE_MS}, and its leader answers that it no longer
- *    needs it. See `GrantedLeases.#endIfAbandoned`.
- * 3. It expires: as before, but its leader does not answer. A leader that has announced its restart has more time.
- * 4. `serf rollout -stop` revokes it while its leader is absent. See `GrantedLeases.revoke`.
+ * 1. The leader releases it. `Rollout.#end` releases both kinds when the rollout finishes, unless it hands them over to
+ *    an automatic rollback. `RolloutController` releases them earlier: after a batch, when yielding to another rollout,
+ *    or when a stopped rollout is only waiting for its last hosts. Catch-ups release their lease in catch_up_lease.ts.
+ *    If one member refuses a lease, the leader also releases it on all the others.
+ * 2. It is abandoned: another leader wants it, it has not been renewed for {@linkcode LEASE_MS}, and the holder
+ *    confirms that it is no longer needed. See `GrantedLeases.#endIfAbandoned`.
+ * 3. It expires: as in case 2, but the holder does not reply. A leader that announced a restart gets extra time.
+ * 4. `serf rollout -stop` revokes it while the holder is unreachable. See `GrantedLeases.revoke`.
  *
- * So time alone ends no lease. After 3 and 4, the lease is _lost_: the member refuses to renew it, and the leader
- * then starts no further host with it.
+ * A lease never ends just because time has passed. In cases 3 and 4 the lease is _lost_: the member refuses to renew
+ * it, and the leader cannot use it to start any more hosts.
  */
 import type { LeaseMessage } from "../peers/calls.ts";
 

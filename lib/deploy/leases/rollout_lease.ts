@@ -1,7 +1,4 @@
-/**
- * The leader's side of the lease that a roll-out has from its targets. It acquires that lease, renews it, and gives it back. See
- * protocol.md D.15.
- */
+/** Acquires, renews and releases the lease that a rollout's targets grant to its leader. See protocol.md D.15. */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";

@@ -1,4 +1,7 @@
-/** Writes the commands that advice suggests. lib/report/deployments.ts writes the one for a plain rollback. */
+/**
+ * Builds the command lines that are suggested to users. The basic rollback command is built in
+ * lib/report/deployments.ts.
+ */
 import { attempt } from "../../base/attempt.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import { looksLikeFlag, shellWord } from "../../base/shell_command.ts";

@@ -1,10 +1,11 @@
 /**
- * What an agent can do in deployments, as one number. An agent sends it with the answers that a decision depends on.
+ * Defines the capability level: a number that indicates which deployment features an agent supports. Agents include it
+ * in replies that other members base decisions on.
  *
- * 1. Version 1.3.0 leads and runs roll-outs, and retains values.
- * 2. Version 1.4.0 keeps records, gives leases, observes finished hosts, and continues a run after a restart.
- * 3. Version 1.5.0 rolls back, records a failure that the leader has seen, and tells a leader that has lost its lease.
- * 4. Version 1.6.0 records releases, and what a rollback takes back.
+ * 1. Version 1.3.0 leads and runs rollouts, and retains values.
+ * 2. Version 1.4.0 keeps records, grants leases, monitors updated hosts, and resumes a run after a restart.
+ * 3. Version 1.5.0 supports rollbacks, records failures seen by the leader, and tells a leader when its lease is lost.
+ * 4. Version 1.6.0 records releases, and which releases each rollback undoes.
  */
 export const Capability = { rollouts: 1, records: 2, rollbacks: 3, releases: 4 } as const;
 export const OWN_CAPABILITY: number = Capability.releases;

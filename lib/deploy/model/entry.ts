@@ -1,4 +1,7 @@
-/** A retained value, or the tombstone of a deleted one. It has the same form in memory, on the wire and on the disk. */
+/**
+ * Defines a retained entry: either a retained value or the tombstone of a deleted value. The same format is used in
+ * memory, on the wire and on disk.
+ */
 import { Buffer } from "node:buffer";
 import { isTextWithin } from "../../base/byte_text.ts";
 import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

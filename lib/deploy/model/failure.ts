@@ -1,4 +1,4 @@
-/** Why a run has failed: a sentence for people, and a cause for decisions. */
+/** Describes why a run failed, with a human-readable message and a machine-readable cause. */
 import { described, type Of, oneOf } from "../../base/schema.ts";
 
 export const CAUSE = described(

@@ -1,4 +1,4 @@
-/** What agents tell their clients about the versions in the cluster. See deploy.md. */
+/** Schemas for reporting the cluster's deployed and retained versions to clients. See deploy.md. */
 import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { RESULT } from "./phases.ts";

@@ -1,4 +1,4 @@
-/** The short texts by which logs and screens name a payload and its requester. */
+/** Formats the short labels that identify a payload and its requester in logs and on screen. */
 import { requesterText } from "./run_text.ts";
 import { identityOf, labelOf, type Versioned } from "./version_identity.ts";
 

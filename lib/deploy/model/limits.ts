@@ -1,4 +1,4 @@
-/** The time limits of a run on a host. */
+/** Defines the default and maximum timeouts for a deployment run on one host. */
 import { ROLLOUT_OPTIONS } from "./options.ts";
 
 export interface RunLimits {

@@ -1,4 +1,6 @@
-/** Reads the lines of a service's log, for the commands and the dashboard. So this file must work in a browser. */
+/**
+ * Excerpts and compares service log lines. Both the CLI and the dashboard use this file, so it must work in a browser.
+ */
 import { PROCESS_LINE_START } from "../../base/process_line.ts";
 
 /** What systemd writes about a unit, with or without the prefix of `journalctl`. */

@@ -1,6 +1,4 @@
-/**
- * The options of a roll-out. Their flags, their help, their fields in RPC and their defaults all come from this table.
- */
+/** The table of rollout options. CLI flags, help text, RPC fields and defaults are all derived from it. */
 import { type Codec, flag, int, text } from "../../wire/record.ts";
 import { Capability } from "./capability.ts";
 

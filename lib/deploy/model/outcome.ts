@@ -1,4 +1,4 @@
-/** Sums up the results of a roll-out as counts, remarks and an exit code. */
+/** Summarizes a rollout's results as counts, remarks and an exit code. */
 import { listNames } from "../../base/human_text.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, SkippedHost } from "./progress.ts";
 

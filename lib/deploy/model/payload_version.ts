@@ -1,6 +1,6 @@
 /**
- * Derives the version of a payload. Commands do not import this file, because `node:crypto` would double the time of
- * their start.
+ * Derives the version string from a payload. CLI commands avoid importing this file, because loading `node:crypto`
+ * would double their startup time.
  */
 import { createHash } from "node:crypto";
 import { printableLine } from "../../base/printable.ts";

@@ -1,5 +1,5 @@
 /**
- * The phases of a run, and the only mapping from them to the wire and to the record.
+ * Defines the phases of a run. This is the only place that maps them to their wire and stored representations.
  *
  * ```text
  * starting --> fetching --> draining --> waiting --> running --> restarting --> checking --> ok
@@ -9,13 +9,13 @@
  * skipped                                    rechecking ----------------------> failed <-----+
  * ```
  *
- * Only a run with files is `fetching`, and fails there without them. A handler's `prepare` adds the phase `preparing`
- * before the drain, in which a run can fail too. Most runs need no restart,
- * and go from `running` to `checking`. A plain event has no drain and no checks. A run that
- * the host refuses fails from `starting`. The table has these transitions too.
+ * Only runs with files enter `fetching`, and they fail in that phase if the files are unavailable. If a handler sets
+ * `prepare`, the drain is preceded by a `preparing` phase, which can also fail. Most runs need no restart and go
+ * straight from `running` to `checking`. Plain events skip the drain and the health checks. If the host refuses a run,
+ * it goes from `starting` to `failed`. The `PHASES` table includes these transitions too.
  *
- * The leader has four more phases for a target: `pending` before its run, `returning` and `observing` after the host has
- * reported `ok`, and `unknown` if no result was seen.
+ * The leader tracks four additional phases for a target: `pending` before its run, `returning` and `observing` after
+ * the host reports `ok`, and `unknown` if no result arrived.
  */
 import { type Of, oneOf } from "../../base/schema.ts";
 

@@ -1,4 +1,4 @@
-/** What agents tell their clients about roll-outs. See deploy.md. */
+/** Schemas for reporting rollout plans, progress and results to clients. See deploy.md. */
 import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { CAUSE } from "./failure.ts";

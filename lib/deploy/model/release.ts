@@ -1,8 +1,11 @@
 /**
- * Releases, and what a rollback takes back. A host's _good version_ is its last success that was not taken back, or the
- * retained value if that is newer. A _release_ is a roll-out or an event that changes a target's good version, or
- * brings a retained payload its first files. Any other is a _repair_. Members record which one it was, and revisions
- * order the releases. See deploy-rules.md.
+ * Defines releases, and the marks that record which runs were rolled back. See deploy-rules.md.
+ *
+ * - A host's _good version_ is the version of its last successful run that was not rolled back, or the retained value
+ *   if that is newer.
+ * - A _release_ is a rollout or event that changes a target's good version, or adds files to a retained payload for the
+ *   first time. Releases are ordered by revision.
+ * - Any other rollout or event is a _repair_. Members record whether each deployment was a release or a repair.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { FILES_MAX, isFileName } from "../../transfer/file_set.ts";

@@ -1,6 +1,6 @@
 /**
- * What has become of a roll-out, and what a rollback has taken back. The leader tells all members, because a host that
- * was away at that time has no record of it. rollback/outcomes.ts reads these records.
+ * Defines outcome records, which state how a rollout ended or what a rollback undid. The leader sends them to all
+ * members, because a host that was offline at the time has no record of its own. They are read by rollback/outcomes.ts.
  */
 import { FLAG, listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { areFew, isValidMark, TAKE_BACK, type TakeBack } from "./release.ts";

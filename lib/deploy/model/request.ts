@@ -1,4 +1,4 @@
-/** What a client asks of a roll-out, and its checked form. */
+/** Defines a client's rollout request, validates it, and converts it to rollout settings. */
 import { formatGoDuration, parseGoDuration } from "../../base/go_duration.ts";
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, type Schema, TEXT } from "../../base/schema.ts";
 import { encodePayload } from "./entry.ts";

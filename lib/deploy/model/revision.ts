@@ -1,9 +1,9 @@
 /**
- * The folder `model` has the types, schemas and texts that all other folders share, and that clients import. It has
- * no state, and asks no other member. Begin with this file, run_request.ts and phases.ts.
+ * The `model` folder contains the types, schemas and messages shared by clients and the other deployment folders. It
+ * holds no state and never contacts other members. Start with this file, run_request.ts and phases.ts.
  *
- * All deployments with one name have one order, whether they are roll-outs, retained values or coalescing events. A
- * revision is a position in that order.
+ * All deployments with the same event name form a single sequence, whether they are rollouts, retained values or
+ * coalescing events. A _revision_ is a position in that sequence.
  */
 import { NUMBER, objectOf, storedAs } from "../../base/schema.ts";
 import { hashText } from "../../base/seeded_random.ts";

@@ -1,4 +1,4 @@
-/** What a host is asked to deploy, whether by a leader, by a retained value that it has missed, or by an event. */
+/** Defines a request to deploy on one host. It can be triggered by a leader, a missed retained value or an event. */
 import type { RetainedEntry } from "./entry.ts";
 import type { Intent } from "./release.ts";
 import type { Revision } from "./revision.ts";

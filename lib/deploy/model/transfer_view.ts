@@ -1,4 +1,6 @@
-/** What clients learn about the transfer of the files of a roll-out. It contains no hash of a file or a set. */
+/**
+ * The schema for reporting a rollout's file transfer progress to clients. It never includes file or file set hashes.
+ */
 import { FAILURE } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { SET_SUMMARY_FIELDS } from "../../transfer/file_set.ts";

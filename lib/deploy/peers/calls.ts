@@ -1,4 +1,4 @@
-/** The requests between members about deployments. See protocol.md D.15. */
+/** Defines the deployment requests that members send each other. See protocol.md D.15. */
 import { FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import { EVENT_FIELDS } from "../model/entry.ts";

@@ -1,6 +1,6 @@
 /**
- * The folder `peers` lets deployments talk to other members. This file has the view of the cluster that the folders
- * above share, peer_calls.ts sends and answers requests, and calls.ts has their schemas.
+ * The `peers` folder lets deployments communicate with other members. This file defines the cluster view that the
+ * higher layers share, peer_calls.ts sends and handles requests, and calls.ts defines the request schemas.
  */
 import type { Clock, Random } from "../../base/ports.ts";
 import { hasExtension } from "../../serf/extension.ts";

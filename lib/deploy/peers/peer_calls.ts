@@ -1,4 +1,4 @@
-/** Requests between members, as JSON over TCP. See protocol.md D.15. */
+/** Sends and handles member-to-member requests, using JSON over TCP. See protocol.md D.15. */
 import { attempt } from "../../base/attempt.ts";
 import { fittingCount } from "../../base/fitting_count.ts";
 import type { Clock } from "../../base/ports.ts";

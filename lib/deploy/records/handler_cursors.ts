@@ -1,7 +1,7 @@
 /**
- * Tells how far each handler has come in the order of a name. Handlers have no names, so a cursor has hashes of the
- * command and of the tags. An edit must run nothing again, so a handler also inherits the cursors of its likely
- * predecessors.
+ * Maintains each handler's _cursor_: the newest revision that the handler has started to deploy. Handlers have no
+ * names, so a cursor identifies its handler by hashes of the command and tags. Editing a handler must not trigger a
+ * rerun, so a handler also inherits the cursors of the handlers that it most likely replaced.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { hashScript } from "../../handlers/saved_records.ts";

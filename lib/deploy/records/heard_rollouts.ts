@@ -1,7 +1,7 @@
 /**
- * The last roll-outs of which this member has heard that they started a host. Leaders of version 1.5.0 record no
- * releases, so this list stands in for them, and their rollbacks ask for it. Without it, no member would know a version
- * whose hosts are all dead.
+ * Remembers recent rollouts that are known to have started on at least one host. Leaders running 1.5.0 do not record
+ * releases, so this list serves as a substitute, and those leaders request it during a rollback. Without the list, a
+ * version would be forgotten if every host that ran it died.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

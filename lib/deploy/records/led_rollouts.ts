@@ -1,6 +1,6 @@
 /**
- * The roll-outs that this agent leads, in `SNAPSHOT.extra`. A note that is still there at the next start tells that the
- * restart has cut its roll-out. The leader's limit for running roll-outs bounds the notes.
+ * Records the rollouts that this agent is leading in `SNAPSHOT.extra`. An entry that is still present at startup means
+ * that the restart interrupted that rollout. The number of entries is bounded by the limit on concurrent rollouts.
  */
 import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";

@@ -1,4 +1,4 @@
-/** Applies the marks of rollbacks to the recorded runs of a name, and decides which runs a full record keeps. */
+/** Works out which recorded runs were rolled back, and which runs to keep when a record is full. */
 import { isGoodRun, isMarkedBy, type PastRun, type TakeBack } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
 import { isSameVersion, type RecordedRun } from "./record.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps the records right over an upgrade from an older agent, and over a downgrade to one. Version 1.3.0 has its
- * records as notes in `SNAPSHOT.events`. Version 1.2.0 only knows the newest delivered event of each name.
+ * Keeps the deployment records correct when upgrading from or downgrading to an older agent. Version 1.3.0 stores its
+ * records as notes in `SNAPSHOT.events`. Version 1.2.0 only remembers the last event delivered for each name.
  */
 import { isObject } from "../../base/go_json.ts";
 import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema.ts";

@@ -1,4 +1,7 @@
-/** Reads the runs that agents and leaders before version 1.6.0 have recorded. They have no intents and no marks. */
+/**
+ * Interprets runs recorded by agents or leaders older than 1.6.0, which stored neither a run's intent nor whether it
+ * was rolled back.
+ */
 import type { RunSummary } from "../model/inventory.ts";
 import type { Intent } from "../model/release.ts";
 import { identityKey, identityOf } from "../model/version_identity.ts";

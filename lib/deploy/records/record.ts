@@ -1,7 +1,7 @@
 /**
- * The folder `records` keeps what a host remembers about its deployments, also over a restart. The record of a name has
- * its last runs, and a cursor for each handler. This file has the schema of a record, records.ts stores all of them,
- * and handler_cursors.ts reads and advances the cursors.
+ * The `records` folder stores a host's deployment history across restarts. Each event name has a record that contains
+ * its recent runs and one cursor per handler. This file defines the record schema, records.ts stores the records, and
+ * handler_cursors.ts reads and advances the cursors.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";

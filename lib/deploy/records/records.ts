@@ -1,4 +1,4 @@
-/** The records of all names, and `SNAPSHOT.deployed`. See interfaces.md 5. */
+/** Holds the deployment records for all event names, and persists them in `SNAPSHOT.deployed`. See interfaces.md 5. */
 import { Buffer } from "node:buffer";
 import type { Clock, Logger, Storage } from "../../base/ports.ts";
 import { FLAG, listOf, objectOf, type Of, readStored, TEXT, toStored } from "../../base/schema.ts";

@@ -1,7 +1,6 @@
 /**
- * The releases of which this member has heard, their outcomes, and the marks that rollbacks have left on this host, for
- * each name. They are in `SNAPSHOT.extra`. All members keep the releases, because the hosts that a bad one has reached
- * may be dead.
+ * Stores the known releases, their outcomes and this host's rollback marks in `SNAPSHOT.extra`, grouped by event name.
+ * Every member keeps the list of releases, because the hosts that received a bad release may be down.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";

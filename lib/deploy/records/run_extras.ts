@@ -1,4 +1,4 @@
-/** Keeps the newer fields of recorded runs in `SNAPSHOT.extra`. */
+/** Uses `SNAPSHOT.extra` to store the fields of a recorded run that older agents do not understand. */
 import { listOf, NUMBER, objectOf, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { RUNS_MAX } from "./marked_runs.ts";

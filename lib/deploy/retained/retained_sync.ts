@@ -1,6 +1,6 @@
 /**
- * Brings the tables of all members to the same state. An ack with another digest leads to a request for what is
- * missing.
+ * Keeps retained values in sync across members. When a member receives an ack whose digest differs from its own, it
+ * requests the entries that it is missing.
  */
 import { FLAG, listOf, NUMBER, objectOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,4 +1,7 @@
-/** The newest entry of each name. Members that have merged the same entries have the same table. */
+/**
+ * Holds the newest retained entry for each event name. Members that merge the same entries end up with identical
+ * tables.
+ */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { RetainedEntry } from "../model/entry.ts";
 import { hashRevision } from "../model/revision.ts";

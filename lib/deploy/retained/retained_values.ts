@@ -1,7 +1,7 @@
 /**
- * The folder `retained` keeps the retained values: for each name, the payload with which new and absent hosts catch up.
- * Every member has all of them, also a member of the library. This file changes and saves them, retained_table.ts
- * merges them, and retained_sync.ts exchanges them with the other members. See deploy.md.
+ * The `retained` folder manages retained values: one payload per event name, which new and returning hosts use to catch
+ * up. Every member stores all values, including members that use Serf as a library. This file updates and saves the
+ * values, retained_table.ts merges them, and retained_sync.ts exchanges them with other members. See deploy.md.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { SizeLimitError, StateError } from "../../base/errors.ts";

@@ -1,4 +1,7 @@
-/** Finds what a refusal tells the user: the versions that run now, and the earlier ones that a rollback can name. */
+/**
+ * Finds the alternatives to show when a rollback is refused: the versions currently running, and the earlier versions
+ * that the user could roll back to.
+ */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { PresentVersion } from "../model/progress.ts";

@@ -1,4 +1,4 @@
-/** Checks the finished plan of a rollback. It only refuses, and never chooses. */
+/** Validates a completed rollback plan. These checks can reject the plan, but never change it. */
 import { listNames } from "../../base/human_text.ts";
 import type { KnownRelease, TakeBack } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

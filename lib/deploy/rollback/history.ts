@@ -1,7 +1,8 @@
 /**
- * The folder `rollback` decides what a rollback does. Its functions are pure: they get what the members have recorded,
- * and ask nobody. This file has that input. take_back.ts chooses what is taken back, routes.ts where each host
- * goes, and guard.ts refuses a plan that is in doubt. deploy-rules.md states the rules for users.
+ * The `rollback` folder decides what a rollback does. Its functions are pure: they take the members' recorded history
+ * as input and send no requests. This file defines that input. take_back.ts chooses which releases to undo, routes.ts
+ * chooses each host's rollback target, and guard.ts rejects questionable plans. The rules are documented in
+ * deploy-rules.md.
  */
 import { shellWord } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds the hosts that a rollback would give a version which was released only to other hosts, such as a canary, or a
- * version with the secrets of staging.
+ * Finds hosts that would be rolled back to a version released only to other hosts. Examples are canary versions and
+ * versions that contain staging secrets.
  */
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";

@@ -1,6 +1,7 @@
 /**
- * Reads the recorded outcomes of rollouts and rollbacks. A version is _given up_ ("marked bad" in the manual) for the
- * selected hosts once its release has been stopped halfway or by failures, or the user has rolled it back.
+ * Interprets the recorded outcomes of rollouts and rollbacks. A version is _marked bad_ ("given up" in identifiers) for
+ * the selected hosts if its release was stopped partway, was aborted because of failures, or was rolled back by the
+ * user.
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";

@@ -1,4 +1,4 @@
-/** Decides whether a rollback retains the version that its hosts go to. */
+/** Decides whether the version that a rollback restores should become the retained value. */
 import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted } from "./history.ts";

@@ -1,4 +1,4 @@
-/** Decides where each host goes in a rollback, and what becomes of the retained value. */
+/** Decides which version each host rolls back to, and what happens to the retained value. */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";

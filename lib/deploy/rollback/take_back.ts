@@ -1,4 +1,4 @@
-/** Chooses what a rollback takes back. In doubt, it throws a `Refusal`. */
+/** Chooses which releases a rollback undoes. Throws a `Refusal` if the choice is ambiguous. */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { byRevision, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";

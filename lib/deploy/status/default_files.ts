@@ -1,6 +1,6 @@
 /**
- * Finds out which files `serf rollout NAME VERSION` would install without `-file`. It takes the newest set for that
- * payload, so a command that the doctor suggests for an earlier set would install the wrong files.
+ * Determines which files `serf rollout NAME VERSION` would install without `-file`. That command uses the payload's
+ * newest file set, so the doctor must not suggest it when an older set is needed.
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";

@@ -1,4 +1,7 @@
-/** Tells the doctor what this host has installed, why its last runs have failed, and what its disk has. */
+/**
+ * Builds this host's deployment report for the doctor: what is installed, why recent runs failed, and which files are
+ * on disk.
+ */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { DeploymentReport } from "../../report/deployments.ts";
 import type { Installation, KeptSet, RunFailure } from "../../report/installations.ts";

@@ -1,4 +1,4 @@
-/** Joins what the members tell about the last release of a name. */
+/** Determines the latest release for an event name by combining the members' replies. */
 import type { LastRelease } from "../model/inventory.ts";
 import { bestRecord, byRevision } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

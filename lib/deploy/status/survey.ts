@@ -1,7 +1,8 @@
 /**
- * The folder `status` tells users what the cluster has deployed. A _survey_ asks all members what they run and which
- * roll-outs they lead, or tells them to stop one. This file asks for a client of this agent, and survey_answers.ts
- * answers. versions_differ.ts is a rule of the doctor that reads a survey.
+ * The `status` folder reports what is deployed in the cluster. A _survey_ asks all members which versions they are
+ * running and which rollouts they are leading, or tells them to stop a rollout. This file sends surveys on behalf of
+ * clients, and survey_answers.ts replies to them. The doctor rule in lib/agent/diagnosis/versions_differ.ts also uses
+ * survey results.
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { hasExtension } from "../../serf/extension.ts";

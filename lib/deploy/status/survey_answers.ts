@@ -1,4 +1,4 @@
-/** Answers the requests of survey.ts, and those of other members to a leader. */
+/** Handles survey requests (see survey.ts), and the requests that other members send to a rollout leader. */
 import type { Of } from "../../base/schema.ts";
 import type { Host } from "../host/host.ts";
 import { partsOfLog } from "../host/run_output.ts";
