@@ -1,4 +1,4 @@
-/** One check of an agent: its runs, its state, and the explanation of its failure. */
+/** Manages a single health check: runs it, tracks its state, and collects diagnostic output when it fails. */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import type { CheckStatus, Explanation, ServiceCheck } from "../report/service_checks.ts";

@@ -1,4 +1,4 @@
-/** The file beside the snapshot that has the last results of the checks, and the drains. */
+/** Persists the latest health check results and the active drains in a file next to the snapshot. */
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";

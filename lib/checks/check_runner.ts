@@ -1,4 +1,4 @@
-/** Runs one check again and again. */
+/** Runs a single health check periodically. */
 import { formatGoDuration } from "../base/go_duration.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { CheckSpec } from "./check_spec.ts";

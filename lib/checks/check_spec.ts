@@ -1,4 +1,4 @@
-/** A check in the configuration. See checks.md. */
+/** Parses and validates the health check definitions in the configuration. See checks.md. */
 import { attempt } from "../base/attempt.ts";
 import { isObject, type JsonObject } from "../base/go_json.ts";
 import { parsePort, splitHostPort, withLoopback } from "../base/host_port.ts";

@@ -1,4 +1,6 @@
-/** Finds services that listen where their check asks, but not where clients are sent. */
+/**
+ * Finds services that accept connections at their health check address, but not at the address published to clients.
+ */
 import { type Address, joinHostPort, parseIp, sameIp } from "../base/address.ts";
 import { attempt } from "../base/attempt.ts";
 import { portsOf, type ServiceCopy } from "../base/service_copy.ts";

@@ -1,4 +1,4 @@
-/** Turns the results of an agent's checks into the copies of its services. */
+/** Derives the state of each service copy (one instance of a service) from the agent's health check results. */
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { type CopyState, DEFAULT_WEIGHT, portsOf, type ServiceCopy, tagsOf } from "../base/service_copy.ts";
 import { encodeMeta, encodeTags, readCopies } from "../serf/members/tags.ts";

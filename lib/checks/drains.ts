@@ -1,4 +1,4 @@
-/** The drains of an agent: those that operators have begun, and the holds of deployments. */
+/** Tracks which of an agent's services are drained, either by an operator or by a deployment (a _hold_). */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import type { ChecksReport } from "./check_file.ts";

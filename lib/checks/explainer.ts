@@ -1,4 +1,4 @@
-/** Runs the command `explain` of a failing check, again and again, and keeps the end of its output. */
+/** Periodically runs the `explain` command of a failing health check, and keeps the tail of its output. */
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { formatGoDuration } from "../base/go_duration.ts";

@@ -1,4 +1,7 @@
-/** The services of this host. Most agents have none, so the code of the checks is loaded with the first one. */
+/**
+ * Manages the services on this host. Most agents have no services, so the health check code is only loaded when the
+ * first check is added.
+ */
 import { type ServiceCopy, type ServiceNews, tagsOf } from "../base/service_copy.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
 import type { CheckResult, ChecksContext, ServiceChecks } from "./service_checks.ts";

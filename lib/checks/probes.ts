@@ -1,4 +1,4 @@
-/** Runs a check once. */
+/** Runs a health check once, by opening a TCP connection, sending an HTTP request or running a command. */
 import { encodeText } from "../base/byte_text.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";

@@ -1,4 +1,7 @@
-/** Drains and handlers name targets: all services, a service such as `web`, or a copy such as `web=5001`. */
+/**
+ * Defines the targets that a drain or handler can apply to: all services, one service (`web`), or one copy of a service
+ * (`web=5001`).
+ */
 
 export const ALL = "";
 

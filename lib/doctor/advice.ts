@@ -1,4 +1,4 @@
-/** Writes the advice of findings. In advice, and nowhere else, backticks mark a command or an option. */
+/** Builds the advice text for findings. Advice is the only text in which backticks mark commands and options. */
 import { shellCommand } from "../base/shell_command.ts";
 
 /**

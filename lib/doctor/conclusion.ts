@@ -1,4 +1,7 @@
-/** What a rule about links returns: its findings, and the observations that later rules need not explain again. */
+/**
+ * Defines the result of a network link rule: its findings, plus the observations that it has explained and that later
+ * rules can ignore.
+ */
 import type { LinkState } from "./culprits.ts";
 import type { Finding } from "./finding.ts";
 import type { LinkTest } from "../report/report.ts";

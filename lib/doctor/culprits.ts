@@ -1,4 +1,4 @@
-/** Finds the members that cause failed links. */
+/** Identifies the members responsible for failed network links. */
 
 /** Whether the member `from` can reach the member `to`. */
 export interface LinkState {

@@ -1,4 +1,4 @@
-/** Finds the problems of a cluster in the reports of its agents. */
+/** Diagnoses cluster problems by analyzing the agents' reports. */
 import { type Conclusion, membersOf } from "./conclusion.ts";
 import { ReportIndex } from "./report_index.ts";
 import { differentKeyrings, wrongKeys } from "./rules/keys.ts";

@@ -1,4 +1,4 @@
-/** Groups the findings that describe one problem on several hosts, for screens that have little room. */
+/** Groups findings that describe the same problem on different hosts, to save screen space. */
 import type { Finding } from "./finding.ts";
 
 /** Findings whose texts differ only in the host and in measured values, in the order of the diagnosis. */

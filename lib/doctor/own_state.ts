@@ -1,4 +1,4 @@
-/** Describes the state of the agent that has written a report, for the summary of `serf status`. */
+/** Summarizes the reporting agent's own health for `serf status`. */
 import { lostEvents } from "./rules/lost_events.ts";
 import { pauses } from "./rules/pauses.ts";
 import { troubledHandlers } from "./rules/handlers.ts";

@@ -1,4 +1,4 @@
-/** Groups the pings that the regular probes have sent in the last minutes by link. */
+/** Groups the failure detector's pings from the last few minutes by link (a pair of members). */
 import type { AgentReport } from "../report/report.ts";
 
 /** The pings between two members, in both directions. Each number is the age of one ping, in seconds. */

@@ -1,4 +1,4 @@
-/** Collects who refuses whom on purpose, from the reports of agents and from their error replies. */
+/** Works out which agents are deliberately rejecting which others, based on their reports and error replies. */
 import { joinHostPort, parseIp } from "../base/address.ts";
 import type { RefusalReason } from "../base/member_observer.ts";
 import { findCulprits } from "./culprits.ts";

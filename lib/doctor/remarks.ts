@@ -1,4 +1,4 @@
-/** Writes the remarks about several hosts. */
+/** Merges identical remarks about different hosts into a single remark. */
 import type { Remark } from "./finding.ts";
 import { listNames } from "../base/human_text.ts";
 

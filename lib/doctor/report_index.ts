@@ -1,4 +1,4 @@
-/** Searches the reports of all agents for data that the files in `rules/` need. */
+/** Indexes all agents' reports, so that the rules in `rules/` can look up the data they need. */
 import { type Explanation, NOTHING_EXPLAINED, withExplanation } from "./conclusion.ts";
 import type { Facts } from "./finding.ts";
 import type { LinkState } from "./culprits.ts";

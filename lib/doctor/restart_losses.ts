@@ -1,4 +1,4 @@
-/** Keeps the pings that were lost while an agent restarted from counting as packet loss. */
+/** Excludes pings that were lost during an agent restart, so that they do not count as packet loss. */
 import type { AgentReport } from "../report/report.ts";
 
 /** A ping counts as lost when its probe ends, which can be some seconds after the agent is back. */

@@ -1,4 +1,4 @@
-/** Says what a diagnosis could not check, so that "No problems found" does not promise more than is known. */
+/** Lists what a diagnosis was unable to check, so that "No problems found" does not give false confidence. */
 import { uncheckedEncryption } from "./rules/open_encryption.ts";
 import type { Diagnosis, Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "../report/report.ts";

@@ -1,4 +1,4 @@
-/** An entry of an agent's history says what happened, and when. */
+/** Defines the entries in an agent's history. Each entry records what happened and when. */
 import { LOSS_KINDS } from "../report/loss_report.ts";
 import { CHECK_CHANGES } from "../report/service_checks.ts";
 

@@ -1,4 +1,7 @@
-/** Limits the share that user events have in a history. Old entries become less exact, but every event stays counted. */
+/**
+ * Limits how much of the history is taken up by user events. Older entries are merged and lose detail, but every event
+ * is still counted.
+ */
 import { type Entry, lastMsOf, OTHER_NAMES } from "./entry.ts";
 
 const HOUR_MS = 3_600_000;

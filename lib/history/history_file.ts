@@ -1,7 +1,7 @@
 /**
- * The format of a history file. The first line is the version of the format, and the second one names the node that
- * writes the file. Files of early versions lack the second line. Each further line is an entry. When the count of an entry
- * grows, the entry is written again, and its last line is valid.
+ * Encodes and decodes history files. The first line gives the format version, and the second names the node that wrote
+ * the file (early versions omit this line). Each remaining line is an entry. When an entry's count increases, the entry
+ * is appended again, and the last occurrence wins.
  */
 import { type Entry, fromArray, toArray } from "./entry.ts";
 import { fittingCount } from "../base/fitting_count.ts";

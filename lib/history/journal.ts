@@ -1,4 +1,4 @@
-/** Keeps the newest entries of an agent's history in memory, and in a file if the agent has one. */
+/** Keeps an agent's most recent history entries in memory, and also on disk if the agent has a history file. */
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { StateFile } from "../base/state_file.ts";

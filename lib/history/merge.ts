@@ -1,6 +1,6 @@
 /**
- * Merges the histories of several agents. Each agent is a witness that can be cut off, be overloaded, or have a wrong
- * clock. So the result says how many of the witnesses agree.
+ * Merges the histories of several agents, called _witnesses_. Any witness may have been partitioned or overloaded, or
+ * its clock may be wrong, so the result states how many witnesses agree on each incident.
  */
 import { type EntryKind, isAlive, isOwn } from "./entry.ts";
 import { isEvent } from "./event_share.ts";

@@ -1,4 +1,4 @@
-/** Recognizes a finding of `serf doctor` in a later diagnosis. */
+/** Derives a stable ID for a `serf doctor` finding, so that the same problem can be recognized in a later diagnosis. */
 
 /** A number that stands alone, with its unit. The digits in a name or an address do not match. */
 const FIGURE = /(?<=^|\s)(?:\d+(?:\.\d+)?(?: (?:ms|s|min|h|days|times))?|once|twice)(?=[,.:]?(?:\s|$))/g;

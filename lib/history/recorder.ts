@@ -1,4 +1,4 @@
-/** Writes down what happens to the members of a cluster. It leaves out what an agent learns again after its restart. */
+/** Records membership changes in the history, skipping anything that the agent merely rediscovers after a restart. */
 import { type Entry, isAlive } from "./entry.ts";
 import type { Journal } from "./journal.ts";
 

@@ -1,4 +1,4 @@
-/** Turns the entries of one agent into reports that can be compared with those of other agents. */
+/** Converts one agent's history entries into reports that can be compared across agents. */
 import { type Entry, isAlive } from "./entry.ts";
 
 /** An agent that has sent its history. */

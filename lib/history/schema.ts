@@ -1,4 +1,4 @@
-/** What happened in a cluster, as the RPC command `history` and `GET /v1/history` return it. */
+/** The schema of the cluster history, as returned by the `history` RPC command and `GET /v1/history`. */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { TIME } from "../report/report.ts";
 import { ENTRY_KINDS, MEMBER_KINDS } from "./entry.ts";

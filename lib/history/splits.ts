@@ -1,6 +1,6 @@
 /**
- * Finds the times in which a cluster was split. If two running agents take each other for failed at the same time,
- * neither of them has failed: the network between them is cut.
+ * Detects network partitions in the cluster history. If two running agents consider each other failed at the same time,
+ * the problem must be the network between them.
  */
 import { isAlive, lastMsOf } from "./entry.ts";
 import { type Report, SPREAD_MS } from "./reports.ts";

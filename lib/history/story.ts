@@ -1,4 +1,4 @@
-/** Tells a history in sentences. Each module in `sentences` tells one kind of incident. */
+/** Turns the cluster history into readable sentences. Each module in `sentences/` describes one kind of incident. */
 import type { ClusterHistory, Incident } from "./schema.ts";
 import { tellChanges } from "./sentences/changes.ts";
 import { tellChecks } from "./sentences/checks.ts";

@@ -1,4 +1,6 @@
-/** Counts what happens again and again, so that it needs few entries and does not push the rest out of the history. */
+/**
+ * Collapses recurring incidents into a few entries with counts, so that they do not crowd out the rest of the history.
+ */
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 import { createEntry, type Entry, type EntryKind, OTHER_NAMES } from "./entry.ts";

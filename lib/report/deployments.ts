@@ -1,4 +1,4 @@
-/** The part of an agent's report that is about deployments. */
+/** The deployment section of an agent's report. */
 import { FAILURE } from "../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { shellCommand } from "../base/shell_command.ts";

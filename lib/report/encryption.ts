@@ -1,4 +1,4 @@
-/** Reads from an agent's report whether it uses and enforces encryption. */
+/** Determines from an agent's report whether the agent uses and enforces encryption. */
 import type { AgentReport } from "./report.ts";
 
 /**

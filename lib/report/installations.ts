@@ -1,4 +1,7 @@
-/** What a host tells a diagnosis about its deployments, so that a finding can name the change behind a fault. */
+/**
+ * The section of an agent's report that lists what is installed on the host. The doctor uses it to identify the change
+ * that caused a failure.
+ */
 import { FAILURE } from "../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 

@@ -1,4 +1,4 @@
-/** What an agent reports about events that it has missed, or has not passed on. */
+/** The section of an agent's report that covers events the agent missed or failed to deliver. */
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 /**

@@ -1,4 +1,4 @@
-/** Searches for members, in the dashboard and in `serf status -watch`. */
+/** Implements member search for the dashboard and `serf status -watch`. */
 import type { MemberReport } from "./report.ts";
 
 export const SERVICE_TERM = "service:";

@@ -1,8 +1,9 @@
 /**
- * Stores the round-trip times and the problems that this node has noticed. `serf status` and `serf doctor` show them.
+ * Stores the round-trip times and problems that this node has observed for each member. They are shown by `serf status`
+ * and `serf doctor`.
  *
- * The times in a member's record are whole milliseconds of the monotonic clock. This saves memory: V8 stores small
- * whole numbers without an extra object.
+ * Times are stored as integer milliseconds on the monotonic clock. This saves memory, because V8 stores small integers
+ * without allocating an object.
  */
 import { type Address, ipText } from "../base/address.ts";
 import type { MemberObserver, MemberStatusName, RefusalReason } from "../base/member_observer.ts";

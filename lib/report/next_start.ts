@@ -1,4 +1,7 @@
-/** The part of an agent's report about what its next start would do. No text quotes a value that can be secret. */
+/**
+ * The section of an agent's report that predicts what would happen at the next startup. Its messages never include
+ * values that might be secret.
+ */
 import { described, listOf, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 
 const START_FAULT = objectOf({

@@ -1,4 +1,4 @@
-/** Remembers which pings of this node's regular probes were answered. The doctor uses them to find packet loss. */
+/** Records which of the failure detector's pings were answered. The doctor uses this log to detect packet loss. */
 import type { PingReport } from "./report.ts";
 
 /** Older pings say nothing about the present. */

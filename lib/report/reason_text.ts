@@ -1,4 +1,4 @@
-/** Says why a member has its status. */
+/** Formats the reason for a member's current status. */
 import type { MemberStatusName } from "../base/member_observer.ts";
 import type { ReasonKind, StatusReason } from "../base/status_reason.ts";
 import { durationText } from "../base/human_text.ts";

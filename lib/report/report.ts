@@ -1,6 +1,6 @@
 /**
- * What an agent knows about its cluster and about itself. The RPC command `report` and `GET /v1/report` return it as
- * JSON. Other agents receive a shortened report.
+ * Defines an agent's report: what the agent knows about itself and its cluster. The `report` RPC command and
+ * `GET /v1/report` return it as JSON. Other agents receive a shortened version.
  */
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { DEPLOYMENT_FIELDS } from "./deployments.ts";

@@ -1,4 +1,4 @@
-/** The state of an agent's checks of its services, as a part of its report. See checks.md. */
+/** The health check section of an agent's report. See checks.md. */
 import { PROCESS_STATES } from "../base/process_line.ts";
 import { described, FLAG, mapOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 import { COPY_STATES } from "../base/service_copy.ts";

@@ -1,6 +1,6 @@
 /**
- * Judges the services of a cluster, for `serf status`, `serf services`, the doctor and the dashboard. None of them is green
- * while a copy fails, or while a host's last run of a retained name has failed. See checks.md.
+ * Evaluates service health for `serf status`, `serf services`, the doctor and the dashboard. They never show a green
+ * status while a service copy is failing, or if a host's last run for a retained event failed. See checks.md.
  */
 import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";

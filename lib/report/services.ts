@@ -1,4 +1,4 @@
-/** The services of a cluster and their state, from what gossip has brought to one agent. See checks.md. */
+/** Lists the cluster's services and their state, based on the gossip that one agent has received. See checks.md. */
 import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";

@@ -1,4 +1,4 @@
-/** The part of an agent's report about mistakes in the setup of its host, which no check notices. */
+/** The section of an agent's report that covers host config mistakes that health checks do not catch. */
 import { OUTPUT } from "../base/guest_view.ts";
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 

@@ -1,4 +1,4 @@
-/** The part of an agent's report about its disks. */
+/** The section of an agent's report that covers slow and failed disk writes. */
 import { described, FLAG, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 /** A write is slow from this duration on. A busy disk can need a second for a sync. */

@@ -1,4 +1,6 @@
-/** Counts user events and queries by sender, so that the doctor can say who floods the cluster, and with what. */
+/**
+ * Counts user events and queries by sender, so that the doctor can report who is flooding the cluster and with what.
+ */
 import { groupBy } from "../base/group_by.ts";
 import type { Clock } from "../base/ports.ts";
 import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";

@@ -1,4 +1,4 @@
-/** Describes the problems of members in a few words, for lists of members. */
+/** Summarizes each member's problems in a few words, for display in member lists. */
 import type { MemberReport } from "./report.ts";
 import { durationText, hostOf, listNames } from "../base/human_text.ts";
 

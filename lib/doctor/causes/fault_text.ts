@@ -1,4 +1,4 @@
-/** Describes the fault of a host: the code, the text and the details of its finding. */
+/** Builds the code, message and details of a finding about a failure on one host. */
 import type { FindingCode } from "../finding.ts";
 import { flapText, isFlapping, STEADY_MS } from "../../report/service_checks.ts";
 import { durationText } from "../../base/human_text.ts";

@@ -1,4 +1,6 @@
-/** Joins the symptoms of one fault on one host: a failed run, and the checks that fail because of it. */
+/**
+ * Groups related symptoms on a host into a single problem: a failed run and the health check failures that it caused.
+ */
 import type { FailedRun } from "../../report/deployments.ts";
 import type { Installation, RunFailure } from "../../report/installations.ts";
 import type { AgentReport } from "../../report/report.ts";

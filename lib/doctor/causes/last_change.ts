@@ -1,4 +1,4 @@
-/** Tells what changed last before a fault: the release of its service, and a reload or a boot of its host. */
+/** Identifies the last changes before a failure: the service's latest release, and any config reload or host reboot. */
 import { ageText } from "../../base/human_text.ts";
 import { faultAgeMs, hasNeverPassed, type HostFault } from "./host_faults.ts";
 import { runsOn, type SurveyedDeployment } from "./surveyed.ts";

@@ -1,4 +1,4 @@
-/** The remedies that follow from the state of an application's process, which the explanation of its check tells. */
+/** Suggests a fix based on the state of an application process, as reported by its health check's `explain` command. */
 import type { ProcessState } from "../../base/process_line.ts";
 import { advise } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";

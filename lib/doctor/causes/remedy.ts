@@ -1,4 +1,4 @@
-/** Chooses one remedy for a fault from the evidence. At most one alternative follows it. */
+/** Uses the available evidence to recommend one fix for a failure, with at most one alternative. */
 import { advise } from "../advice.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
 import type { ReportIndex } from "../report_index.ts";

@@ -1,4 +1,4 @@
-/** Writes the roll-out that follows the repair of a host. */
+/** Builds the `serf rollout` command that the user should run after fixing a host. */
 import { shellWord } from "../../base/shell_command.ts";
 import type { HostFault } from "./host_faults.ts";
 import { runsOn } from "./surveyed.ts";

@@ -1,4 +1,4 @@
-/** Compares a host that has a fault with the other hosts of its service. */
+/** Determines how widespread a failure is, by comparing the failing host with other hosts that run the same service. */
 import type { ReportIndex } from "../report_index.ts";
 import { isFlapping } from "../../report/service_checks.ts";
 import { faultAgeMs, hasFailedSinceRun, type HostFault, precedesRun } from "./host_faults.ts";

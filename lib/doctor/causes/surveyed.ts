@@ -1,8 +1,8 @@
 /**
- * The folder `causes` connects a broken service with the change before it. host_faults.ts joins the symptoms of one
- * fault, last_change.ts tells what changed, spread.ts and timing.ts compare the hosts,
- * remedy.ts chooses the advice, and fault_text.ts words the finding. This file has what a survey of all members adds
- * to the reports.
+ * The `causes` folder traces a broken service back to the change that preceded the failure. host_faults.ts groups
+ * related symptoms, last_change.ts identifies what changed, spread.ts and timing.ts compare hosts, remedy.ts chooses
+ * the advice, and fault_text.ts formats the finding. This file defines the deployment survey data that supplements the
+ * agents' reports.
  */
 
 export interface SurveyedRelease {

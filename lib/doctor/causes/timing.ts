@@ -1,6 +1,7 @@
 /**
- * Compares when the hosts have got a version with when it has failed there. A bad version fails some time after each of its
- * starts, while something shared fails everywhere at once. The clocks of hosts can differ, so only ages are compared.
+ * Correlates install times with failure times across hosts. A bad version fails some time after it starts on each host,
+ * whereas a broken shared dependency affects all hosts simultaneously. Host clocks can differ, so only elapsed times
+ * are compared.
  */
 import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";

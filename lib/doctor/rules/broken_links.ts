@@ -1,4 +1,4 @@
-/** Reports links that are broken although both of their ends reach other members. */
+/** Reports broken links between two members that can both still reach other members. */
 import type { Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";

@@ -1,4 +1,7 @@
-/** Finds the checks that fail or flap, the failed runs, and the services without a passing copy. One fault gets one finding. */
+/**
+ * Finds failing or flapping health checks, failed runs, and services with no healthy copies. Each underlying problem is
+ * reported only once.
+ */
 import { advise } from "../advice.ts";
 import {
   codeOf,

@@ -1,4 +1,4 @@
-/** Finds the copies that pass their check, although clients cannot connect. */
+/** Finds service copies that pass their health check even though clients cannot connect to them. */
 import { advise } from "../advice.ts";
 import { deployerOf, installationOn } from "../causes/host_faults.ts";
 import { releaseTexts } from "../causes/last_change.ts";

@@ -1,4 +1,4 @@
-/** Finds hosts that roll-outs skip although they serve, and deployments that take long. */
+/** Finds long-running deployments, and hosts that still provide a service but are skipped by its rollouts. */
 import { shellCommand } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
 import type { Finding, Remark } from "../finding.ts";

@@ -1,4 +1,4 @@
-/** Finds agents whose clock or timings differ from those of the others. */
+/** Finds agents whose clock or timing settings differ from the rest of the cluster. */
 import type { ReportIndex } from "../report_index.ts";
 import { type Difference, findDifference } from "../difference.ts";
 import type { Finding } from "../finding.ts";

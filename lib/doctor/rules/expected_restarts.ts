@@ -1,4 +1,7 @@
-/** A host that restarts for a roll-out is away on purpose. So its absence is a note, and no finding. */
+/**
+ * Recognizes hosts that are restarting as part of a rollout. Their downtime is expected, so it is reported as a note
+ * rather than a finding.
+ */
 import type { Facts, Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";
 

@@ -1,4 +1,4 @@
-/** Finds the event handlers that fail or are slow. */
+/** Finds failing or slow event handlers. */
 import { advise } from "../advice.ts";
 import { brokenRuns, refusedRuns } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";

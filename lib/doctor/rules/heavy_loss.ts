@@ -1,6 +1,6 @@
 /**
- * Finds hosts that lose a large part of their packets. The pings of the regular probes do not show this, because the other
- * members often declare such a host failed, and then forget their pings to it.
+ * Finds hosts with heavy packet loss. The failure detector's ping history does not reveal these hosts, because other
+ * members often declare them failed and then discard the pings recorded for them.
  */
 import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import { losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";

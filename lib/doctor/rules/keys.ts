@@ -1,4 +1,4 @@
-/** Finds hosts with a wrong encryption key or without one, and those that have missed a change of the keys. */
+/** Finds hosts whose encryption key is wrong or missing, and hosts that missed a key rotation. */
 import type { Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import { findDifference } from "../difference.ts";

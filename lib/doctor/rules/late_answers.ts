@@ -1,4 +1,4 @@
-/** Distinguishes a process that gets too little processor time from a network that loses packets. */
+/** Distinguishes a CPU-starved process from a lossy network. */
 import type { ReportIndex } from "../report_index.ts";
 
 /** An answer that takes longer than this counts as late. */

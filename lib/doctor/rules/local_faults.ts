@@ -1,4 +1,7 @@
-/** Finds hosts whose own operating system refuses to send or to connect. The errors of their tests name the cause. */
+/**
+ * Finds hosts where the local operating system refuses to send packets or open connections. The cause is taken from the
+ * link test errors.
+ */
 import type { Conclusion } from "../conclusion.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import type { FindingCode } from "../finding.ts";

@@ -1,4 +1,4 @@
-/** Finds members and links that lose packets, from the pings of the regular probes of the last minutes. */
+/** Finds members and links with packet loss, based on the failure detector's pings from the last few minutes. */
 import { type Conclusion, membersOf } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import { hasResent, losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";

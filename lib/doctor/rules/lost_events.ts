@@ -1,4 +1,4 @@
-/** Finds agents that have missed user events, or have not passed events on to their handlers or RPC clients. */
+/** Finds agents that missed user events, or failed to deliver events to their handlers or RPC clients. */
 import type { Finding } from "../finding.ts";
 import { LOSS_KINDS, type LossKind, type LossReport, lostText } from "../../report/loss_report.ts";
 import type { ReportIndex } from "../report_index.ts";

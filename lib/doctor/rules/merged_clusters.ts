@@ -1,4 +1,4 @@
-/** Finds two clusters that have become one, often by accident: a wrong address in one join is enough. */
+/** Detects that two clusters have merged. This is often an accident: a single join to the wrong address is enough. */
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { durationText, listNames } from "../../base/human_text.ts";

@@ -1,4 +1,4 @@
-/** Finds the hosts that do not get the files of the retained version, and the files that no host has any more. */
+/** Finds hosts that cannot download the retained version's files, and files that no longer exist on any host. */
 import { advise } from "../advice.ts";
 import { installationOn } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";

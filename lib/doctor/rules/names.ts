@@ -1,4 +1,4 @@
-/** Finds names and addresses that two hosts use at the same time, and members with a wrong address. */
+/** Finds hosts with conflicting names or addresses, and members that advertise the wrong address. */
 import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import { advise, removalAdvice } from "../advice.ts";
 import type { ReportIndex } from "../report_index.ts";

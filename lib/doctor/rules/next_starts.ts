@@ -1,4 +1,4 @@
-/** Finds agents that would not return after a restart, and edits of the configuration that are not applied yet. */
+/** Finds agents that would not come back after a restart, and config changes that have not been applied yet. */
 import { advise } from "../advice.ts";
 import type { Finding, Remark } from "../finding.ts";
 import type { StartFault } from "../../report/next_start.ts";

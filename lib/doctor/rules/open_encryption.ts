@@ -1,4 +1,6 @@
-/** Finds clusters that have a key, but are still open to hosts without it: the change to encryption is not finished. */
+/**
+ * Finds clusters where encryption is only partly enabled: a key is configured, but hosts without it are still accepted.
+ */
 import { encryptionOf } from "../../report/encryption.ts";
 import type { Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";

@@ -1,4 +1,4 @@
-/** Finds links on which small UDP packets pass, but large ones do not. The cause is a wrong MTU, or a saturated link. */
+/** Finds links that deliver small UDP packets but drop large ones, because of an incorrect MTU or a saturated link. */
 import type { Conclusion } from "../conclusion.ts";
 import { losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";

@@ -1,4 +1,4 @@
-/** Finds agents whose process did not run for a while. */
+/** Finds agents whose process recently stalled or was suspended. */
 import type { Conclusion } from "../conclusion.ts";
 import type { Finding } from "../finding.ts";
 import {

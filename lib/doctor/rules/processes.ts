@@ -1,4 +1,4 @@
-/** Finds the problems that an agent reports about itself: snapshot, reloads and joins. */
+/** Finds the snapshot, reload and join problems that agents report about themselves. */
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { NOT_A_SNAPSHOT } from "../../report/report.ts";

@@ -1,4 +1,4 @@
-/** Finds long queues of messages, and the members that send too many events or queries. */
+/** Finds long message queues, and members that send too many events or queries. */
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";

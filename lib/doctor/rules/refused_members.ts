@@ -1,4 +1,7 @@
-/** Reports what agents refuse on purpose. These rules know the cause, so they run before those that guess from pings. */
+/**
+ * Reports hosts that agents deliberately reject. The cause is known in these cases, so these rules run before the rules
+ * that infer a cause from pings.
+ */
 import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding, Remark } from "../finding.ts";

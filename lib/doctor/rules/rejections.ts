@@ -1,4 +1,4 @@
-/** Finds members that close connections or reply with errors, when no agent has told the reason. */
+/** Finds members that close connections or reply with errors for a reason that no agent has reported. */
 import { type Conclusion, membersOf } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";

@@ -1,4 +1,4 @@
-/** Finds agents that keep ending and restarting. */
+/** Finds agents that repeatedly exit and restart. */
 import { blaming, type Conclusion } from "../conclusion.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";

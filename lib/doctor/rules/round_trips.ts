@@ -1,4 +1,4 @@
-/** Finds members and networks with round trips that are too long for the probes. */
+/** Finds members and networks whose round-trip times exceed the probe timeout. */
 import type { Conclusion } from "../conclusion.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";

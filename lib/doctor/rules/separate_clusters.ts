@@ -1,4 +1,4 @@
-/** Reports agents that answer at an address of `retry_join`, but are no members. */
+/** Reports agents that respond at a `retry_join` address but are not members of this cluster. */
 import { shellCommand } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";

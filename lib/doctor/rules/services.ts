@@ -1,4 +1,4 @@
-/** Finds the checks that fail or flap, and the copies that are away on purpose. */
+/** Finds failing or flapping health checks, and service copies that are intentionally unavailable. */
 import type { Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport } from "../../report/report.ts";

@@ -1,4 +1,4 @@
-/** Remarks on what is probably a mistake in the setup of a host, but can also be intended. */
+/** Points out host settings that are probably mistakes but could be intentional. */
 import { nearestWord } from "../../base/spelling.ts";
 import type { Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";

@@ -1,4 +1,4 @@
-/** Finds agents whose writes wait for a disk. */
+/** Finds agents with slow or stalled disk writes. */
 import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";

@@ -1,6 +1,6 @@
 /**
- * Describes lost packets that no finding explains. A finding needs more than a minute of lost pings, because a short
- * interruption looks the same at first. Until then, the doctor says what it has seen, and blames nobody.
+ * Reports packet loss that no finding explains. Loss must last more than a minute to become a finding, because at first
+ * it looks the same as a brief outage. Until then, the doctor reports what it observed without blaming any member.
  */
 import { linksByMember, type PingedLink, pingedLinksOf } from "../pinged_links.ts";
 import { isFaulty, type ReportIndex } from "../report_index.ts";

@@ -1,4 +1,4 @@
-/** Finds members that no agent can reach, neither over UDP nor over TCP. */
+/** Finds members that no agent can reach over either UDP or TCP. */
 import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise, removalAdvice, terminationAdvice } from "../advice.ts";
 import type { Finding } from "../finding.ts";

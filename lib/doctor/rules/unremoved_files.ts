@@ -1,4 +1,4 @@
-/** Finds the copies of files in which a handler has left what the agent cannot delete. */
+/** Finds private copies of file sets that the agent cannot delete because of something a handler left in them. */
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { listNames } from "../../base/human_text.ts";

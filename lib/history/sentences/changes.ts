@@ -1,4 +1,4 @@
-/** Tells the changes that need no explanation, such as joins, leaves and single starts. */
+/** Describes routine changes in the cluster history, such as a member joining, leaving or starting. */
 import type { EntryKind } from "../entry.ts";
 import { type Incident, isCertain } from "../schema.ts";
 import {

@@ -1,4 +1,4 @@
-/** Tells when the checks of services failed and passed again, and when agents were drained. */
+/** Describes when health checks failed and recovered, and when agents were drained. */
 import { durationText } from "../../base/human_text.ts";
 import type { Incident } from "../schema.ts";
 import { reasonText } from "./repeats.ts";

@@ -1,4 +1,4 @@
-/** Tells which user events arrived. */
+/** Describes the user events in the cluster history. */
 import { OTHER_NAMES } from "../entry.ts";
 import { isEvent } from "../event_share.ts";
 import type { Incident } from "../schema.ts";

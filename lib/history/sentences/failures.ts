@@ -1,4 +1,4 @@
-/** Tells the failures and returns of members. */
+/** Describes member failures and recoveries in the cluster history. */
 import { durationText } from "../../base/human_text.ts";
 import { isAlive, lastMsOf } from "../entry.ts";
 import { SPREAD_MS } from "../reports.ts";

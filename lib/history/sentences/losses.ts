@@ -1,4 +1,4 @@
-/** Tells the events that agents have missed, or have not passed on. One sentence is about one sender. */
+/** Describes the events that agents missed or failed to deliver, with one sentence per sender. */
 import { type LossKind, lostText } from "../../report/loss_report.ts";
 import { ARRIVED_LATE } from "../entry.ts";
 import type { Incident } from "../schema.ts";

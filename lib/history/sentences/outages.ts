@@ -1,4 +1,4 @@
-/** Pairs the failure or the leave of a member with its return. */
+/** Finds each member's outages by matching the time it failed or left with the time it came back. */
 import { isAlive } from "../entry.ts";
 import type { Incident } from "../schema.ts";
 

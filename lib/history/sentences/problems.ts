@@ -1,4 +1,7 @@
-/** Tells the findings of `serf doctor`. Each has one sentence, however often and wherever it was found. */
+/**
+ * Describes the `serf doctor` findings in the history. Each finding gets one sentence, no matter how often or where it
+ * was reported.
+ */
 import type { FindingCode } from "../../doctor/finding.ts";
 import { durationText } from "../../base/human_text.ts";
 import { type EntryKind, lastMsOf } from "../entry.ts";

@@ -1,4 +1,4 @@
-/** Tells the troubles that an agent counts, because they can happen again and again. */
+/** Describes recurring problems that agents keep a count of, such as handler failures and failed reloads. */
 import { durationText } from "../../base/human_text.ts";
 import { type EntryKind, lastMsOf } from "../entry.ts";
 import { type Incident, isCertain } from "../schema.ts";

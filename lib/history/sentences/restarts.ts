@@ -1,6 +1,6 @@
 /**
- * Tells restarts. One restart leaves up to four incidents: the agent stops, the others see it fail, it starts, and they see
- * it return.
+ * Describes agent restarts. A single restart produces up to four incidents: the agent stops, other members see it fail,
+ * it starts again, and they see it return.
  */
 import { durationText } from "../../base/human_text.ts";
 import { MEMBER_KINDS } from "../entry.ts";

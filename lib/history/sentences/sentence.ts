@@ -1,4 +1,4 @@
-/** What the modules that tell a history have in common. */
+/** Shared types and helpers for the modules that turn the history into sentences. */
 import { listNames } from "../../base/human_text.ts";
 import { type Entry, isOwn, lastMsOf } from "../entry.ts";
 import type { Incident } from "../schema.ts";

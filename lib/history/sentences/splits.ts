@@ -1,4 +1,4 @@
-/** Tells when the cluster was split, and who was on which side. */
+/** Describes when the cluster was partitioned, and which members were on each side. */
 import { durationText, listNames } from "../../base/human_text.ts";
 import type { Split } from "../schema.ts";
 import { type Sentence, seriesOf, type TimeText, untilText } from "./sentence.ts";
