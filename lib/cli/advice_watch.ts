@@ -1,6 +1,7 @@
 /**
- * Messages suggest commands, and often come from an agent, which does not know how the user has chosen it. After
- * `-cluster`, a pasted command would act on the default cluster. So the output ends with a reminder.
+ * Reminds the user to add `-cluster` to any command suggested in the output. Suggestions often come from the agent,
+ * which does not know that the user passed `-cluster`. Without the flag, a pasted command would act on the default
+ * cluster.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../access/clusters.ts";
 import type { Ui } from "../platform/platform.ts";

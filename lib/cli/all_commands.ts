@@ -1,4 +1,7 @@
-/** The whole command line in one program. The executable has a script for each set instead. */
+/**
+ * Combines all CLI commands into a single program. The compiled executable does not use this module: it has a separate
+ * script for each command set in sets/.
+ */
 import type { Platform } from "../platform/platform.ts";
 import { type CommandEntry, commandTable } from "./command_table.ts";
 import { dispatch } from "./dispatcher.ts";

@@ -1,9 +1,9 @@
 /**
- * Finds arguments that a command reads in another way than the user probably means. In `agent -join A B -encrypt KEY`,
- * for example, the flags end at `B`.
+ * Detects arguments that are probably not parsed the way the user intended. In `agent -join A B -encrypt KEY`, for
+ * example, flag parsing stops at `B`.
  *
- * Such arguments cause a warning, not an error, because scripts and service files contain them. Only a lost flag that
- * protects an agent is an error. The messages show no argument that can be a secret.
+ * Existing scripts and service files contain such arguments, so they normally cause only a warning. They cause an error
+ * if a flag that secures the agent would be ignored. The messages never include an argument that might be a secret.
  */
 import { printableLine } from "../base/printable.ts";
 import { unicodePattern } from "../base/unicode_pattern.ts";

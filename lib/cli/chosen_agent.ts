@@ -1,4 +1,4 @@
-/** Decides from the flags and the environment which agent a command asks. See interfaces.md 1.4. */
+/** Determines which agent a command connects to, based on flags and environment variables. See interfaces.md 1.4. */
 import { configDirectory, DEFAULT_RPC_ADDRESS } from "../access/clusters.ts";
 import {
   agentOfCluster,

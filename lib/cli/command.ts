@@ -1,4 +1,4 @@
-/** What all commands share: how they parse flags and report errors. */
+/** Defines the `Command` interface, and the flag parsing and error reporting that all commands share. */
 import { AssertionError } from "../base/assert.ts";
 import { printableText } from "../base/printable.ts";
 import type { ClientPlatform } from "../platform/platform.ts";

@@ -1,6 +1,6 @@
 /**
- * The table of all commands, without their code. The files in `sets` load that, and only when a command runs, so that
- * short commands start fast.
+ * Lists all commands without importing their code. The modules in sets/ load a command's code only when it is needed,
+ * so that short-lived commands start quickly.
  */
 import { assert } from "../base/assert.ts";
 import type { ClientPlatform, Platform } from "../platform/platform.ts";

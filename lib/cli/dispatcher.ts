@@ -1,4 +1,4 @@
-/** Runs the command that the arguments of the process name, or prints the list of commands. */
+/** Runs the command given on the command line, or prints the list of available commands. */
 import { printableLine } from "../base/printable.ts";
 import { nearestWord } from "../base/spelling.ts";
 import type { ClientPlatform } from "../platform/platform.ts";

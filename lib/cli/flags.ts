@@ -1,7 +1,7 @@
 /**
- * Parses flags with the syntax of Go's package `flag`: one dash or two, `-f=v` or `-f v`. The value of a boolean flag
- * needs `=`. After `--`, no argument is a flag. Go ends at the first argument that is not a flag. Here, flags can also
- * come later.
+ * Parses flags using the syntax of Go's `flag` package: one or two dashes, and either `-f=v` or `-f v`. Boolean flags
+ * accept a value only in the `-f=v` form. Everything after `--` is a positional argument. Unlike Go, this parser also
+ * accepts flags after the first positional argument.
  */
 import { assert } from "../base/assert.ts";
 import { OptionError } from "../base/errors.ts";

@@ -1,3 +1,5 @@
+/** Detects encryption keys in text and redacts them, so that they do not appear in messages. */
+
 /** Matches an encryption key in base64, also an incomplete one. Nearly every key has a capital letter, and few paths do. */
 const KEY = /(?=[a-z0-9+/]*[A-Z])[A-Za-z0-9+/]{22,}=*/g;
 

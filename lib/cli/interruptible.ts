@@ -1,3 +1,4 @@
+/** Lets a command return early when it receives a signal such as SIGINT. */
 import type { ClientPlatform, SignalName } from "../platform/platform.ts";
 
 /**

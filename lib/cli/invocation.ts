@@ -1,4 +1,4 @@
-/** Finds the command in the arguments of the process. */
+/** Extracts the command name from the command-line arguments. */
 
 export interface Invocation {
   /** The first argument that is not a flag; "" if all arguments are flags. */

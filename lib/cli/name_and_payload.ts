@@ -1,3 +1,4 @@
+/** Parses the name and payload arguments of commands such as `serf event` and `serf query`. */
 import { encodeText } from "../base/byte_text.ts";
 import { type CommandContext, orFail, UsageFailure } from "./command.ts";
 import { flag, type FlagSpec } from "./flags.ts";

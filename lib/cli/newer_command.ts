@@ -1,3 +1,4 @@
+/** Reports a helpful error when the agent is too old to support an RPC command. */
 import { isUnsupported } from "../rpc/rpc_error.ts";
 import { orFail } from "./command.ts";
 

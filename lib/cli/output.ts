@@ -1,6 +1,6 @@
 /**
- * Formats columns and JSON as HashiCorp's Serf does, because scripts parse the output. Only one thing differs: control
- * characters in columns are escaped.
+ * Formats tables and JSON the same way as HashiCorp's Serf, because scripts parse this output. The only difference is
+ * that control characters in tables are escaped.
  */
 import { compareBytewise, goTrim, hexEscape } from "../base/go_text.ts";
 import { printableLine } from "../base/printable.ts";

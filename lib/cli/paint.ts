@@ -1,4 +1,4 @@
-/** Colours text, and fits it into the width of a terminal. */
+/** Helpers for coloring text and fitting it to the terminal width. */
 import { printableLine } from "../base/printable.ts";
 import type { Platform } from "../platform/platform.ts";
 

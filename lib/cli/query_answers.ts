@@ -1,4 +1,4 @@
-/** Prints the acks and responses to a query. */
+/** Prints a query's acknowledgments and responses as text or JSON. */
 import { printableLines } from "../base/printable.ts";
 import type { Ui } from "../platform/platform.ts";
 import type { QueryRecord } from "../rpc/messages.ts";

@@ -1,3 +1,4 @@
+/** Tracks which members have answered a query, so that `serf query` can show its progress. */
 import type { QueryRecord } from "../rpc/messages.ts";
 
 /**

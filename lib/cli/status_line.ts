@@ -1,3 +1,4 @@
+/** Displays a terminal status line that is updated in place, for example to show progress. */
 import type { Ui } from "../platform/platform.ts";
 import { fit } from "./paint.ts";
 

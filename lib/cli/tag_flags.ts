@@ -1,3 +1,4 @@
+/** Parses `key=value` tags from command-line flags. */
 import { CommandFailure } from "./command.ts";
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The text that an agent prints after its start. HashiCorp's agent prints the same, without the addresses for HTTP and DNS. See
- * interfaces.md 2.6.
+ * Formats the agent's startup banner. It matches the banner of HashiCorp's agent, but adds the HTTP and DNS addresses.
+ * See interfaces.md 2.6.
  */
 import { hostPortText } from "../agent/config/address_choice.ts";
 import type { AgentConfig } from "../agent/config/agent_config.ts";

@@ -1,4 +1,7 @@
-/** Controls a running agent: its signals, reloads and regular diagnoses. See interfaces.md 2.11 and 2.12. */
+/**
+ * Manages signal handling, config reloads and periodic diagnostics for a running agent. See interfaces.md 2.11 and
+ * 2.12.
+ */
 import type { AgentSettings } from "../agent/config/agent_config.ts";
 import { waitAtMost } from "../support/timing.ts";
 import { diagnoseRegularly } from "./regular_diagnosis.ts";

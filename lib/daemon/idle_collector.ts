@@ -1,4 +1,4 @@
-/** Requests a garbage collection when the agent is idle, and its memory has grown. */
+/** Triggers garbage collection when the agent is idle and its memory usage has grown. */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { MemoryUsage } from "../platform/platform.ts";

@@ -1,4 +1,4 @@
-/** Starts the listeners of an agent (mDNS, RPC, DNS and HTTP), and takes the other steps of its start and its end. */
+/** The individual steps of agent startup and shutdown, such as opening the mDNS, RPC, DNS and HTTP listeners. */
 import { DEFAULT_CLUSTER, runtimeDirectory } from "../access/clusters.ts";
 import { ADDRESS_FILE, comparableAddress, findGroupFault } from "../access/token_files.ts";
 import { warnIfOpen } from "../access/open_server_warning.ts";

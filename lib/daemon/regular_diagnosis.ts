@@ -1,4 +1,7 @@
-/** The option `diagnosis_interval`: the agent runs the diagnosis of `serf doctor` by itself, for metrics and history. */
+/**
+ * Implements the `diagnosis_interval` option. The agent periodically runs the same diagnostics as `serf doctor`, and
+ * records the results in its metrics and history.
+ */
 import { faultText } from "../base/error_text.ts";
 import { LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";

@@ -1,4 +1,4 @@
-/** Applies a changed configuration to a running agent. */
+/** Validates config changes and applies them to a running agent. */
 import type { Platform } from "../platform/platform.ts";
 import type { Agent } from "../agent/agent.ts";
 import { setVerification } from "../agent/agent_keys.ts";

@@ -1,7 +1,8 @@
 /**
- * Lets `systemctl reload` learn whether the agent has accepted its configuration. A signal has no answer, and the unit
- * knows neither `rpc_addr` nor a token. So the agent serves the RPC command `reload`, and no other, on a Unix socket
- * that only its own user and root can use. Both can also send SIGHUP, so the socket gives nobody a new right.
+ * Lets `systemctl reload` find out whether the agent accepted the new configuration. A signal cannot return a result,
+ * and the systemd unit does not know the agent's `rpc_addr` or token. The agent therefore listens on a Unix socket that
+ * accepts only the `reload` RPC command. Only root and the agent's user can connect. Both can already send SIGHUP, so
+ * the socket grants no extra privileges.
  */
 import { AccessTokens } from "../access/access_tokens.ts";
 import { errorText } from "../base/error_text.ts";

@@ -1,4 +1,7 @@
-/** Runs the command `serf agent`. interfaces.md 2.4 describes its errors, 2.6 its output. */
+/**
+ * Runs an agent from startup to shutdown for `serf agent`. See interfaces.md 2.4 for the error messages and 2.6 for the
+ * output.
+ */
 import { Agent } from "../agent/agent.ts";
 import type { AgentConfig, CommandLine } from "../agent/config/agent_config.ts";
 import { AgentLogger } from "../agent/log/agent_logger.ts";

@@ -1,4 +1,7 @@
-/** The variables that lead the commands in handlers and checks to the agent that runs them. */
+/**
+ * Sets environment variables for handlers and health checks, so that any `serf` commands in those scripts connect to
+ * the right agent.
+ */
 import { comparableAddress } from "../access/token_files.ts";
 import { resolveListenAddress } from "../agent/config/address_choice.ts";
 import type { AgentConfig } from "../agent/config/agent_config.ts";

@@ -1,4 +1,4 @@
-/** Reports the agent's state to systemd: the protocol of sd_notify(3), for units with `Type=notify`. */
+/** Reports the agent's state to systemd using the sd_notify(3) protocol. This applies to units with `Type=notify`. */
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";

@@ -1,4 +1,4 @@
-/** Receives the signals of an agent. See interfaces.md 2.11. */
+/** Listens for signals sent to the agent process. See interfaces.md 2.11. */
 import type { Platform, SignalName } from "../platform/platform.ts";
 
 export type AgentSignal = "SIGINT" | "SIGTERM" | "SIGHUP";

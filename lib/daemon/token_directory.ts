@@ -1,4 +1,7 @@
-/** Makes the tokens of an agent with `token_dir`, and hands them out in files. See lib/access/token_files.ts. */
+/**
+ * Generates access tokens and writes them to files in `token_dir` for local clients to read. See
+ * lib/access/token_files.ts for the client side.
+ */
 import type { AccessToken } from "../access/access_tokens.ts";
 import {
   ADDRESS_FILE,

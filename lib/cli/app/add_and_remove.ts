@@ -1,4 +1,4 @@
-/** `serf app add` and `serf app remove`. */
+/** Implements `serf app add` and `serf app remove`, which set up and remove an application on this host. */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE, unitOf } from "../../access/clusters.ts";
 import { configPath, signersIn } from "../../app/agent_config.ts";
 import {

@@ -1,4 +1,7 @@
-/** `serf app env`. It has no remote form, so it shows only what root on this host can read anyway. */
+/**
+ * Implements `serf app env`, which prints an application's environment variables. The command only works locally, so it
+ * reveals nothing that root on this host cannot already read.
+ */
 import { parseAppName } from "../../app/app.ts";
 import { agentUnitsOf } from "../../app/install.ts";
 import { runningEnv } from "../../app/running_version.ts";

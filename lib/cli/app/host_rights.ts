@@ -1,4 +1,4 @@
-/** What the commands need that act on the applications of this host. */
+/** Checks the prerequisites for managing applications on this host: root privileges and systemd. */
 import type { Platform } from "../../platform/platform.ts";
 import { CommandFailure } from "../command.ts";
 

@@ -1,4 +1,4 @@
-/** `serf app logs`, which asks all members with a query. */
+/** Implements `serf app logs`, which queries all members for an application's logs. */
 import { logsQueryOf, parseAppName } from "../../app/app.ts";
 import {
   isExcluded,

@@ -1,4 +1,4 @@
-/** `serf app run`. */
+/** Implements `serf app run`, which runs a one-off command in an application's environment. */
 import { parseAppName } from "../../app/app.ts";
 import { agentUnitsOf } from "../../app/install.ts";
 import { oneOffArguments, oneOffUnitName } from "../../app/one_off.ts";

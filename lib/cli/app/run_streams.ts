@@ -1,9 +1,9 @@
 /**
- * Connects the standard streams of `serf app run` to its command.
+ * Connects the standard streams of `serf app run` to the command that it runs.
  *
- * Opening `/dev/stdout` reopens the underlying file or pipe, which the application's user may not do if that belongs to
- * root. So the command gets pipes that it may open, and this process copies the data. The application must also never
- * get root's terminal, with which it could read what root types later.
+ * Opening `/dev/stdout` reopens the underlying file or pipe. If root owns that file or pipe, the application's user is
+ * denied access. This process therefore gives the command pipes that it can reopen, and relays the data. The
+ * application must never get root's terminal either, because it could then read whatever root types later.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

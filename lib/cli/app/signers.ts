@@ -1,4 +1,4 @@
-/** The `-signers` flag of `serf app add`. */
+/** Parses the `-signers` flag of `serf app add`, and checks that the agent will be able to verify signatures. */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { SERVICE_USER } from "../../daemon/validate/service_access.ts";
 import { findSignersProblem } from "../../handlers/signatures/signers_file.ts";

@@ -1,4 +1,7 @@
-/** The two ends of a step's socket: `serf app call` in a handler, and `serf app serve` in the step's unit. */
+/**
+ * Implements both ends of the socket used to run an application's deployment steps. An event handler runs the client,
+ * `serf app call`, and the step's systemd unit runs the server, `serf app serve`.
+ */
 import { parseApp, parseAppName, socketPath, stateDirectory, type Step, STEPS } from "../../app/app.ts";
 import { prepare, switchVersion } from "../../app/deploy_steps.ts";
 import { EXPLAINED_LINES, LOGS_REQUEST, type LogsRequest, serveLogs } from "../../app/journal.ts";

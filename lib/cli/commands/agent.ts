@@ -1,3 +1,4 @@
+/** Implements `serf agent`, which runs an agent with the given flags and config files. */
 import { configDirectory } from "../../access/clusters.ts";
 import type { CommandLine } from "../../agent/config/agent_config.ts";
 import type { AgentOption, OptionType } from "../../agent/config/agent_option.ts";

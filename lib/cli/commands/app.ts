@@ -1,3 +1,4 @@
+/** Defines `serf app`, which manages applications. Its subcommands are implemented in lib/cli/app. */
 import { AppError } from "../../app/app.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { add, remove } from "../app/add_and_remove.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf deployed`, which shows the version that each host is running. */
 import { printableText } from "../../base/printable.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";

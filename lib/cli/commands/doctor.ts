@@ -1,3 +1,4 @@
+/** Implements `serf doctor`, which diagnoses cluster problems and suggests fixes. */
 import { sleep } from "../../support/timing.ts";
 import { diagnoseWithoutLinks } from "../../doctor/diagnose.ts";
 import type { Diagnosis } from "../../doctor/finding.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf drain`, which takes this host's services out of DNS, for example before maintenance. */
 import { printableLine } from "../../base/printable.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { isUnsupported } from "../../rpc/rpc_error.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf event`, which broadcasts a user event to the cluster. */
 import { CommandFailure, defineCommand, orFail } from "../command.ts";
 import { flag } from "../flags.ts";
 import { nameAndPayload, PAYLOAD_FLAG } from "../name_and_payload.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf force-leave`, which moves a failed member to the `left` state. */
 import { defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
 import { printable } from "../output.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf handlers test`, which shows the handlers that an event would trigger. */
 import { allTagsOf } from "../../checks/copies.ts";
 import { readChecks } from "../../agent/agent_tags.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";

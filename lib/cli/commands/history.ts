@@ -1,3 +1,4 @@
+/** Implements `serf history`, which shows past incidents in the cluster, such as failures and network partitions. */
 import { periodOf } from "../../agent/history/point_in_time.ts";
 import { CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";

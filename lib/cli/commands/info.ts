@@ -1,3 +1,4 @@
+/** Implements `serf info`, which prints an agent's runtime statistics. */
 import { compareBytewise, goTrim } from "../../base/go_text.ts";
 import { defineCommand, orFail } from "../command.ts";
 import { goJson, printable, readFormat } from "../output.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf init`, which configures a host to start a new cluster or join an existing one. */
 import type { ConfigLayer } from "../../agent/config/config_layer.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { errorText } from "../../base/error_text.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf join`, which tells a running agent to join a cluster. */
 import { joinAdvice } from "../../agent/join_fault.ts";
 import { errorText } from "../../base/error_text.ts";
 import { CommandFailure, defineCommand, orFail, UsageFailure } from "../command.ts";

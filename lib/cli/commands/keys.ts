@@ -1,3 +1,4 @@
+/** Implements `serf keys`, which manages the cluster's encryption keys. */
 import type { ClientPlatform, Ui } from "../../platform/platform.ts";
 import type { KeyRequestResult } from "../../rpc/key_result.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf leave`, which tells the agent to leave the cluster gracefully and exit. */
 import { defineCommand, orFail } from "../command.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 

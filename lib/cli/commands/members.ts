@@ -1,3 +1,4 @@
+/** Implements `serf members`, which lists the cluster members known to the agent. */
 import { ipText, joinHostPort } from "../../base/address.ts";
 import { compareBytewise } from "../../base/go_text.ts";
 import type { RpcMember } from "../../rpc/messages.ts";

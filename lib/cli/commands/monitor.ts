@@ -1,3 +1,4 @@
+/** Implements `serf monitor`, which streams a running agent's log and events. */
 import { printableLines } from "../../base/printable.ts";
 import type { EventRecord, RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, defineCommand, orFail } from "../command.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf query`, which sends a query to the cluster and prints the responses. */
 import type { QueryRecord } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { isHandlerFailure } from "../../serf/queries/request_faults.ts";

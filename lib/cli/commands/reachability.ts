@@ -1,3 +1,4 @@
+/** Implements `serf reachability`, which tests whether the agent can reach every live member. */
 import { goFixed } from "../../base/go_text.ts";
 import { PING_ALL } from "../../rpc/messages.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";

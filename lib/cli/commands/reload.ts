@@ -1,3 +1,4 @@
+/** Implements `serf reload`, which tells the agent to reload its config files and reports the result. */
 import { printableLine } from "../../base/printable.ts";
 import { isUnsupported } from "../../rpc/rpc_error.ts";
 import { CommandFailure, defineCommand, orFail } from "../command.ts";

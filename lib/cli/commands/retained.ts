@@ -1,3 +1,7 @@
+/**
+ * Implements `serf retained`, which lists or deletes retained values (event payloads that the cluster keeps so that new
+ * and returning hosts can catch up).
+ */
 import { printableLine } from "../../base/printable.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { ageText } from "../../base/human_text.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf rollback`, which undoes the last release by returning hosts to an earlier version. */
 import { defineCommand } from "../command.ts";
 import { leadRollback } from "../deploy/lead_rollout.ts";
 import { optionFlags } from "../deploy/option_flags.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf rollout`, which deploys a version host by host and stops if a handler or health check fails. */
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { leadRollout } from "../deploy/lead_rollout.ts";
 import { optionFlags } from "../deploy/option_flags.ts";

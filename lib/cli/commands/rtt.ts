@@ -1,3 +1,4 @@
+/** Implements `serf rtt`, which estimates the round-trip time between two nodes. */
 import { goFixed, goQuote } from "../../base/go_text.ts";
 import { type Coordinate, distanceSeconds } from "../../coordinate/coordinate.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf services`, which lists the cluster's services and the health of their instances. */
 import { joinHostPort } from "../../base/address.ts";
 import { printableLine } from "../../base/printable.ts";
 import { DEFAULT_WEIGHT } from "../../base/service_copy.ts";

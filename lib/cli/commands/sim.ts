@@ -1,3 +1,4 @@
+/** Implements `serf sim`, which simulates a cluster using the real agent code and a virtual clock. */
 import { OptionError } from "../../base/errors.ts";
 import { parseGoDuration } from "../../base/go_duration.ts";
 import type { Clock } from "../../base/ports.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf status`, which prints a human-readable overview of the cluster. */
 import type { AgentReport } from "../../report/report.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";

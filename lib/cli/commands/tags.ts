@@ -1,3 +1,4 @@
+/** Implements `serf tags`, which sets or deletes tags on a running agent. */
 import { defineCommand, orFail, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";

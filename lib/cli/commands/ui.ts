@@ -1,3 +1,4 @@
+/** Implements `serf ui`, which serves the web dashboard for a running agent. */
 import { AccessTokens } from "../../access/access_tokens.ts";
 import { resolveListenAddress } from "../../agent/config/address_choice.ts";
 import { encodeBase64 } from "../../base/go_base64.ts";

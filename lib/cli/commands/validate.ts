@@ -1,3 +1,4 @@
+/** Implements `serf validate`, which checks config files without starting an agent. */
 import type { Platform } from "../../platform/platform.ts";
 import { clusterFlag, existingDirectory, flaggedCluster } from "../chosen_agent.ts";
 import { defineCommand, UsageFailure } from "../command.ts";

@@ -1,3 +1,4 @@
+/** Implements `serf version`, which prints the release, the supported protocol versions and the commit. */
 import { COMMIT, RELEASE } from "../../version.ts";
 import type { Command } from "../command.ts";
 

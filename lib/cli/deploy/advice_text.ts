@@ -1,4 +1,4 @@
-/** Says what a rollback does, and what to do after a roll-out or a rollback that has failed. */
+/** Builds the messages that describe a rollback, and the advice shown when a rollout or rollback fails. */
 import { printableLine } from "../../base/printable.ts";
 import { shellWord } from "../../base/shell_command.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";

@@ -1,4 +1,4 @@
-/** Formats what the hosts run. */
+/** Formats the output of `serf deployed`. */
 import { printableLine } from "../../base/printable.ts";
 import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
 import { deploymentText, requesterText } from "../../deploy/model/labels.ts";

@@ -1,4 +1,4 @@
-/** Starts a planned roll-out, and follows it to its end, also over a restart of the agent that leads it. */
+/** Starts a planned rollout and tracks it until it finishes, even if the coordinating agent restarts. */
 import { errorText } from "../../base/error_text.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { DEFAULT_LIMITS } from "../../deploy/model/limits.ts";

@@ -1,4 +1,4 @@
-/** Plans a roll-out or a rollback, runs it, and prints its result. */
+/** Plans and runs a rollout or rollback, and prints the result. */
 import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import { selectionFlags } from "../../deploy/model/advised_command.ts";

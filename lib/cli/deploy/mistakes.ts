@@ -1,4 +1,4 @@
-/** Refuses arguments of a deployment that come from an empty variable or a mistyped flag. */
+/** Rejects deployment arguments that look like mistakes, such as an empty shell variable or a mistyped flag. */
 import { decodeText } from "../../wire/text.ts";
 import { CommandFailure } from "../command.ts";
 import type { ParsedFlags } from "../flags.ts";

@@ -1,4 +1,6 @@
-/** The flags of `serf rollout` and `serf rollback`, from the table of options. */
+/**
+ * Derives the flags for `serf rollout` and `serf rollback` from the table of rollout options, and reads their values.
+ */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { firstAgentVersionWith } from "../../deploy/model/capability.ts";
 import { flagOf, type Option, OPTIONS, type SentOptions } from "../../deploy/model/options.ts";

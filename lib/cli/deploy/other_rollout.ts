@@ -1,4 +1,7 @@
-/** `serf rollout -watch` and `-stop`: for a roll-out that another command has started, on any member. */
+/**
+ * Implements `serf rollout -watch` and `serf rollout -stop`. Both act on an existing rollout, regardless of which
+ * member it was started on.
+ */
 import { printableLine } from "../../base/printable.ts";
 import { deploymentText, requesterText } from "../../deploy/model/labels.ts";
 import { absentTexts } from "../../deploy/model/outcome.ts";

@@ -1,4 +1,7 @@
-/** Shows a roll-out while it runs. A terminal gets a status line, and a log gets a line for each step on standard error. */
+/**
+ * Displays rollout progress. On a terminal, it updates a status line. Otherwise, it writes one line per step to
+ * standard error.
+ */
 import { printableLine } from "../../base/printable.ts";
 import { lineKey } from "../../deploy/model/log_lines.ts";
 import type { RolloutProgress, RunningHost } from "../../deploy/model/progress.ts";

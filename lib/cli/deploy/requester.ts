@@ -1,3 +1,4 @@
+/** Determines the user name to record for a deployment. */
 import type { Platform } from "../../platform/platform.ts";
 
 /** The name that records and logs show for the user. The agent cannot verify it. */

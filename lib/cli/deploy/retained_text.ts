@@ -1,4 +1,4 @@
-/** Shows the payload of a retained value. */
+/** Formats the payload of a retained event for display. */
 import { decodeGoBase64 } from "../../base/go_base64.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { decodeText } from "../../wire/text.ts";

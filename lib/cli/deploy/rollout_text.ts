@@ -1,4 +1,4 @@
-/** Formats the plan, the progress and the results of a roll-out. */
+/** Formats a rollout's plan, progress and results. */
 import { printableLine } from "../../base/printable.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import type { FailedRun } from "../../deploy/model/inventory.ts";

@@ -1,4 +1,4 @@
-/** Formats the transfer of the files of a roll-out. */
+/** Formats the progress of a rollout's file transfer. */
 import type { TransferView } from "../../deploy/model/transfer_view.ts";
 import { filesText } from "../../transfer/file_set.ts";
 

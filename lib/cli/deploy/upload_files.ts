@@ -1,4 +1,4 @@
-/** Reads the files of `-file`, and sends them to the agent that will lead the roll-out. */
+/** Uploads the files specified with `-file` to the agent that will coordinate the rollout. */
 import { faultOfFiles, PIECE_BYTES, sizeText } from "../../transfer/file_set.ts";
 import type { FileInput } from "../../platform/platform.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";

@@ -1,4 +1,7 @@
-/** Creates reports for agents without the RPC command `report`: HashiCorp's, and early ones of this program. */
+/**
+ * Builds status reports for agents that do not support the `report` RPC command, namely HashiCorp's Serf and early
+ * versions of this program.
+ */
 import { ipText, joinHostPort } from "../../base/address.ts";
 import { repair } from "../../base/schema.ts";
 import { distanceSeconds } from "../../coordinate/coordinate.ts";

@@ -1,4 +1,4 @@
-/** Formats the checks and the drain of an agent, for `serf status`. */
+/** Formats an agent's health checks and drain status for `serf status`. */
 import { printableLine } from "../../base/printable.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { type CheckStatus, drainTexts, flapText, HOLD_TEXT } from "../../report/service_checks.ts";

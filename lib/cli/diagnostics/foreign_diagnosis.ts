@@ -1,4 +1,7 @@
-/** Searches for problems through an agent without the RPC command `diagnose`, such as HashiCorp's. */
+/**
+ * Diagnoses cluster problems when the agent does not support the `diagnose` RPC command, as is the case with
+ * HashiCorp's Serf.
+ */
 import { diagnoseWithoutLinks } from "../../doctor/diagnose.ts";
 import type { Diagnosis, Finding } from "../../doctor/finding.ts";
 import type { AgentReport, MemberReport } from "../../report/report.ts";

@@ -1,4 +1,6 @@
-/** `serf doctor -service`: connects from this host to the copies of a service, as its clients would. */
+/**
+ * Implements `serf doctor -service`, which connects to a service's instances from this host, just as a client would.
+ */
 import { advise } from "../../doctor/advice.ts";
 import type { Diagnosis, Finding } from "../../doctor/finding.ts";
 import type { MemberReport } from "../../report/report.ts";

@@ -1,4 +1,4 @@
-/** Formats the state of the services, for `serf services` and `serf status`. */
+/** Formats the status of each service for `serf services` and `serf status`. */
 import type { Level, ServiceState } from "../../report/service_state.ts";
 import { columnize, nameCell } from "../output.ts";
 import { type Colour, fit, type Paint } from "../paint.ts";

@@ -1,4 +1,4 @@
-/** `serf status -watch`: asks the agent at regular intervals, and connects again after a restart of the agent. */
+/** Implements `serf status -watch`, which polls the agent and reconnects if the agent restarts. */
 import { sleep } from "../../support/timing.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";

@@ -1,4 +1,7 @@
-/** What `serf status -watch` shows: summary, services and problems on top, below them the members, which scroll. */
+/**
+ * Renders the `serf status -watch` screen. The summary, services and problems appear at the top, above a scrollable
+ * member list.
+ */
 import type { Finding } from "../../doctor/finding.ts";
 import { groupAlike } from "../../doctor/finding_groups.ts";
 import { filterMembers } from "../../report/member_filter.ts";

@@ -1,4 +1,4 @@
-/** Compares the options that `serf init` is asked for with those of the existing files. */
+/** Compares the options passed to `serf init` with the existing config files. */
 import { type ConfigLayer, type ConfigValues, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { withPort } from "../../agent/invitation.ts";
 import type { ParsedFlags } from "../flags.ts";

@@ -1,4 +1,4 @@
-/** Judges whether a host can join with a secret. */
+/** Checks whether this host can join a cluster with the given join secret. */
 import { isWildcard } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import type { Invitation } from "../../agent/invitation.ts";

@@ -1,4 +1,4 @@
-/** The files of `serf init`: their text, their check together with the existing files, and their creation. */
+/** Generates the files for `serf init`, validates them together with the existing configuration, and writes them. */
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import type { ConfigLayer, ConfigValues } from "../../agent/config/config_layer.ts";
 import { DEFAULTS, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";

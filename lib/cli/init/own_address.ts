@@ -1,4 +1,7 @@
-/** Tells which address the agent will advertise, because the choice can be wrong on a host with several. */
+/**
+ * Works out which address the agent will advertise. On a host with multiple addresses, the agent's default choice may
+ * be wrong.
+ */
 import {
   bridgeFault,
   chooseAdvertised,

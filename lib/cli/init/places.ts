@@ -1,4 +1,4 @@
-/** Where `serf init` writes, and how the agent is started with these files. */
+/** Determines where `serf init` writes its files, and how to start an agent that uses them. */
 import { configDirectory, DEFAULT_CLUSTER, runtimeDirectory, unitOf } from "../../access/clusters.ts";
 import { SERVICE_USER } from "../../daemon/validate/service_access.ts";
 import { attempt } from "../../base/attempt.ts";

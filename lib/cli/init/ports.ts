@@ -1,4 +1,4 @@
-/** Chooses the ports of a cluster on a host, and finds out whether they are free. */
+/** Chooses the ports that a cluster will use on this host, and checks that they are free. */
 import { configDirectory, DEFAULT_CLUSTER, namedClusters } from "../../access/clusters.ts";
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";

@@ -1,4 +1,7 @@
-/** Finds out whether a host has a key or a cluster already, from its files and from its running agent. */
+/**
+ * Inspects this host's files and running agent to see whether the host already has an encryption key or belongs to a
+ * cluster.
+ */
 import { DEFAULT_CLUSTER, DEFAULT_RPC_ADDRESS } from "../../access/clusters.ts";
 import { readSecretFile } from "../../access/secret_file.ts";
 import type { ConfigValues } from "../../agent/config/config_layer.ts";

@@ -1,4 +1,7 @@
-/** `serf init -print`: asks the running agent, or reads the files of a stopped one. */
+/**
+ * Implements `serf init -print`, which prints the join secret. It gets the details from the agent, or from the agent's
+ * files if the agent is not running.
+ */
 import { DEFAULT_CLUSTER } from "../../access/clusters.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import { readSettings, resolveConfig } from "../../agent/config/config_validate.ts";

@@ -1,4 +1,4 @@
-/** What `serf init` prints about the files that it has written. */
+/** Reports the files that `serf init` wrote. */
 import { DEFAULT_CLUSTER, DEFAULT_RPC_ADDRESS, unitOf } from "../../access/clusters.ts";
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import type { Invitation } from "../../agent/invitation.ts";

@@ -1,11 +1,14 @@
 /**
- * The text of an invitation: `serf1:BODY:CHECKSUM`. The body is the JSON list `[KEY, PROFILE, LABEL, ADDRESS...]` in
- * base64, and the checksum is the CRC-32 of that base64. The checksum only finds accidents, and nothing is encrypted.
+ * Encodes and decodes join secrets. The basic format is `serf1:BODY:CHECKSUM`. The body is the base64-encoded JSON
+ * array `[KEY, PROFILE, LABEL, ADDRESS...]`, and the checksum is the CRC-32 of the encoded body. The checksum only
+ * detects accidental corruption, and nothing is encrypted.
  *
- * `serf2:` is the same for a cluster with `-access=group`. Version 1.3.0 refuses it, and so cannot set up an open host.
+ * `serf2:` has the same layout and is used for clusters with `-access=group`. Version 1.3.0 rejects this prefix, which
+ * prevents it from setting up a host with unrestricted access.
  *
- * `serf3:` is for a named cluster. Its list begins with `NAME, PORT, ACCESS`. Version 1.4.0 refuses it, and so cannot put the
- * plain service into that cluster. With the name `default`, it carries a port other than 7946, which version 1.5.0 ignores.
+ * `serf3:` is used for named clusters, and its array begins with `NAME, PORT, ACCESS`. Version 1.4.0 rejects this
+ * prefix, which prevents it from adding the default `serf` service to a named cluster. The default cluster also uses
+ * this format, under the name `default`, if its port is not 7946. Version 1.5.0 ignores the port in that case.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";

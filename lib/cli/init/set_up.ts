@@ -1,4 +1,7 @@
-/** Prepares a host for a new cluster, or for the cluster of a secret. Writes nothing until all checks have passed. */
+/**
+ * Sets up a host to start a new cluster, or to join an existing one using a join secret. Nothing is written until all
+ * checks have passed.
+ */
 import { DEFAULT_CLUSTER, isClusterName, NAME_RULE, publishedAddress } from "../../access/clusters.ts";
 import { TOKEN_FILES } from "../../access/token_files.ts";
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";

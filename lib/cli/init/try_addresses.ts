@@ -1,4 +1,7 @@
-/** Tries the key of an invitation at its addresses. A ping over TCP does that without joining. */
+/**
+ * Tests whether the agents listed in a join secret accept its encryption key. The test uses a TCP ping, so this host
+ * does not join the cluster.
+ */
 import { createKeyring } from "../../agent/gossip_keys.ts";
 import type { Invitation } from "../../agent/invitation.ts";
 import { resolveJoinAddress } from "../../agent/resolver.ts";

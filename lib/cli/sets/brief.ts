@@ -1,9 +1,9 @@
 /**
- * The commands that scripts call in loops. Each further module in this set makes all of them start later. They are
- * imported at once, because V8 parses code twice if a script runs it only on demand.
+ * The commands that shell scripts tend to call in loops. Keep this set small: every module added here increases the
+ * startup time of all these commands. The imports are static because V8 parses lazily loaded code twice.
  *
- * Their script lacks the modules that shared code loads on demand (scripts/build/executable/bundle.ts). So they cannot
- * use `RpcClient.ask`, `openInput`, or the methods of `files` that create something.
+ * The bundle for this set omits the modules that shared code loads on demand (see scripts/build/executable/bundle.ts).
+ * As a result, these commands cannot use `RpcClient.ask`, `openInput`, or any `files` method that creates something.
  */
 import type { ClientPlatform } from "../../platform/platform.ts";
 import type { CommandSet } from "../command_table.ts";

@@ -1,4 +1,7 @@
-/** The commands that only talk to an agent, except for those of brief.ts. */
+/**
+ * Loads the commands that act only as clients of an agent. Commands that need the fastest startup are in brief.ts
+ * instead.
+ */
 import type { ClientPlatform } from "../../platform/platform.ts";
 import type { CommandSet } from "../command_table.ts";
 

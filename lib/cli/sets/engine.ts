@@ -1,4 +1,7 @@
-/** The agent, and the commands that share much of its code: its configuration, its engine or the doctor's rules. */
+/**
+ * Loads `serf agent` and the commands that reuse large parts of the agent, such as its config handling, protocol engine
+ * or diagnostic rules.
+ */
 import type { Platform } from "../../platform/platform.ts";
 import type { CommandSet } from "../command_table.ts";
 

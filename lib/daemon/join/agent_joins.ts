@@ -1,4 +1,7 @@
-/** Keeps a running agent in its cluster: joins the configured addresses, and follows the address of its host. */
+/**
+ * Keeps a running agent connected to its cluster by joining the configured addresses and watching for changes to the
+ * host's IP address.
+ */
 import { type AddressMoves, AddressWatch } from "../../agent/address_watch.ts";
 import { chooseBind, choosePrivate, isWildcard } from "../../agent/config/address_choice.ts";
 import { type JoiningMember, JoinLoop, type JoinPlan } from "../../agent/join/join_loop.ts";

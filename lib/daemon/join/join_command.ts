@@ -1,4 +1,7 @@
-/** The option `join_command`: a command that prints the addresses of agents to join. See interfaces.md 2.13. */
+/**
+ * Implements the `join_command` option, which runs a command to discover the addresses of agents to join.
+ * See interfaces.md 2.13.
+ */
 import { explainFailure, lastLineOf } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";
 import { nameScripts } from "../../handlers/script_names.ts";

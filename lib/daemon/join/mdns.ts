@@ -1,4 +1,4 @@
-/** Discovers agents on the local network through mDNS, and answers their questions. See interfaces.md 2.14. */
+/** Uses mDNS to discover agents on the local network, and responds to their mDNS queries. See interfaces.md 2.14. */
 import type { Agent } from "../../agent/agent.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import type { Address } from "../../base/address.ts";

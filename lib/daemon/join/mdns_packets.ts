@@ -1,5 +1,6 @@
 /**
- * The service `_serf_CLUSTER._tcp.local` in DNS packets, as HashiCorp's agents use it (interfaces.md 2.14):
+ * Encodes and decodes mDNS packets for the `_serf_CLUSTER._tcp.local` service. The records are the same as in
+ * HashiCorp's Serf (interfaces.md 2.14):
  *
  * ```
  * _serf_CLUSTER._tcp.local            PTR  NODE._serf_CLUSTER._tcp.local

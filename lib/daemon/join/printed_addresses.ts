@@ -1,4 +1,4 @@
-/** Finds the addresses in a line that a tool has printed, such as `["10.0.0.1/32", null]`. See interfaces.md 2.13. */
+/** Extracts addresses from a line of `join_command` output, such as `["10.0.0.1/32", null]`. See interfaces.md 2.13. */
 import { parseIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { splitJoinAddress } from "../../base/host_port.ts";

@@ -1,6 +1,6 @@
 /**
- * The rules of `-retry-join` for the first join: its lines in the log, `retry_interval` and `retry_max_attempts`. See
- * interfaces.md 2.13.
+ * Implements `-retry-join` for the agent's initial join. Logs the attempts, and applies `retry_interval` and
+ * `retry_max_attempts`. See interfaces.md 2.13.
  */
 import type { Agent } from "../../agent/agent.ts";
 import type { JoinResult } from "../../agent/contact.ts";

@@ -1,4 +1,4 @@
-/** What an agent joins of `start_join` when it is alone. See interfaces.md 2.13. */
+/** Decides which `start_join` addresses to retry when an agent has no live peers. See interfaces.md 2.13. */
 import type { Agent } from "../../agent/agent.ts";
 import type { Contact } from "../../agent/contact.ts";
 import { literalJoinAddress } from "../../agent/resolver.ts";

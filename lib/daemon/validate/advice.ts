@@ -1,4 +1,7 @@
-/** Gives advice about invalid settings. Their error texts, often those of HashiCorp's agent, contain no advice. */
+/**
+ * Suggests how to fix invalid settings. The error messages themselves, many of which match HashiCorp's Serf, only say
+ * what is wrong.
+ */
 import type { OptionField } from "../../agent/config/agent_options.ts";
 import { EVENT_KINDS, parseEventFilter } from "../../handlers/event_filter.ts";
 import { nearestWord } from "../../base/spelling.ts";

@@ -1,4 +1,4 @@
-/** Warns of checks that are valid, but probably do not do what their author expects. */
+/** Warns about health checks that are valid but probably do not work as intended. */
 import { type CheckSpec, parseChecks } from "../../checks/check_spec.ts";
 import { statesFitInMeta } from "../../checks/copies.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";

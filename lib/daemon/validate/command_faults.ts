@@ -1,4 +1,7 @@
-/** Finds scripts that the shell cannot start, before an event or a join needs them. */
+/**
+ * Checks that the shell can run the configured scripts, so that problems show up before a script is needed to handle an
+ * event or join a cluster.
+ */
 import { shellCommand } from "../../base/shell_command.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";
 import { type EventHandler, hasTags } from "../../handlers/event_handler.ts";

@@ -1,3 +1,4 @@
+/** Builds the error message shown when a config error prevents the agent from starting or reloading. */
 import type { CommandLine } from "../../agent/config/agent_config.ts";
 import { causeOf, JoinError, ListenError } from "../../base/errors.ts";
 import { printableLine } from "../../base/printable.ts";

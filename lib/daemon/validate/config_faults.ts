@@ -1,4 +1,7 @@
-/** Finds all faults of a configuration, for `serf validate` and for an agent that cannot start. */
+/**
+ * Collects all errors and warnings in a configuration. Used by `serf validate`, and by the agent to explain why it
+ * failed to start.
+ */
 import { NOT_REGULAR_TEXT } from "../../base/errors.ts";
 import { attempt } from "../../base/attempt.ts";
 import { shellCommand } from "../../base/shell_command.ts";

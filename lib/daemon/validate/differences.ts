@@ -1,6 +1,6 @@
 /**
- * Warns of settings that HashiCorp's agent also takes, but with which this agent behaves differently without an error.
- * See the first list of compatibility.md.
+ * Warns about settings that both this agent and HashiCorp's accept, but that silently behave differently here. See
+ * "What can break your setup" in compatibility.md.
  */
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";

@@ -1,4 +1,4 @@
-/** Finds the faults in one configuration file: invalid JSON, unknown keys, and values of a wrong type. */
+/** Checks a single config file for invalid JSON, unknown keys and values of the wrong type. */
 import { errorText } from "../../base/error_text.ts";
 import { GoJsonError } from "../../base/go_json.ts";
 import { describeSyntaxFault } from "../../base/json_fault.ts";

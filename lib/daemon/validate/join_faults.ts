@@ -1,4 +1,4 @@
-/** Finds addresses to join that no agent can have, such as `10.0.5`. */
+/** Detects join addresses that cannot be valid, such as `10.0.5`. */
 import { errorText } from "../../base/error_text.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { resolveJoinAddress } from "../../agent/resolver.ts";

@@ -1,4 +1,7 @@
-/** Tries what the next start of a running agent would do. Other members get the result, so it quotes no value. */
+/**
+ * Performs a dry run of a running agent's next startup. The result is sent to other members, so it never includes
+ * config values.
+ */
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
 import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";

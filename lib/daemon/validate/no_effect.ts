@@ -1,4 +1,4 @@
-/** Finds empty values, such as `false` or `"0s"`, with which a user wants to change something, but changes nothing. */
+/** Warns about settings that have no effect because their value, such as `false` or `"0s"`, is treated as unset. */
 import type { AgentOption } from "../../agent/config/agent_option.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
 import { formatGoDuration } from "../../base/go_duration.ts";

@@ -1,4 +1,7 @@
-/** Warns of servers that other hosts could use without a token. A running agent logs the same (open_server_warning.ts). */
+/**
+ * Warns about settings that would let other hosts access the agent's servers without a token. A running agent logs a
+ * similar warning (see lib/access/open_server_warning.ts).
+ */
 import type { OptionField } from "../../agent/config/agent_options.ts";
 import { parseIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";

@@ -1,3 +1,4 @@
+/** Compares two configurations and lists the changed options that a reload would apply. */
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 

@@ -1,4 +1,4 @@
-/** Finds valid settings with which a running agent would not return to its present cluster. */
+/** Detects settings that are valid but would prevent a running agent from rejoining its cluster after a restart. */
 import { isWildcard, resolveHostPort } from "../../agent/config/address_choice.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { keyFingerprint } from "../../agent/diagnosis/key_fingerprint.ts";

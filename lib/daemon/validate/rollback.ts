@@ -1,4 +1,4 @@
-/** Warns of options that a rollback to HashiCorp's agent would lose, or with which that agent does not start. */
+/** Helps users switch back to HashiCorp's agent by warning about options that it would ignore or reject. */
 import type { AgentOption } from "../../agent/config/agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "../../agent/config/agent_options.ts";
 import { SRV_NAME } from "../../agent/resolver.ts";

@@ -1,4 +1,4 @@
-/** Finds what `serf validate` warns of in the files of a running agent, for the doctor. */
+/** Collects the `serf validate` warnings for a running agent's config files, so that `serf doctor` can report them. */
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { readSettings } from "../../agent/config/config_validate.ts";

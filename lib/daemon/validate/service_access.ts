@@ -1,4 +1,7 @@
-/** Finds files that an administrator can use, but the packaged systemd service cannot, for example after `umask 077`. */
+/**
+ * Finds files that are accessible to the administrator but not to the packaged systemd service, such as files created
+ * with `umask 077`.
+ */
 import { shellCommand } from "../../base/shell_command.ts";
 import type { Files } from "../../platform/platform.ts";
 import type { OptionField } from "../../agent/config/agent_options.ts";

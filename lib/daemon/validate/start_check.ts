@@ -1,4 +1,6 @@
-/** Checks whether an agent can start, without starting it. `serf validate` and reloads use this. */
+/**
+ * Checks whether an agent can start, without actually starting it. Used by `serf validate` and during config reloads.
+ */
 import { causeOf, FileError } from "../../base/errors.ts";
 import { unixPath, withLoopback } from "../../base/host_port.ts";
 import type { Platform } from "../../platform/platform.ts";

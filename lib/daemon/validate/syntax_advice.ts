@@ -1,4 +1,4 @@
-/** Says what to do about invalid JSON, for people who do not write it every day. */
+/** Suggests fixes for JSON syntax errors. The advice is aimed at users who rarely write JSON. */
 
 /** The ends of Go's error texts after `invalid character `, with the advice. The first match counts. */
 const ADVICE: readonly (readonly [fault: RegExp, advice: string])[] = [
