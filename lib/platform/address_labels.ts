@@ -1,4 +1,4 @@
-/** Tells an interface from the label of one of its addresses. */
+/** Extracts the network interface name from a Linux address label such as `eth0:1`. */
 import type { InterfaceAddress } from "./platform.ts";
 
 /**

@@ -1,4 +1,7 @@
-/** Two ways to ask the runtime for a call after a delay. */
+/**
+ * Provides two ways to schedule a delayed callback: one for long-running cluster members and one for short-lived CLI
+ * commands.
+ */
 
 /**
  * Calls `callback` once, and keeps the process running until then.

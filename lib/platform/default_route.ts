@@ -1,4 +1,4 @@
-/** Finds the interface of the default route. */
+/** Finds the network interface used by the default route. */
 import { interfaceAddresses, outputOf } from "./deno_host.ts";
 import { startFailureText } from "./go_errors.ts";
 import type { DefaultRoute } from "./platform.ts";

@@ -1,4 +1,7 @@
-/** Builds the {@linkcode ClientPlatform}. Deno 2.9 compiles each module of Node.js at its first use, so none is imported here. */
+/**
+ * Builds the {@linkcode ClientPlatform} for CLI commands. It avoids importing Node.js modules, because Deno 2.9
+ * compiles each one on first use, which slows startup.
+ */
 import { signalAlarm } from "./alarms.ts";
 import { onSignal, resolveHost, runtimeInfo } from "./deno_host.ts";
 import { createRandom } from "./deno_random.ts";

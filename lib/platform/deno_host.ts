@@ -1,4 +1,4 @@
-/** Information from the operating system: host name, interfaces, name resolution, signals. */
+/** Wraps Deno's operating system APIs for the host name, network interfaces, name resolution and signals. */
 import { parseIp } from "../base/address.ts";
 import type {
   InterfaceAddress,

@@ -1,4 +1,6 @@
-/** The platform for members and clients in other programs on Deno. */
+/**
+ * Builds the platform for Deno programs that use this project as a library, either as a cluster member or as a client.
+ */
 import { createPorts } from "./deno_ports.ts";
 import { FaultHook } from "./faults.ts";
 import { connect, listen } from "./net/deno_tcp.ts";

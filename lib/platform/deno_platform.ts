@@ -1,4 +1,4 @@
-/** Builds the {@linkcode Platform} that uses Deno's functions. */
+/** Builds the Deno implementation of {@linkcode Platform}. */
 import { once } from "../base/once.ts";
 import { SystemClock } from "./system_clock.ts";
 import { createClientPlatform } from "./deno_client.ts";

@@ -1,4 +1,4 @@
-/** The part of the platform that members in other programs use, too (lib/library). */
+/** Builds the parts of the Deno platform that are shared by the agent and the embeddable library (lib/library). */
 import { interfaceAddresses, resolveHost, resolveService } from "./deno_host.ts";
 import { createRandom } from "./deno_random.ts";
 import type { FaultHook } from "./faults.ts";

@@ -1,4 +1,4 @@
-/** Random numbers on Deno. */
+/** Creates the random number generator for Deno, using `/dev/urandom` if it is readable. */
 import { attempt } from "../base/attempt.ts";
 import { isPermitted } from "./permitted.ts";
 import { SystemRandom } from "./system_random.ts";

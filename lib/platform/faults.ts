@@ -1,4 +1,4 @@
-/** Reports errors that callbacks throw. So an error in one callback does not stop the timers or the sockets. */
+/** Reports errors thrown by callbacks, so that one failing callback does not stop timers or sockets from working. */
 
 /** Passes errors from callbacks to one listener. */
 export class FaultHook {

@@ -1,6 +1,6 @@
 /**
- * Formats system errors as Go programs do, because users and scripts search for these texts. A Go error
- * contains the operation, the endpoint or path, the system call, and the system's text in lower case.
+ * Formats system errors the way Go does, because users and scripts search for those messages. A Go error message
+ * consists of the operation, the endpoint or path, the system call, and the OS error text in lowercase.
  */
 import { ListenError, TransportError, type TransportErrorKind } from "../base/errors.ts";
 

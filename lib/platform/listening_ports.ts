@@ -1,4 +1,4 @@
-/** Lists the ports at which this host receives, from the tables of Linux. */
+/** Lists the TCP and UDP ports that this host is listening on, using the Linux socket tables in /proc. */
 import { createReadStream } from "node:fs";
 
 /** systemd's `ProcSubset=pid` hides the shorter path /proc/net. */

@@ -1,4 +1,4 @@
-/** Resolves host names and service names. */
+/** Resolves host names to IP addresses, and converts SRV records to a list of servers. */
 import type { LookupAddress, LookupAllOptions } from "node:dns";
 import { parseIp } from "../base/address.ts";
 import type { ServiceTarget } from "./platform.ts";

@@ -1,6 +1,7 @@
 /**
- * The interfaces to the operating system. This file has only types. The program's entry builds the real
- * platform (deno_platform.ts or deno_client.ts) and passes it to the commands. Tests build platforms of their own.
+ * Defines the interfaces through which the program accesses the operating system. This module contains only types. The
+ * entry point builds the real platform (deno_platform.ts or deno_client.ts) and passes it to the commands, while tests
+ * supply their own implementations.
  */
 import type { Address } from "../base/address.ts";
 import type { ServiceSockets, StreamConnection, StreamListener } from "./net/service_sockets.ts";

@@ -1,4 +1,7 @@
-/** The system's clock, and timers. One alarm waits for the earliest timer. */
+/**
+ * Implements the real clock and its timers. All timers share a single runtime timeout, which is set for the earliest
+ * deadline.
+ */
 import type { Clock } from "../base/ports.ts";
 import { type Timer, TimerHeap } from "../base/timer_heap.ts";
 import { type Alarm, timeoutAlarm } from "./alarms.ts";

@@ -1,4 +1,4 @@
-/** Random numbers from the operating system. */
+/** Generates random numbers using the operating system's random source. */
 import { assert } from "../base/assert.ts";
 import type { Random } from "../base/ports.ts";
 

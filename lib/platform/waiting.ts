@@ -1,4 +1,4 @@
-/** Waits for a time, or for a result with a time limit. Independent of the agent's clock, which tests can replace. */
+/** Sleep and timeout helpers. They always use real time, even when a test replaces the agent's clock. */
 
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));

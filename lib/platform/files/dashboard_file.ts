@@ -1,4 +1,7 @@
-/** Reads the dashboard. scripts/build/executable/dashboard.ts writes it beside the program as a separate file. */
+/**
+ * Loads the dashboard's HTML from a separate file, which scripts/build/executable/dashboard.ts places next to the
+ * program at build time.
+ */
 import { brotliDecompressSync } from "node:zlib";
 
 const NAME = "dashboard.html.br";

@@ -1,6 +1,7 @@
 /**
- * Hashes and encrypts pieces of files, each in the cheaper of two ways. `node:crypto` works in the main thread, and takes
- * up to 2 ms for a piece. WebCrypto copies its input, and passes it to another thread.
+ * Hashes and encrypts file pieces using `node:crypto` or WebCrypto, whichever is cheaper for the operation.
+ * `node:crypto` blocks the main thread for up to 2 ms per piece, whereas WebCrypto copies its input and processes it on
+ * another thread.
  */
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto";
 import { attempt } from "../../base/attempt.ts";

@@ -1,4 +1,4 @@
-/** The directory of lib/transfer on a real disk. */
+/** Implements `FileDisk`, the storage directory for file transfers (lib/transfer), on the real file system. */
 import { statfs, type StatsFs } from "node:fs";
 import { errorText } from "../../base/error_text.ts";
 import { systemErrorText } from "../go_errors.ts";

@@ -1,4 +1,4 @@
-/** Large files with Deno's functions. */
+/** Provides the Deno implementations of the disk and crypto interfaces used to transfer large files. */
 import { DenoFileCrypto } from "./deno_file_crypto.ts";
 import { DenoFileDisk, roomOf } from "./deno_file_disk.ts";
 import type { DiskRoom, FilePorts } from "./file_ports.ts";

@@ -1,4 +1,4 @@
-/** Reads and writes small files, with Go's error texts. */
+/** Reads and writes small files on Deno, and reports errors with the same messages as Go. */
 import { FileError, NOT_REGULAR_TEXT } from "../../base/errors.ts";
 import { decodeFileText } from "../../base/file_text.ts";
 import { compareBytewise } from "../../base/go_text.ts";

@@ -1,4 +1,4 @@
-/** Reads a large file or a pipe for a command. */
+/** Reads a CLI command's input from a large file or a pipe. */
 import { systemErrorText } from "../go_errors.ts";
 import type { FileInput } from "./file_ports.ts";
 import { fill } from "./file_writing.ts";

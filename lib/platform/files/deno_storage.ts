@@ -1,4 +1,4 @@
-/** The file of a snapshot or a history, on Deno. */
+/** Opens a snapshot or history file using Deno's file system API. */
 import type { Storage } from "../../base/ports.ts";
 import type { FaultHook } from "../faults.ts";
 import { FileStorage } from "./file_storage.ts";

@@ -1,6 +1,7 @@
 /**
- * The functions of a file system that the agent's own files need. They run in other threads, so a slow disk does not
- * stop the process. `Deno` has them. For Node.js, they are in lib/platform/node/node_disk.ts.
+ * The file system operations that the agent needs for its own files. They run on background threads, so a slow disk
+ * does not block the process. The `Deno` namespace already satisfies this interface; the Node.js implementation is in
+ * lib/platform/node/node_disk.ts.
  */
 
 /** What the system knows about a file. On Windows, some values are null. */

@@ -1,4 +1,7 @@
-/** The interfaces that lib/transfer uses for large files. This file has only types. platform.ts exports them. */
+/**
+ * The interfaces that lib/transfer uses to handle large files. This module contains only types, which platform.ts
+ * re-exports.
+ */
 
 export interface FilePorts {
   readonly crypto: FileCrypto;

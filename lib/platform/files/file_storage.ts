@@ -1,4 +1,4 @@
-/** The file of a snapshot or a history on disk. */
+/** Stores the agent's snapshot or history in a file on disk. */
 import { attempt } from "../../base/attempt.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";

@@ -1,10 +1,10 @@
 /**
- * Writes files in directories that can belong to another user. At any time, that user can replace a file by a link. The
- * functions in this file have three rules against this:
+ * Writes files safely in directories that another user may own. That user could replace a file with a link at any time,
+ * so these functions follow three rules:
  *
- * - They do not use `chmod` and `chown`, which would change the file behind a link.
- * - They create a new file only if its name does not exist.
- * - After opening a file, they check that its name still belongs to the opened file, and not to a link.
+ * - Never call `chmod` or `chown`, which would modify the link's target.
+ * - Create a file only if nothing exists at its path.
+ * - After opening a file, verify that the path still refers to that file and not to a link.
  */
 
 import type { Disk, FileInfo, OpenFile, OpenOptions } from "./disk.ts";

@@ -1,4 +1,5 @@
-/** The interface to small files, such as those of the configuration. */
+/** Interfaces for reading and writing small files, such as config files. */
+
 export interface FileFacts {
   readonly isDirectory: boolean;
   /** True if every user of the system may read the file. False on Windows. */

@@ -1,4 +1,7 @@
-/** Finds files whose names are not UTF-8. Deno cannot open them, and its versions before 2.5 do not list them. */
+/**
+ * Finds files whose names are not valid UTF-8. Deno cannot open these files, and before version 2.5 it also omits them
+ * from directory listings.
+ */
 import { attempt } from "../../base/attempt.ts";
 
 interface Entry {

@@ -1,4 +1,7 @@
-/** Creates files that must not exist yet, with the rules of file_writing.ts against links. */
+/**
+ * Creates new files without overwriting existing ones. It follows the rules in file_writing.ts to prevent symlink
+ * attacks.
+ */
 import { attempt } from "../../base/attempt.ts";
 import type { NewFile } from "./files.ts";
 import {

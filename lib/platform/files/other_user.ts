@@ -1,4 +1,4 @@
-/** Finds out what another user of this host can do with a file. */
+/** Checks whether another user on this host can access a file. */
 import { attempt } from "../../base/attempt.ts";
 import { absolutePath } from "./working_directory.ts";
 

@@ -1,4 +1,4 @@
-/** Checks and restricts directories that belong to this user alone. */
+/** Checks that a directory is owned by the current user, and makes it inaccessible to other users. */
 import { followLinks } from "./file_writing.ts";
 
 export const PRIVATE_DIRECTORY_MODE = 0o700;

@@ -1,4 +1,7 @@
-/** Removes directories in which a handler may have left anything: links, mounts, and entries of other users. */
+/**
+ * Recursively removes a directory, allowing for anything that a handler may have left in it, including links, mount
+ * points and files owned by other users.
+ */
 import { attempt } from "../../base/attempt.ts";
 import { MOUNT_TABLE_PATH, mountPointsIn } from "../../base/mount_table.ts";
 import { systemErrorText } from "../go_errors.ts";

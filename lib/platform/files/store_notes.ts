@@ -1,6 +1,7 @@
 /**
- * Each agent that has sets in a directory leaves a _note_ there: a file with the path by which it reaches the directory,
- * and a text of its own. So two agents notice that they share one directory.
+ * Detects when two agents share a storage directory. Each agent that stores file sets in a directory also writes a
+ * small file there, called a _note_. The note contains the path that the agent uses for the directory, plus some
+ * agent-specific text.
  */
 import { crc32 } from "node:zlib";
 import { attempt } from "../../base/attempt.ts";

@@ -1,6 +1,7 @@
 /**
- * The directory for the files of an agent without a snapshot. The agent holds a lock on a marker in it. The system frees
- * the lock when the process ends, so the next agent can tell that the directory is abandoned, and delete the secrets in it.
+ * Manages the temporary directory where an agent stores its files if no snapshot is configured. The agent locks a
+ * marker file in the directory, and the OS releases the lock when the process exits. The next agent can then tell that
+ * the directory was abandoned, and delete any secrets left in it.
  */
 import { attempt } from "../../base/attempt.ts";
 import { isFileLocked } from "../process/c_library.ts";

@@ -1,6 +1,6 @@
 /**
- * The directory in which the program was started. It can be deleted or become inaccessible while an agent
- * runs.
+ * Keeps track of the directory that the program was started in, which may be deleted or become inaccessible while the
+ * agent is running.
  */
 import { attempt } from "../../base/attempt.ts";
 

@@ -1,4 +1,7 @@
-/** Binds TCP and UDP sockets to the same port. In this project, the address `0.0.0.0` also means all IPv6 addresses. */
+/**
+ * Binds TCP and UDP sockets to the same port. In this project, `0.0.0.0` covers all IPv6 addresses as well as all IPv4
+ * addresses.
+ */
 import { joinHostPort, parseIp } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import { attempt } from "../../base/attempt.ts";

@@ -1,4 +1,7 @@
-/** The interface to a connection that carries many exchanges. This file has only types. platform.ts exports them. */
+/**
+ * Interfaces for channels, which are persistent connections that carry many requests and replies. This module contains
+ * only types, which platform.ts re-exports.
+ */
 import type { Address } from "../../base/address.ts";
 import type { FrameReader, Transport } from "../../base/ports.ts";
 

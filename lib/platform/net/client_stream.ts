@@ -1,4 +1,5 @@
-/** The interface to a connection for one short request. */
+/** Types for a client connection that carries one short request, optionally over TLS. */
+
 export interface ClientStream {
   /** Returns the next bytes, which are valid until the next read; null at the end. @throws {Error} if TLS has failed. */
   read(): Promise<Uint8Array | null>;

@@ -1,4 +1,4 @@
-/** Sends datagrams to one server, for metrics and system logs. Lost datagrams are not reported. */
+/** Sends datagrams to a single metrics or syslog server. Lost datagrams are not reported. */
 import { joinHostPort } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { systemErrorText } from "../go_errors.ts";

@@ -1,4 +1,4 @@
-/** An HTTP server with limits, for the agent's API. */
+/** The low-level HTTP server behind the agent's API. It enforces connection limits, timeouts and buffer limits. */
 import type { Clock } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { acceptNext } from "./deno_tcp.ts";

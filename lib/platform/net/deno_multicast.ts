@@ -1,6 +1,6 @@
 /**
- * Multicast on the local network, for mDNS: sends queries to multicast groups, receives the packets of these groups,
- * and replies to their senders.
+ * Provides the multicast sockets for mDNS. They send queries to multicast groups on the local network, receive packets
+ * addressed to those groups, and reply to the senders.
  */
 import { attempt } from "../../base/attempt.ts";
 import { splitLabel } from "../address_labels.ts";

@@ -1,4 +1,4 @@
-/** The sockets of a service that uses UDP and TCP on one port. */
+/** Binds the sockets for a service, such as DNS, that uses the same port for UDP and TCP. */
 import { Address } from "../../base/address.ts";
 import { TransportCounters } from "../../base/transport_counters.ts";
 import type { FaultHook } from "../faults.ts";

@@ -1,4 +1,4 @@
-/** Accepts byte streams for RPC and metrics over TCP. */
+/** Accepts TCP connections for RPC and metrics. */
 import { acceptNext } from "./deno_tcp.ts";
 import { bindListener } from "./bind_sockets.ts";
 import type { StreamConnection, StreamListener } from "../platform.ts";

@@ -1,4 +1,4 @@
-/** TCP connections of Deno. */
+/** Opens and accepts TCP connections using Deno's networking API. */
 import { pause } from "../waiting.ts";
 import type { Connect, TcpListener } from "./sockets.ts";
 import { closeQuietly } from "./stream_io.ts";

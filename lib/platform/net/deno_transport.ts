@@ -1,4 +1,4 @@
-/** The gossip transport on Deno's sockets. */
+/** Implements the gossip transport using Deno's sockets. */
 import { Address } from "../../base/address.ts";
 import { ListenError } from "../../base/errors.ts";
 import type { Clock, FrameReader } from "../../base/ports.ts";

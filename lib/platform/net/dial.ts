@@ -1,4 +1,4 @@
-/** Opens byte streams over TCP. */
+/** Opens outbound TCP connections, trying each of a host's addresses in turn. */
 import { joinHostPort } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import { type Alarm, timeoutAlarm } from "../alarms.ts";

@@ -1,4 +1,4 @@
-/** Opens byte streams over Unix sockets. */
+/** Opens connections to Unix sockets. */
 import { fromStartDirectory } from "../files/working_directory.ts";
 import { dialError } from "../go_errors.ts";
 import type { StreamConnection } from "../platform.ts";

@@ -1,4 +1,7 @@
-/** Outbound gossip streams: connects, sends one request and waits for at most one reply. */
+/**
+ * Handles outbound gossip streams. For each exchange, it connects to a peer, sends one request and waits for at most
+ * one reply.
+ */
 import type { Address } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import type { ExchangeSink } from "../../base/ports.ts";

@@ -1,4 +1,4 @@
-/** Inbound gossip streams. Each request has at most one reply. A stream can stay open after the reply. */
+/** Handles inbound gossip streams. Each request gets at most one reply, after which the stream may stay open. */
 import type { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { TransportError } from "../../base/errors.ts";

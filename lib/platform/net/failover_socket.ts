@@ -1,4 +1,7 @@
-/** Sends datagrams to a server that has several addresses, such as `localhost`, but may listen on only one of them. */
+/**
+ * Sends datagrams to a server whose name, such as `localhost`, resolves to several addresses. The server may be
+ * listening on only one of them, so the socket fails over from one address to the next.
+ */
 import { type ConnectedUdp, connectUdp } from "../process/c_sockets.ts";
 import { pause } from "../waiting.ts";
 

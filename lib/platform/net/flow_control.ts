@@ -1,11 +1,14 @@
 /**
- * What the client of a channel sends besides its requests. See protocol.md D.16.
+ * Implements flow control for channels (persistent request/reply connections). In addition to requests, the client
+ * sends two kinds of control message. See protocol.md D.16.
  *
  * ```
- * credit    count:u32be    the server may send so many further bytes of its reply. Only for a request with a window
+ * credit    count:u32be    the server may send this many more reply bytes (only if the request specified a window)
  * receipt   00             the whole reply has arrived, and another request may follow
  * ```
- * The client stops its credits once they cover the reply. So the server has read all of them before the receipt.
+ *
+ * The client stops sending credits once it has granted enough for the whole reply. This ensures that the server has
+ * read every credit by the time it expects the receipt.
  */
 import { readU32, writeU32 } from "../../base/bytes.ts";
 import type { StreamShare } from "../../base/transport_limits.ts";

@@ -1,4 +1,7 @@
-/** A connection that stays open after its exchange, so that this node notices at once when the peer's process ends. */
+/**
+ * Keeps a connection open after its request has completed, so that this node notices immediately if the peer process
+ * exits.
+ */
 import { assert } from "../../base/assert.ts";
 import type { ExchangeStream, IdleStream, IdleStreamSink } from "../../base/ports.ts";
 import type { FaultHook } from "../faults.ts";

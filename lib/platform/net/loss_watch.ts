@@ -1,6 +1,6 @@
 /**
- * Enlarges the receive buffer of the gossip socket. If the system's setting does not allow the wanted size, also detects
- * that the system dropped packets because the buffer was full.
+ * Increases the size of the gossip socket's receive buffer. If the OS limit is below the requested size, this module
+ * also watches for packets dropped because the buffer was full.
  */
 import { ReceiveBuffer } from "../process/c_sockets.ts";
 import type { GossipOptions } from "../platform.ts";

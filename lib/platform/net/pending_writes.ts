@@ -1,9 +1,9 @@
 /**
- * Writes that stay pending after their connection was closed.
+ * Tracks writes that are still pending after their connection is closed.
  *
- * In Deno 2.4, closing a connection does not end a pending write. Only the peer can end it, by reading or disconnecting.
- * Until then, the write uses a file descriptor and memory. Later versions of Deno end the write at once. When all
- * supported versions do (tests/unit/platform/workarounds_long_test.ts), the callers need nothing of this file.
+ * In Deno 2.4, closing a connection does not cancel a pending write. The write holds on to a file descriptor and memory
+ * until the peer reads the data or disconnects. Later Deno versions cancel the write immediately. This module can be
+ * removed once all supported versions do so (see tests/unit/platform/workarounds_long_test.ts).
  */
 
 /** The write in progress on one connection. Each connection has at most one. */

@@ -1,4 +1,4 @@
-/** A byte stream for RPC and metrics: a connection with a send queue. */
+/** Adds a send queue to a TCP or Unix socket connection. Used for RPC and metrics. */
 import { attempt } from "../../base/attempt.ts";
 import type { StreamConnection } from "../platform.ts";
 import { type BlockPool, SendQueue } from "./send_queue.ts";

@@ -1,13 +1,15 @@
 /**
- * The send queue of a connection. It stores bytes in blocks of memory. All connections of a listener share a pool of
- * free blocks. So most replies need no new memory, and a connection without queued bytes has no block.
+ * A connection's send queue, stored as a chain of memory blocks. All connections accepted by a listener share a pool of
+ * free blocks, so most replies need no allocation, and an empty queue holds no blocks.
  *
  * ```
  * first block              last block
  * [ sent | queued ]  -->   [ queued | free ]
  *          ^ front()                  ^ add()
  * ```
- * Queued bytes do not move. So the caller can add bytes while it writes the bytes from `front`.
+ *
+ * Queued bytes are never moved, so the caller can add more data while it is still writing the bytes returned by
+ * `front`.
  */
 
 /** The two sizes of memory blocks, in bytes. Most replies fit into a small block. */

@@ -1,4 +1,7 @@
-/** The sockets of an agent's services, such as RPC and DNS. This file has only types. platform.ts exports them. */
+/**
+ * Socket interfaces for the agent's services, such as RPC and DNS. This module contains only types, which platform.ts
+ * re-exports.
+ */
 import type { Address } from "../../base/address.ts";
 import type { TransportSink } from "../../base/ports.ts";
 

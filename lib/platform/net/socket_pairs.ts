@@ -1,6 +1,7 @@
 /**
- * Makes one socket of an IPv6 and an IPv4 socket. On Windows, and on Linux with `net.ipv6.bindv6only`, a socket at `::`
- * gets no IPv4, and the runtimes have no option to change that.
+ * Combines an IPv6 socket and an IPv4 socket so that they act as one dual-stack socket. On Windows, and on Linux with
+ * `net.ipv6.bindv6only` set, a socket bound to `::` receives no IPv4 traffic, and neither Deno nor Node.js can override
+ * this.
  */
 import type { DatagramSocket, TcpConnection, TcpListener } from "./sockets.ts";
 import { closeQuietly } from "./stream_io.ts";

@@ -1,4 +1,4 @@
-/** The gossip transport on real sockets: UDP and TCP on one port. */
+/** Implements the gossip transport over real sockets, using the same port for UDP and TCP. */
 import type { Address } from "../../base/address.ts";
 import type { Clock, ExchangeSink, TransportSink } from "../../base/ports.ts";
 import { TransportCounters } from "../../base/transport_counters.ts";

@@ -1,6 +1,6 @@
 /**
- * The sockets under the gossip transport and under the streams of RPC. Deno's own sockets have these methods. Those of
- * Node.js get them in lib/platform/node.
+ * The low-level socket interfaces used by the gossip transport and RPC. They are modeled on Deno's sockets;
+ * lib/platform/node provides adapters for Node.js.
  */
 
 /** An address as the runtime writes it. An IPv4 address can have the form `::ffff:10.0.0.5`. */

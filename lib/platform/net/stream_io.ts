@@ -1,4 +1,4 @@
-/** Reads one message from a TCP connection, or writes one. */
+/** Helpers for reading and writing individual messages on a TCP connection. */
 import type { FrameReader } from "../../base/ports.ts";
 import { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";

@@ -1,4 +1,6 @@
-/** Sends requests to one address, one after the other, on a connection that stays open. exchange_server.ts answers them. */
+/**
+ * Sends requests to a peer one at a time over a persistent TCP connection. The server side is in exchange_server.ts.
+ */
 import type { Address } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
 import { TransportError } from "../../base/errors.ts";

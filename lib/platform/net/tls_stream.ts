@@ -1,4 +1,7 @@
-/** Speaks TLS on a connection. Deno's own function cannot accept every certificate, so this file uses that of Node.js. */
+/**
+ * Upgrades a connection to TLS. This module uses the Node.js API because Deno's API cannot skip certificate
+ * verification.
+ */
 import { on, once } from "node:events";
 import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";

@@ -1,4 +1,4 @@
-/** Listens on Unix sockets for RPC. The mode of the socket file decides which users can connect. */
+/** Listens for RPC connections on a Unix socket. The socket file's permissions control which users can connect. */
 import { dirname } from "node:path";
 import { attempt } from "../../base/attempt.ts";
 import { listenError } from "../go_errors.ts";

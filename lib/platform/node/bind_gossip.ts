@@ -1,4 +1,7 @@
-/** Binds the gossip transport with `node:dgram`: on Node.js, and on Deno without `--unstable-net`. */
+/**
+ * Binds the gossip sockets, using `node:dgram` for UDP. Used on Node.js, and on Deno when `--unstable-net` is not
+ * enabled.
+ */
 import { Address } from "../../base/address.ts";
 import { ListenError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports.ts";

@@ -1,4 +1,4 @@
-/** Connections of `node:net`, with the methods of Deno's connections. */
+/** Adapts `node:net` sockets to Deno's connection interface. */
 import { connect as connectSocket, type NetConnectOpts, type Socket } from "node:net";
 import type { Connect, SocketAddress, TcpConnection } from "../net/sockets.ts";
 import { systemError } from "./system_error.ts";

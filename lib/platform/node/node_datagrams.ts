@@ -1,4 +1,4 @@
-/** The UDP socket of the gossip transport, on `node:dgram`. */
+/** Implements the gossip transport's UDP socket using `node:dgram`. */
 import { createSocket, type Socket } from "node:dgram";
 import process from "node:process";
 import { attempt } from "../../base/attempt.ts";

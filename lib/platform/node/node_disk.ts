@@ -1,4 +1,4 @@
-/** The functions of `node:fs`, with the names and the results of Deno's functions. */
+/** Adapts `node:fs` to match Deno's file system API. */
 import * as fs from "node:fs";
 import type { Disk, FileInfo, OpenFile, OpenOptions } from "../files/disk.ts";
 import { systemError } from "./system_error.ts";

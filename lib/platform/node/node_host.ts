@@ -1,4 +1,4 @@
-/** Information from the operating system, with the functions of Node.js. */
+/** Lists network interfaces and resolves names using Node.js APIs. */
 import { lookup, promises as dns } from "node:dns";
 import { networkInterfaces, platform } from "node:os";
 import { splitLabel } from "../address_labels.ts";

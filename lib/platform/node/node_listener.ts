@@ -1,4 +1,4 @@
-/** The TCP listener of the gossip transport, on `node:net`. */
+/** Implements the gossip transport's TCP listener using `node:net`. */
 import { createServer, type Socket } from "node:net";
 import type { TcpListener } from "../net/sockets.ts";
 import { NodeConnection, socketAddress } from "./node_connection.ts";

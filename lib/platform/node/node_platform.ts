@@ -1,4 +1,4 @@
-/** Builds the part of the platform that a program on Node.js needs, to be a member or a client. */
+/** Builds the parts of the platform that a Node.js program needs in order to act as a cluster member or client. */
 import { openSync, readSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";

@@ -1,4 +1,4 @@
-/** The errors of Node.js, in the form that lib/platform/go_errors.ts reads. */
+/** Converts Node.js system errors to the format that lib/platform/go_errors.ts expects. */
 
 /** Linux's texts, as Go prints them. Those of Node.js differ, and Deno 2.4 has no `util.getSystemErrorMap()`. */
 const TEXTS: Readonly<Record<string, string>> = {

@@ -1,9 +1,9 @@
 /**
- * Calls the C library of Linux where Deno has no function: for the limit of open files, the monotonic clock, the time zone,
- * free memory, file locks, and a thread that waits. c_sockets.ts has the calls for sockets.
+ * Calls the Linux C library for features that Deno does not expose: the open file limit, the monotonic clock, the time
+ * zone, releasing free memory, file locks and parking a thread. Socket calls are in c_sockets.ts.
  *
- * On another system, without Deno's permission, or with another C library, the functions return undefined. The agent
- * then runs with the values that the system gave it.
+ * These functions return undefined if the OS or C library is unsupported, or if Deno's FFI permission is missing. The
+ * agent then runs with the system's default settings.
  */
 import { attempt } from "../../base/attempt.ts";
 import { isPermitted } from "../permitted.ts";

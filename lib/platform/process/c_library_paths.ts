@@ -1,3 +1,5 @@
+/** Lists the paths to the C library on Linux and macOS. */
+
 /**
  * Where distributions keep the C library. They are full paths, because Deno would search for a bare file name in the
  * working directory, where another user can put a file.

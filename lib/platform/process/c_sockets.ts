@@ -1,4 +1,7 @@
-/** What Deno's UDP sockets cannot do, through the C library of Linux: notice a refusal, and resize the receive buffer. */
+/**
+ * Uses the Linux C library for two features that Deno's UDP sockets lack: detecting refused datagrams and resizing the
+ * receive buffer.
+ */
 import { parseIp } from "../../base/address.ts";
 import { closeLibrary, type Library, openLibrary } from "./c_library.ts";
 

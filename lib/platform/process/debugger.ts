@@ -1,7 +1,7 @@
 /**
- * Closes the debugger that `deno run` opens on 127.0.0.1:9229 at SIGUSR1, since Deno 2.9.2. With it, every user of the
- * host could run code in the agent. Deno has no option against that, and opens it shortly after the signal's listeners
- * have run.
+ * Closes the debugger that `deno run` opens on 127.0.0.1:9229 when it receives SIGUSR1 (Deno 2.9.2 and later). The
+ * debugger would let any local user run code inside the agent. Deno opens it shortly after the signal listeners have
+ * run, and provides no way to disable this behavior.
  */
 
 /** The time between two checks. The port is open for about this long. */

@@ -1,4 +1,4 @@
-/** Runs event handlers in a shell. */
+/** Runs scripts, such as event handlers and health checks, in a shell. */
 import { shellCommand } from "../../base/shell_command.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { attempt } from "../../base/attempt.ts";

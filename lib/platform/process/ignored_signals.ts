@@ -1,11 +1,12 @@
 /**
- * Keeps a signal ignored if the process inherited it that way, as under `nohup`, except while it has a listener.
+ * Ensures that a signal that was ignored at startup, for example under `nohup`, stays ignored whenever it has no
+ * listener.
  *
- * With the first listener for any signal, Deno 2.9 also installs its handler for SIGHUP, SIGINT and SIGTERM, and that
- * handler kills the process if the signal has no listener. A listener that does nothing would not be enough, because
- * child processes only inherit a signal that is really ignored. So this module undoes the change with `sigaction`.
+ * As soon as a listener is added for any signal, Deno 2.9 also installs its own handler for SIGHUP, SIGINT and SIGTERM.
+ * That handler kills the process if the signal has no listener. Adding a no-op listener is not enough, because child
+ * processes would no longer ignore the signal. This module therefore undoes Deno's change with `sigaction`.
  *
- * It does not use c_library.ts, which is for Linux only, and takes longer to open.
+ * It does not use c_library.ts, which is Linux-only and slower to load.
  */
 import { attempt } from "../../base/attempt.ts";
 import { C_LIBRARIES, MACOS_C_LIBRARY } from "./c_library_paths.ts";

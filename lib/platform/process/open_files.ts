@@ -1,6 +1,6 @@
 /**
- * Raises the process's limit of open files, and shares the files among the agent's sockets. All limits for numbers of
- * sockets come from this module, so that their sum cannot exceed the limit.
+ * Raises the process's open file limit and divides the available file descriptors among the different kinds of socket.
+ * All socket limits are calculated here, so that together they cannot exceed the open file limit.
  */
 import { raiseOpenFilesLimit } from "./c_library.ts";
 import { outputOf } from "../deno_host.ts";

@@ -1,4 +1,4 @@
-/** Ends all processes of a script. */
+/** Kills a script along with every process in its process group. */
 import process from "node:process";
 import { attempt } from "../../base/attempt.ts";
 import { pause } from "../waiting.ts";

@@ -1,4 +1,7 @@
-/** Runs a command as the process's whole job. No other file of the program calls `Deno.exit`. */
+/**
+ * Runs a command as the main program and exits when it finishes. This is the only module in the program that calls
+ * `Deno.exit`.
+ */
 import { faultText } from "../../base/error_text.ts";
 import { printableLine } from "../../base/printable.ts";
 import { signalAlarm } from "../alarms.ts";

@@ -1,4 +1,4 @@
-/** Tells whether a script that an earlier agent started is still running. */
+/** Checks whether a script started by a previous agent process is still running. */
 
 /**
  * A script's shell leads its own process group. An unrelated process that gets the same ID later rarely does, so both the

@@ -1,4 +1,4 @@
-/** Standard input and output of a script. */
+/** Writes to a script's standard input and reads its output. */
 import { systemErrorText } from "../go_errors.ts";
 import { pause, within } from "../waiting.ts";
 

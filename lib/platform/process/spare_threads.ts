@@ -1,9 +1,9 @@
 /**
- * Keeps the process running when its user or its control group has reached the limit of tasks.
+ * Keeps spare threads alive so that the process does not crash when its user or cgroup reaches the task limit.
  *
- * Deno writes the output, accesses files and resolves names in a pool of threads. A thread of the pool ends after 10 s
- * without work. If the system refuses a new thread, the work waits for one that exists. But if the pool is empty, Deno
- * aborts the process with "OS can't spawn worker thread".
+ * Deno uses a thread pool for output, file access and name resolution. Pool threads exit after being idle for 10 s. If
+ * the OS refuses to create a new thread, the work is queued for an existing one. If the pool is empty, however, Deno
+ * aborts with "OS can't spawn worker thread".
  */
 import { signalAlarm } from "../alarms.ts";
 import { occupyThread } from "./c_library.ts";

@@ -1,9 +1,10 @@
 /**
- * The host's time zone, as `date` sees it.
+ * Determines the host's time zone the same way as the `date` command.
  *
- * The runtime does not read time zone files. It guesses a zone's name from `TZ` or from the link `/etc/localtime`, and
- * looks it up in its own tables. That goes wrong for a mounted or copied file, and for most rules in `TZ`. The C library
- * reads both, but it knows no names without tzdata. So the runtime decides only if there is neither a file nor a rule.
+ * The JavaScript runtime does not read time zone files. It guesses the zone name from `TZ` or the `/etc/localtime`
+ * symlink, and looks the name up in its own tables. This fails if the file was mounted or copied, and for most POSIX
+ * rules in `TZ`. The C library handles both cases, but cannot resolve zone names without tzdata. This module therefore
+ * uses the C library if there is a zone file or a POSIX rule, and falls back to the runtime otherwise.
  */
 import { attempt } from "../../base/attempt.ts";
 import { keepLibraryOpen, utcOffsetSeconds } from "./c_library.ts";

@@ -1,4 +1,4 @@
-/** The program's standard output and standard error. */
+/** Implements the `Ui` interface on Deno, writing to standard output and standard error. */
 import { BROKEN_PIPE_CODE, DirectOutput, type Output, type SyncWriter } from "./output.ts";
 import type { TerminalSize, Ui } from "../platform.ts";
 import { type AsyncWriter, QueuedOutput } from "./queued_output.ts";

@@ -1,4 +1,4 @@
-/** Reads a key or a secret from a terminal without an echo, so that it does not stay in the scrollback. */
+/** Reads a key or secret from the terminal with echo turned off, so that it does not appear in the scrollback. */
 import type { KeyInput } from "./screen.ts";
 
 const CTRL_C = "\x03";

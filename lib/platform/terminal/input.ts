@@ -1,4 +1,4 @@
-/** Reads standard input and files that a user names for one command. */
+/** Reads a command's input, such as a secret or payload, from standard input or a user-specified file. */
 import { decodeFileText } from "../../base/file_text.ts";
 import { systemErrorText } from "../go_errors.ts";
 import { fromStartDirectory } from "../files/working_directory.ts";

@@ -1,4 +1,4 @@
-/** An output for an agent's log. It never blocks, so the agent continues even if the output is not read. */
+/** Writes the agent's log without blocking, so that the agent keeps running even if nothing is reading its output. */
 import { encodeText } from "../../base/byte_text.ts";
 import { pause, within } from "../waiting.ts";
 import { hasNoReader, isFull, type Output } from "./output.ts";

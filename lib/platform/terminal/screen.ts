@@ -1,4 +1,4 @@
-/** The second screen of a terminal, on which a command draws while it runs. */
+/** Manages the terminal's alternate screen for commands that have a full-screen display. */
 
 /** Control characters that open the screen, hide the cursor, and cut off long lines instead of breaking them. */
 const OPEN = "\x1b[?1049h\x1b[?25l\x1b[?7l";

@@ -1,4 +1,4 @@
-/** The interface of the standard output and the terminal. */
+/** Defines the interface through which commands print output and interact with the terminal. */
 
 /** Standard output and standard error. Never throws: a closed pipe ends the output, not the program. */
 export interface Ui {
