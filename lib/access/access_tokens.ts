@@ -1,4 +1,4 @@
-/** The tokens that the clients of RPC and HTTP must send. */
+/** Holds the tokens that RPC and HTTP clients use to authenticate. */
 import { isSameToken } from "./token.ts";
 import type { Role } from "./roles.ts";
 

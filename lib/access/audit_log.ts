@@ -1,4 +1,4 @@
-/** Logs administrative commands and refused requests, with the name of the token and the address of the client. */
+/** Logs administrative commands and rejected requests, along with the token name and the client's address. */
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import type { AccessToken } from "./access_tokens.ts";

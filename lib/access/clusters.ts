@@ -1,6 +1,6 @@
 /**
- * The clusters of a host. The one with the name `cache` has the unit `serf@cache`, and directories with the name of that
- * unit in /etc, /var/lib and /run. The plain service `serf` is the default cluster.
+ * Finds the clusters that are set up on this host. A cluster named `cache` runs as the systemd unit `serf@cache`, and
+ * its directories in /etc, /var/lib and /run are named after that unit. The default cluster runs as the `serf` unit.
  */
 import { attempt } from "../base/attempt.ts";
 import { ADDRESS_FILE, type TokenHost } from "./token_files.ts";

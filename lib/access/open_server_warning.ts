@@ -1,4 +1,4 @@
-/** Warns of servers that other hosts can use without a token. */
+/** Logs a warning if other hosts can access one of the agent's servers without a token. */
 import { parseIp } from "../base/address.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { isLoopback } from "../base/special_addresses.ts";

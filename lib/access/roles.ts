@@ -1,4 +1,7 @@
-/** The roles of clients. lib/rpc/commands.ts has the role that each command needs, also over HTTP. */
+/**
+ * Defines the client roles. See lib/rpc/commands.ts for the role that each command requires, whether it is sent over
+ * RPC or HTTP.
+ */
 
 /** Each role includes the rights of the roles before it. A guest has sent no token to an agent with `token_dir`. */
 export const ROLES = ["guest", "read", "write", "admin"] as const;

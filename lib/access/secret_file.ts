@@ -1,4 +1,4 @@
-/** Files with one secret: a key or a token. */
+/** Reads a file that contains a single secret, such as a key or a token. */
 import type { Files } from "../platform/platform.ts";
 
 /**

@@ -1,4 +1,4 @@
-/** Comparison of secret tokens from clients. */
+/** Compares a client's token with the configured token in constant time. */
 import { createHash, timingSafeEqual } from "node:crypto";
 
 /**

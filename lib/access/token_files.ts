@@ -1,6 +1,6 @@
 /**
- * The files in which an agent with `token_dir` hands out its tokens. The modes of the files decide who gets which role.
- * This is the client's side; lib/daemon/token_directory.ts writes them.
+ * Reads the token files that an agent creates when `token_dir` is set. File permissions determine which role each user
+ * gets. This is the client side; lib/daemon/token_directory.ts writes the files.
  */
 import { attempt } from "../base/attempt.ts";
 import { unixPath } from "../base/host_port.ts";

@@ -1,4 +1,4 @@
-/** The DNS server of an agent: decides who gets an answer, and how long it may be. */
+/** The agent's DNS server. It decides which clients to answer and limits the size of each reply. */
 import type { Address } from "../base/address.ts";
 import { faultText } from "../base/error_text.ts";
 import { type IpNetwork, isInNetworks, parseNetwork } from "../base/ip_network.ts";

@@ -1,5 +1,5 @@
 /**
- * The DNS names of a member, without the domain. They have the form of {@link ./query.ts}'s names.
+ * Defines the DNS names for a member. Names omit the domain and use the same format as in {@link ./query.ts}.
  *
  * ```
  * NAME.node          its address
@@ -8,8 +8,9 @@
  * VALUE.KEY.tag      its address, for each tag
  * _KEY._tcp          an SRV record for each port in the value of a tag
  * ```
- * Other names below `service` are not stored: {@linkcode readingsOf} leads them back to these.
- * No character is replaced, because two different values must never get one name.
+ *
+ * Other names under `service` are not stored. Instead, {@linkcode readingsOf} maps them to the names above. Special
+ * characters are never replaced, because two different values must not end up with the same name.
  */
 import { isV4Mapped } from "../base/address.ts";
 import { encodeText } from "../base/byte_text.ts";

@@ -1,4 +1,4 @@
-/** Decodes a DNS query: RFC 1035 section 4.1, and RFC 6891 for EDNS. */
+/** Decodes DNS queries. See RFC 1035 section 4.1 and, for EDNS, RFC 6891. */
 import { readUint } from "../base/bytes.ts";
 import { WireError } from "../base/errors.ts";
 

@@ -1,4 +1,4 @@
-/** Records by name and type. */
+/** Indexes DNS records by name and type. */
 import { DEFAULT_WEIGHT } from "../base/service_copy.ts";
 import { withAncestors, type ZoneRecord } from "./names.ts";
 import { RecordType } from "./query.ts";

@@ -1,4 +1,7 @@
-/** Notices when the regular queries for a service end. A load balancer asks all the time, so it has probably died. */
+/**
+ * Detects when a steady stream of DNS queries for a service stops. Load balancers poll constantly, so a sudden silence
+ * probably means that one has died.
+ */
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 

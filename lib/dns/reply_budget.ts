@@ -1,6 +1,7 @@
 /**
- * Keeps the server from amplifying traffic. The sender of a datagram can be forged, so the receiver of a reply can be a
- * victim. The budget counts the bytes by which replies are longer than their queries.
+ * Prevents the DNS server from being used in amplification attacks, in which an attacker spoofs the source address of
+ * UDP queries to flood a victim with replies. When a reply is larger than its query, the extra bytes count against a
+ * budget.
  */
 import { slotOf } from "../base/bytes.ts";
 import type { Clock } from "../base/ports.ts";

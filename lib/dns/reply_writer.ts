@@ -1,4 +1,4 @@
-/** Encodes the reply to a DNS query: RFC 1035 section 4.1, and RFC 6891 for EDNS. */
+/** Encodes DNS replies. See RFC 1035 section 4.1 and, for EDNS, RFC 6891. */
 import { readUint, writeU32, writeUint } from "../base/bytes.ts";
 import { type Edns, HEADER_BYTES, type Query, RecordClass, RecordType } from "./query.ts";
 

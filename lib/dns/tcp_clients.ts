@@ -1,4 +1,4 @@
-/** Serves DNS over TCP (RFC 7766): any number of queries on a connection, each with its length in two bytes before it. */
+/** Serves DNS over TCP (RFC 7766). A connection can carry any number of queries, each with a two-byte length prefix. */
 import { Address } from "../base/address.ts";
 import { concatBytes, NO_BYTES, readUint } from "../base/bytes.ts";
 import { splitHostPort } from "../base/host_port.ts";

@@ -1,4 +1,4 @@
-/** Counts the queries for names that do not exist, so that the doctor can show a misspelt name of a service. */
+/** Counts DNS queries for nonexistent names, so that `serf doctor` can point out misspelled service names. */
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";
 

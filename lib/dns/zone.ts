@@ -1,4 +1,7 @@
-/** The records of all live members, by name and type. This is the only file of `lib/dns` that reads the member list. */
+/**
+ * Maintains the DNS records for all live members, indexed by name and type. This is the only module in `lib/dns` that
+ * reads the member list.
+ */
 import type { Random } from "../base/ports.ts";
 import { NodeStatus } from "../memberlist/state/node_state.ts";
 import { MemberStatus } from "../serf/members/member.ts";

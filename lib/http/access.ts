@@ -1,10 +1,10 @@
 /**
- * Decides which requests are accepted. Every web page in an operator's browser can send requests to the operator's own
- * machine. So the server needs protection even if it listens only on 127.0.0.1:
+ * Access control for the HTTP server. Any web page open in an operator's browser can send requests to the operator's
+ * machine, so the server needs protection even if it listens only on 127.0.0.1:
  *
- * | attack                                                 | defence                                              |
+ * | attack                                                 | defense                                              |
  * | ------------------------------------------------------ | ---------------------------------------------------- |
- * | a page of another site sends a request                 | the header `Origin` must name this server            |
+ * | a page on another site sends a request                 | the `Origin` header must name this server            |
  * | the DNS name of such a page changes to 127.0.0.1       | `Host` must be an IP address or a name of the server |
  * | a page contains a link or an image with our address    | GET changes nothing; POST needs a JSON body          |
  * | another user of the machine or network sends a request | the token, if one is configured                      |

@@ -1,3 +1,4 @@
+/** Starts the agent's built-in HTTP server on `http_addr`. */
 import type { Agent } from "../agent/agent.ts";
 import { AuditLog } from "../access/audit_log.ts";
 import { warnIfOpen } from "../access/open_server_warning.ts";

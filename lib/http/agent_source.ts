@@ -1,4 +1,6 @@
-/** Connects the HTTP server of an agent with the agent. Both run in the same process. */
+/**
+ * Implements `ClusterSource` for the agent's built-in HTTP server by calling the agent directly, in the same process.
+ */
 import { FilterCheck } from "../support/regex/filter_check.ts";
 import { ListPacer } from "../support/list_pacer.ts";
 import { ipText, joinHostPort } from "../base/address.ts";

@@ -1,4 +1,4 @@
-/** Metrics about the checks and the deployments of an agent, and about the services of its cluster. */
+/** Prometheus metrics for the agent's health checks and deployments, and for the cluster's services. */
 import { COPY_STATES } from "../base/service_copy.ts";
 import type { AgentReport } from "../report/report.ts";
 import type { ServiceCheck } from "../report/service_checks.ts";

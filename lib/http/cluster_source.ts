@@ -1,8 +1,8 @@
 /**
- * The interface between the HTTP server and the cluster. It has two implementations: agent_source.ts, for the server
- * inside an agent, and rpc_source.ts, for `serf ui`, which connects to an agent over RPC.
+ * The interface through which the HTTP server accesses the cluster. There are two implementations: agent_source.ts for
+ * the agent's built-in server, and rpc_source.ts for `serf ui`, which connects to an agent over RPC.
  *
- * If a method fails, it rejects with an Error. The message is one line for the user.
+ * On failure, methods reject with an Error that has a one-line, user-facing message.
  */
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";

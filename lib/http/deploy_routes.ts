@@ -1,4 +1,4 @@
-/** The routes of deployments and retained values. */
+/** HTTP API routes for deployments and retained values. */
 import { objectOf, type Of, TEXT } from "../base/schema.ts";
 import { DEPLOYED, RETAINED } from "../deploy/model/inventory.ts";
 import { HttpError } from "./http_error.ts";

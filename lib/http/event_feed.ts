@@ -1,3 +1,4 @@
+/** Streams cluster events to HTTP clients as Server-Sent Events. */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { ClusterSource, SourceEvent } from "./cluster_source.ts";

@@ -1,10 +1,12 @@
 /**
- * The HTTP server: dashboard, API, health and metrics. An agent without `http_addr` does not load this code.
+ * The HTTP server for the dashboard, the API, and the health and metrics endpoints. The agent loads this code only if
+ * `http_addr` is set.
  *
  * ```
  * DenoHttpListener --> HttpServer --> routes.ts --> ClusterSource
  * ```
- * HttpServer checks whether the client may send the request, and reads the body.
+ *
+ * HttpServer authorizes each request and reads its body.
  */
 import type { AccessToken } from "../access/access_tokens.ts";
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";

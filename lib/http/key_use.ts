@@ -1,3 +1,4 @@
+/** Summarizes the cluster's encryption key usage for the HTTP API, without revealing the keys. */
 import { keyFingerprint } from "../agent/diagnosis/key_fingerprint.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import type { AgentReport } from "../report/report.ts";

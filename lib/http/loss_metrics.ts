@@ -1,4 +1,4 @@
-/** Metrics about the events that an agent has missed, or has not passed on. */
+/** Prometheus metrics for events that the agent missed or dropped. */
 import type { Losses } from "../agent/losses.ts";
 import { LOSS_KINDS } from "../report/loss_report.ts";
 import type { Metrics } from "./metric_text.ts";

@@ -1,4 +1,6 @@
-/** Creates the OpenAPI document of the HTTP API from its routes. https://spec.openapis.org/oas/v3.1.0 */
+/**
+ * Generates the OpenAPI document for the HTTP API from the route definitions. See https://spec.openapis.org/oas/v3.1.0
+ */
 import { objectOf, TEXT } from "../base/schema.ts";
 import { RELEASE } from "../version.ts";
 import { JSON_TYPE, type Route } from "./route.ts";

@@ -1,4 +1,4 @@
-/** Reads the parameters after the `?` of a request. Each error names the parameter. */
+/** Parses and validates URL query parameters. Error messages name the offending parameter. */
 import type { HistoryPeriod } from "../agent/history/history_exchange.ts";
 import { periodOf } from "../agent/history/point_in_time.ts";
 import { parseGoDuration } from "../base/go_duration.ts";

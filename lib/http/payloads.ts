@@ -1,4 +1,4 @@
-/** Reads the payloads of requests, and explains why an agent refuses one. */
+/** Decodes event and query payloads in HTTP requests, and returns an HTTP error if the agent rejects a payload. */
 import { errorText } from "../base/error_text.ts";
 import { TransportError } from "../base/errors.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";

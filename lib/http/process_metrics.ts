@@ -1,4 +1,6 @@
-/** Metrics that an agent has about itself: counters, findings, restarts, open files, memory and processor time. */
+/**
+ * Prometheus metrics for the agent itself: counters, diagnostic findings, restarts, open files, memory and CPU time.
+ */
 import type { Agent } from "../agent/agent.ts";
 import { EVENT_KINDS } from "../handlers/event_filter.ts";
 import type { DnsCounters } from "../dns/dns_server.ts";

@@ -1,3 +1,5 @@
+/** Implements the readiness check behind `GET /readyz`. */
+
 /**
  * Decides whether an agent is ready. An agent is not ready if all other members have failed. Members that left do not
  * count.

@@ -1,3 +1,4 @@
+/** Converts an agent's status report to Prometheus metrics. */
 import { encryptionOf } from "../report/encryption.ts";
 import type { AgentReport, HandlerReport, MemberReport } from "../report/report.ts";
 import { checkMetrics, deployedMetrics, serviceMetrics } from "./check_metrics.ts";

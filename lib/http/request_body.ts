@@ -1,3 +1,4 @@
+/** Reads JSON request bodies, checking their size and content type. */
 import { concatBytes } from "../base/bytes.ts";
 import { HttpError } from "./http_error.ts";
 

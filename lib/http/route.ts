@@ -1,3 +1,4 @@
+/** Defines the `Route` type for the HTTP API, with helpers for matching requests and building responses. */
 import type { Schema } from "../base/schema.ts";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";

@@ -1,3 +1,4 @@
+/** The route table for the HTTP API. Deployment routes are defined in deploy_routes.ts. */
 import { encodeBase64 } from "../base/go_base64.ts";
 import { described, FLAG, listOf, mapOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 import { DIAGNOSIS } from "../doctor/finding.ts";

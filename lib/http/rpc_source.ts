@@ -1,4 +1,4 @@
-/** Connects the HTTP server of `serf ui` with an agent over RPC. */
+/** Implements `ClusterSource` for the `serf ui` HTTP server by calling an agent over RPC. */
 import { ipText, joinHostPort } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { encodeBase64 } from "../base/go_base64.ts";

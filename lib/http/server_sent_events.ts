@@ -1,4 +1,7 @@
-/** Streams of Server-Sent Events: https://html.spec.whatwg.org/multipage/server-sent-events.html */
+/**
+ * Encodes Server-Sent Events and streams them to a client. See
+ * https://html.spec.whatwg.org/multipage/server-sent-events.html
+ */
 
 /** The maximum number of bytes that wait to be sent to one client. At this limit, the client is disconnected. */
 const WAITING_BYTES_MAX = 1 << 20;

@@ -1,4 +1,7 @@
-/** The members as targets for Prometheus: https://prometheus.io/docs/prometheus/latest/http_sd/ */
+/**
+ * Lists cluster members as scrape targets for Prometheus HTTP service discovery. See
+ * https://prometheus.io/docs/prometheus/latest/http_sd/
+ */
 import { joinHostPort, parseIp } from "../base/address.ts";
 import { splitHostPort } from "../base/host_port.ts";
 import { listOf, mapOf, objectOf, type Of, TEXT } from "../base/schema.ts";

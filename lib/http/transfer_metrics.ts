@@ -1,4 +1,4 @@
-/** Metrics about the files that travel with roll-outs. */
+/** Prometheus metrics for file transfers during rollouts. */
 import type { FileSets } from "../transfer/file_sets.ts";
 import type { Metrics } from "./metric_text.ts";
 

@@ -1,7 +1,7 @@
 /**
- * Admits visitors of `serf ui` who have another valid token than the command itself. Only the agent knows its tokens, so
- * the command tries to log in with the visitor's token. All requests use the command's own connection, which can have
- * more rights. So a visitor may only read.
+ * Authenticates dashboard visitors whose token differs from the one that `serf ui` was started with. Only the agent
+ * knows which tokens are valid, so `serf ui` checks a visitor's token by logging in with it. Visitors get read-only
+ * access, because all requests share the command's RPC connection, which may have more privileges than they do.
  */
 import { type AccessToken, AccessTokens } from "../access/access_tokens.ts";
 import { errorText } from "../base/error_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Creates the entries of the timeline, which shows what happened in the cluster. Similar events within a few seconds
- * share an entry.
+ * Builds the entries for the dashboard's timeline of cluster activity. Similar events that occur within a few seconds
+ * of each other are merged into one entry.
  */
 import type { MemberReport } from "../report/report.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";

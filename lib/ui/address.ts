@@ -1,4 +1,7 @@
-/** Stores the selected member and the filters in the page's address, so that a view can be shared and reloaded, and Back works. */
+/**
+ * Stores the selected member and the filters in the page URL, so that users can share a view, reload the page and use
+ * the Back button.
+ */
 import { useCallback, useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { STATUS_RANK } from "../report/trouble.ts";
 

@@ -1,4 +1,4 @@
-/** Sends the requests of the page to the agent. The token is in a header, never in a URL. */
+/** Sends the dashboard's API requests to the agent. The token is always sent in a header, never in the URL. */
 import { readEvents, type ServerSentEvent } from "./event_stream.ts";
 
 /** The key of the token in the session storage. The browser deletes this storage when the tab is closed. */

@@ -1,6 +1,6 @@
 /**
- * Stores the state of the cluster for the page. Each event changes this state. The page also requests regular reports,
- * because events do not contain everything.
+ * Holds the dashboard's view of the cluster and updates it as events arrive. Events do not carry every detail, so the
+ * dashboard also polls the agent for full reports.
  */
 import type { Diagnosis, Finding } from "../doctor/finding.ts";
 import type { ClusterHistory } from "../history/schema.ts";

@@ -1,4 +1,4 @@
-/** Chooses the columns of the table of members, and their widths. */
+/** Chooses which columns the member table shows and how wide they are. */
 import type { MemberReport } from "../report/report.ts";
 import type { SortKey } from "./filter.ts";
 import { type HostVersions, versionsText } from "./host_versions.tsx";

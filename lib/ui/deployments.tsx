@@ -1,4 +1,4 @@
-/** Shows the roll-outs, and which version runs where, in the words of `serf deployed`. */
+/** Shows rollouts and the version running on each host, using the same wording as `serf deployed`. */
 import type { Deployed, Deployment, FailedRun, LastRelease, RunGroup } from "../deploy/model/inventory.ts";
 import type { RolloutView } from "../deploy/model/progress.ts";
 import { runText, takenBackText, versionText } from "../deploy/model/run_text.ts";

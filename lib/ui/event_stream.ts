@@ -1,6 +1,6 @@
 /**
- * Reads Server-Sent Events from the body of a response. The browser's `EventSource` is not used, because it cannot send
- * a token in a header.
+ * Parses Server-Sent Events from a response body. The dashboard cannot use the browser's `EventSource`, which has no
+ * way to send a token in a header.
  */
 
 export interface ServerSentEvent {

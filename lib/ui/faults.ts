@@ -1,4 +1,7 @@
-/** Tells one fault once. A failed run also makes its handler or its check fail, and the doctor reports each. */
+/**
+ * Groups related diagnostic findings so that the dashboard shows each failure only once. For example, when a deployment
+ * fails on a host, `serf doctor` also reports the failed handler or health check as a separate finding.
+ */
 import type { Finding, FindingCode } from "../doctor/finding.ts";
 import { type FindingGroup, groupAlike } from "../doctor/finding_groups.ts";
 

@@ -1,4 +1,4 @@
-/** Sorts the members that the table shows, and offers their tags as filters. */
+/** Sorts the member table and builds the list of tags that users can filter by. */
 import type { Finding } from "../doctor/finding.ts";
 import { termsOf } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";

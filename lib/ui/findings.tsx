@@ -1,4 +1,4 @@
-/** Shows the findings: the problems that the agent has found in the cluster. */
+/** Shows the cluster problems (findings) that the agent has detected. */
 import type { ComponentChildren } from "preact";
 import type { Diagnosis } from "../doctor/finding.ts";
 import type { FindingGroup } from "../doctor/finding_groups.ts";

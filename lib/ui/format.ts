@@ -1,4 +1,4 @@
-/** Short texts for times and numbers. */
+/** Formats times and numbers compactly for the dashboard. */
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;

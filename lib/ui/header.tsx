@@ -1,4 +1,4 @@
-/** The first line of the page: the agent that serves it, and the connection to it. */
+/** The dashboard header, which shows the connection status and which agent is serving the page. */
 import { encryptionOf, type EncryptionState } from "../report/encryption.ts";
 import type { ClusterState } from "./cluster.ts";
 import { clockText } from "./format.ts";

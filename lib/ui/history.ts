@@ -1,4 +1,4 @@
-/** The history of one member, from the agent's report and from the events that the page has received. */
+/** Builds a member's history from the agent's report and the events that the dashboard has received. */
 import type { MemberReport } from "../report/report.ts";
 import { type Activity, type ActivityKind, isMessage, MERGE_MS, STATUS_KINDS } from "./activity.ts";
 

@@ -1,4 +1,4 @@
-/** The versions that each host has deployed, for the table and the panel of a member. */
+/** Lists the versions deployed on each host, for display in the member table and the member details panel. */
 import type { Deployed, RunGroup } from "../deploy/model/inventory.ts";
 import { versionText } from "../deploy/model/run_text.ts";
 import { NONE } from "./format.ts";

@@ -1,4 +1,7 @@
-/** Icons. Each status and each kind of activity has its own shape, for users who cannot distinguish the colours. */
+/**
+ * The dashboard's icons. Each status and activity type has a distinct shape, so that color-blind users can tell them
+ * apart.
+ */
 
 /** The shapes of the icons, as lines in a square of 12 units. */
 const SHAPES = {

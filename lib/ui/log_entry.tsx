@@ -1,4 +1,4 @@
-/** A line of the timeline or of a member's history. */
+/** Renders a single entry in the timeline or in a member's history. */
 import type { ComponentChildren } from "preact";
 import { clockText } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";

@@ -1,4 +1,4 @@
-/** The page on which the user enters a token of the agent. */
+/** The login page, which asks the user for an access token. */
 import { useState } from "preact/hooks";
 
 export function Login({ error, onToken }: { error: string; onToken: (token: string) => void }) {

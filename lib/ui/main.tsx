@@ -1,6 +1,9 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
-/** The dashboard: one page that an operator leaves open. scripts/build/executable/dashboard.ts builds it as one HTML file. */
+/**
+ * The entry point for the dashboard, a single-page app that operators can leave open to monitor the cluster.
+ * scripts/build/executable/dashboard.ts bundles it into one HTML file.
+ */
 import { render } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import { printableLine } from "../base/printable.ts";

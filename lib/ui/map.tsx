@@ -1,4 +1,7 @@
-/** The map of the cluster. The distance between two members on the map is an estimate of their round-trip time. */
+/**
+ * Draws a map of the cluster, on which the distance between two members represents the estimated round-trip time
+ * between them.
+ */
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { MemberReport } from "../report/report.ts";
 import type { MemberCoordinate } from "../http/cluster_source.ts";

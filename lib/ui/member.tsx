@@ -1,4 +1,4 @@
-/** The panel with the problems and the history of one member. */
+/** The member details panel, which shows the selected member's problems and history. */
 import { useEffect, useRef } from "preact/hooks";
 import type { Finding } from "../doctor/finding.ts";
 import type { MemberReport } from "../report/report.ts";

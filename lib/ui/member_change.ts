@@ -1,4 +1,7 @@
-/** Says what the event `member-update` has changed. The event has only the new tags and address. */
+/**
+ * Describes what changed in a `member-update` event. The event contains only the new tags and address, so they are
+ * compared with the previous values.
+ */
 import type { MemberReport } from "../report/report.ts";
 import { listNames } from "../base/human_text.ts";
 

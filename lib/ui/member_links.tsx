@@ -1,4 +1,4 @@
-/** Names of members. A click opens the member's panel. */
+/** Renders member names as links that open the member details panel. */
 import { Fragment } from "preact";
 import { countText } from "./format.ts";
 import { Name } from "./name.tsx";

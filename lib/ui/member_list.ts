@@ -1,4 +1,4 @@
-/** Keeps the page's list of members, from reports and events. */
+/** Keeps the dashboard's member list up to date using agent reports and events. */
 import { repair } from "../base/schema.ts";
 import { type AgentReport, MEMBER, type MemberReport } from "../report/report.ts";
 import type { SourceEvent } from "../http/cluster_source.ts";

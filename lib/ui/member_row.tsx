@@ -1,4 +1,4 @@
-/** A row of the table of members. */
+/** Renders one row of the member table. */
 import type { Finding } from "../doctor/finding.ts";
 import type { MemberReport } from "../report/report.ts";
 import type { Column } from "./columns.ts";

@@ -1,4 +1,4 @@
-/** The table of members. It renders only the rows that can be seen. */
+/** The dashboard's member table. Only the visible rows are rendered. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { MemberReport } from "../report/report.ts";
 import { type Column, columnsWithin, gridOf } from "./columns.ts";

@@ -1,4 +1,4 @@
-/** The part of the page with the filters and the table of members. */
+/** The dashboard section that contains the member table and its filters. */
 import { useMemo, useState } from "preact/hooks";
 import { filterMembers } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";

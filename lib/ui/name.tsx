@@ -1,3 +1,4 @@
+/** Renders a member name, truncating it in the middle if it is too long. */
 import { printableLine } from "../base/printable.ts";
 
 /** The number of characters at the end of a long name that are always shown. */

@@ -1,3 +1,4 @@
+/** Shows an expandable excerpt of the output from a failed handler or health check. */
 import { useState } from "preact/hooks";
 import type { FailedRun } from "../deploy/model/inventory.ts";
 import { excerptOf } from "../deploy/model/log_lines.ts";

@@ -1,7 +1,7 @@
 /**
- * Calculates a map of the cluster in two dimensions. Network coordinates are vectors of 8 dimensions. The distance
- * between two vectors estimates a round-trip time. The map shows the plane in which the members differ most (principal
- * component analysis).
+ * Projects the members' network coordinates onto a two-dimensional map. Each coordinate is an 8-dimensional vector, and
+ * the distance between two vectors approximates the round-trip time. Principal component analysis finds the plane in
+ * which the members are most spread out.
  */
 
 /** A position on the map, in seconds of round-trip time. */

@@ -1,4 +1,4 @@
-/** A roll-out that runs or has failed: each host's step, its time and its last line. */
+/** Shows a running or failed rollout, with the current step, elapsed time and last line of output for each host. */
 import { useState } from "preact/hooks";
 import type { FailedRun } from "../deploy/model/inventory.ts";
 import type { HostResult, RolloutView, RunningHost } from "../deploy/model/progress.ts";

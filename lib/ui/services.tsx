@@ -1,4 +1,6 @@
-/** The services of the cluster, and the copies of a member that have no tag. */
+/**
+ * Shows the cluster's services. Also shows a member's unavailable service instances, which do not appear in its tags.
+ */
 import { SERVICE_TERM, termsOf } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";
 import { type Level, levelOf, LEVELS, type ServiceState } from "../report/service_state.ts";

@@ -1,4 +1,4 @@
-/** Finds the sites of a cluster: groups of members with short round trips between them. */
+/** Groups cluster members into sites. Members of the same site have low round-trip times to each other. */
 import type { MemberReport } from "../report/report.ts";
 import type { MemberCoordinate } from "../http/cluster_source.ts";
 import { distance, meanOf } from "./projection.ts";

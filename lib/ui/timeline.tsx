@@ -1,4 +1,7 @@
-/** What happened in the cluster: a chart of the last hour with one row for each kind of event in it, and a list. */
+/**
+ * The dashboard's timeline. It shows cluster events both as a list and as a chart of the last hour, with one chart row
+ * per event type.
+ */
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { type Activity, type ActivityKind, isMessage, membersText } from "./activity.ts";

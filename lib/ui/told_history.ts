@@ -1,4 +1,4 @@
-/** Creates entries of the timeline from what the agents remember. */
+/** Converts the history recorded by the agents into timeline entries. */
 import { type EntryKind, lastMsOf, OTHER_NAMES } from "../history/entry.ts";
 import { isEvent } from "../history/event_share.ts";
 import { SPREAD_MS } from "../history/reports.ts";

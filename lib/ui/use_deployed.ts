@@ -1,4 +1,7 @@
-/** Polls the versions and roll-outs. No event announces them, and each request makes the agent call all members. */
+/**
+ * A hook that polls for deployed versions and rollouts, because no event reports changes to them. Each poll causes the
+ * agent to contact every member.
+ */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deployed } from "../deploy/model/inventory.ts";
 import type { AgentReport } from "../report/report.ts";

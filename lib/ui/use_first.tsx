@@ -1,3 +1,4 @@
+/** A hook that shows only the first few items of a long list until the user expands it. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { countText } from "./format.ts";

@@ -1,4 +1,6 @@
-/** Shows text from members as text: a name cannot hide characters, or reorder the words around it. */
+/**
+ * Safely displays text received from members, so that a name cannot hide characters or reorder the surrounding text.
+ */
 import { type ComponentChildren, options } from "preact";
 import { printableLine } from "../base/printable.ts";
 
