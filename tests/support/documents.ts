@@ -10,7 +10,7 @@ export const MANUAL_FILES: readonly string[] = ["docs", "docs/reference"].flatMa
 
 /** All documents for users and developers. */
 export const DOCUMENTS: readonly string[] = [
-  ...["README.md", "CONTRIBUTING.md", "SECURITY.md"],
+  ...["README.md", "CONTRIBUTING.md", "SECURITY.md", "lib/README.md", "tests/README.md"],
   ...MANUAL_FILES.filter((path) => path.endsWith(".md")),
 ];
 

@@ -38,6 +38,14 @@ Deno.test("documents: every named file and task exists", async () => {
   deepEqual(missing, []);
 });
 
+Deno.test("documents: the maps of lib and tests have one row for each folder", () => {
+  for (const top of ["lib", "tests"]) {
+    const folders = [...Deno.readDirSync(`${ROOT}/${top}`)].filter(({ isDirectory }) => isDirectory);
+    const rows = Array.from(texts.get(`${top}/README.md`)!.matchAll(/^\| `(\w+)`/gm), ([, name]) => name);
+    deepEqual(rows.sort(), folders.map(({ name }) => name).sort());
+  }
+});
+
 Deno.test("documents: only the pages that compare versions name an earlier one", () => {
   const comparing = ["docs/upgrade.md", "docs/reference/protocol.md"];
   const mentions: string[] = [];
