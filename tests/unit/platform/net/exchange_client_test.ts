@@ -79,7 +79,7 @@ class Scene {
 }
 
 const never = () => new Promise(() => {});
-const PATH = `127\\.0\\.0\\.1:\\d+->127\\.0\\.10\\.70:\\d+`;
+const PATH = `127\\.0\\.0\\.1:\\d+->127\\.0\\.0\\.1:\\d+`;
 
 Deno.test("ExchangeClient: a connection attempt without an answer times out", async () => {
   using listener = await fullListener(HOST);
