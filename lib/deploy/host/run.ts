@@ -21,6 +21,8 @@ import { type DeploymentState, runVerdict } from "./verdict.ts";
 /** What a run asks of the deployer. */
 export interface RunOwner {
   deploymentStateOf(run: Run): DeploymentState;
+  /** The unfinished runs of plain events with this name. */
+  openEvents(name: string): readonly Run[];
   readonly installs: Installs;
 }
 
@@ -207,6 +209,8 @@ export class Run {
   watch(handler: EventHandler): RunWatcher {
     const task: HandlerTask = { handler, state: "queued", end: Promise.withResolvers() };
     this.#tasks.push(task);
+    const { trigger, name } = this.request;
+    if (trigger !== "event") this.#record.eventsAhead = this.#owner.openEvents(name);
     return {
       signal: this.#scripts.signal,
       admit: () => this.#onNext(task),
