@@ -1,4 +1,4 @@
-/** A cluster of 1.6.0 with an application replaces its own agents with the recipe of docs/maintenance.md, and goes back. */
+/** A cluster that runs an earlier release and an application replaces its own agents with the recipe of docs/maintenance.md, and goes back. */
 import { RELEASE } from "../../lib/version.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
@@ -16,40 +16,42 @@ const MOTD = { command: "cat >>/var/lib/serf/motd", events: ["user:motd"], retai
 const SERVED =
   "for page in index.html password; do busybox wget -qO- http://127.0.0.1:8080/$page; echo; done | xargs";
 
-testServices(
-  "a roll-out upgrades a cluster of 1.6.0, a rollback takes it back, and nothing is lost or runs again",
-  3,
-  async (hosts, shared) => {
-    const [lb, web1, web2] = hosts;
-    const served = () => Promise.all([web1, web2].map(async (host) => (await host.run(SERVED)).trim()));
-    await startCluster(hosts, shared);
-    await deploy(lb, "v1", "one", "-retain");
-    await deploy(lb, "v2", "two", "-retain");
-    await deploy(lb, "v3", "three", "-node=web2");
-    await lb.run(installing("released.deb", "old"));
+for (const released of ["1.6.0", "1.7.0"]) {
+  testServices(
+    `a ${released} cluster is upgraded by a rollout and rolled back, and nothing is lost or runs again`,
+    3,
+    async (hosts, shared) => {
+      const [lb, web1, web2] = hosts;
+      const served = () => Promise.all([web1, web2].map(async (host) => (await host.run(SERVED)).trim()));
+      await startCluster(hosts, shared, released);
+      await deploy(lb, "v1", "one", "-retain");
+      await deploy(lb, "v2", "two", "-retain");
+      await deploy(lb, "v3", "three", "-node=web2");
+      await lb.run(installing("released.deb", "old"));
 
-    await replaceAgents(hosts, installing("ours.deb", "new"), RELEASE);
-    match(await lb.run("serf rollback -observe=0 shop"), /^Taking back v3/m);
-    deepEqual(await served(), ["v2 two", "v2 two"]);
-    await pack(lb, { Procfile: PROCFILE, "index.html": "v4" });
-    await lb.run(`${ROLLOUT} -retain -keep-files -file=app.tar.gz shop v4 && rm app.tar.gz`);
-    deepEqual(await served(), ["v4 two", "v4 two"]);
+      await replaceAgents(hosts, installing("ours.deb", "new"), RELEASE);
+      match(await lb.run("serf rollback -observe=0 shop"), /^Taking back v3/m);
+      deepEqual(await served(), ["v2 two", "v2 two"]);
+      await pack(lb, { Procfile: PROCFILE, "index.html": "v4" });
+      await lb.run(`${ROLLOUT} -retain -keep-files -file=app.tar.gz shop v4 && rm app.tar.gz`);
+      deepEqual(await served(), ["v4 two", "v4 two"]);
 
-    await replaceAgents(hosts, "serf rollback -observe=0 upgrade", "1.6.0");
-    await lb.run("serf rollback -observe=0 shop");
-    deepEqual(await served(), ["v2 two", "v2 two"]);
-    const first = "build v1 release v1 one build v2 release v2 two";
-    const last = "build v4 release v4 two";
-    equal(await web1.run(`xargs <${ROOT}/data/runs`), `${first} ${last}\n`);
-    equal(await web2.run(`xargs <${ROOT}/data/runs`), `${first} build v3 release v3 three ${last}\n`);
-    for (const host of hosts) equal(await host.run("cat /var/lib/serf/motd"), "hello\n");
-  },
-);
+      await replaceAgents(hosts, "serf rollback -observe=0 upgrade", released);
+      await lb.run("serf rollback -observe=0 shop");
+      deepEqual(await served(), ["v2 two", "v2 two"]);
+      const first = "build v1 release v1 one build v2 release v2 two";
+      const last = "build v4 release v4 two";
+      equal(await web1.run(`xargs <${ROOT}/data/runs`), `${first} ${last}\n`);
+      equal(await web2.run(`xargs <${ROOT}/data/runs`), `${first} build v3 release v3 three ${last}\n`);
+      for (const host of hosts) equal(await host.run("cat /var/lib/serf/motd"), "hello\n");
+    },
+  );
+}
 
-/** All hosts get 1.6.0 and the handlers for `upgrade` and `motd`. The web servers also get the application. */
-async function startCluster(hosts: readonly BootedDebian[], shared: string): Promise<void> {
+/** All hosts get the earlier release and the handlers for `upgrade` and `motd`. The web servers also get the application. */
+async function startCluster(hosts: readonly BootedDebian[], shared: string, released: string): Promise<void> {
   const [lb, ...webs] = hosts;
-  await packReleased("1.6.0", `${shared}/released.deb`);
+  await packReleased(released, `${shared}/released.deb`);
   await prepare(hosts, shared);
   const init = (host, command) =>
     host.run(`dpkg -i /shared/released.deb && ${command} && systemctl restart serf`);
