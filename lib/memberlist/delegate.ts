@@ -1,4 +1,4 @@
-/** The interfaces through which memberlist calls Serf. */
+/** Defines the callbacks that memberlist uses to pass messages and membership changes up to the Serf layer. */
 import type { Address } from "../base/address.ts";
 import type { BroadcastSink } from "./state/broadcast_queue.ts";
 import type { NodeState } from "./state/node_state.ts";
@@ -9,7 +9,10 @@ import type { NodeState } from "./state/node_state.ts";
  */
 export interface MemberlistDelegate {
   readonly router: {
-    /** Called for each incoming user message. @param message excludes the type byte (8) and may be malformed. */
+    /**
+     * Called for each incoming `user` message, which is the message type that carries Serf's data.
+     * @param message excludes the type byte (8) and may be malformed.
+     */
     onMessage(message: Uint8Array): void;
     /**
      * Called instead of `onMessage` for messages received over TCP.
@@ -26,12 +29,13 @@ export interface MemberlistDelegate {
     /** True if Serf has queued messages. This is on a hot path, so it must be fast. */
     readonly waiting: boolean;
   };
-  /** The user state, which is Serf's part of a push/pull. */
+  /** Encodes and merges the "user state": the data that Serf adds to a push/pull. */
   readonly states: {
-    /** True if this node's periodic push/pulls may omit the events that members can fetch from each other. */
+    /** True if periodic push/pulls may leave out events, because members can fetch those events separately. */
     readonly mayBeBrief?: boolean;
     /**
-     * @param isBrief true to omit events that members can fetch. @returns an array that is valid until the next call.
+     * @param isBrief true to leave out the events that members can fetch separately.
+     * @returns an array that is valid until the next call.
      */
     encode(isBrief: boolean): Uint8Array;
     /**
@@ -39,7 +43,7 @@ export interface MemberlistDelegate {
      *
      * @param state valid until the last step of the merge.
      * @param join true if the push/pull is part of a join.
-     * @returns the steps of the merge. Other messages are handled between the steps.
+     * @returns an iterable that performs the merge in steps, so that other messages can be handled in between.
      * @throws {WireError} when the state is malformed.
      */
     merge(state: Uint8Array, join: boolean): Iterable<undefined>;
@@ -55,11 +59,13 @@ export interface MemberlistDelegate {
     onJoin(node: NodeState): void;
     /** Called when a node dies or leaves. See `node.status` and `node.reason`. */
     onLeave(node: NodeState): void;
-    /** Called when a push/pull reports that a node left at this incarnation, before the user state is merged. */
+    /** Called for each node whose status in a push/pull is `left`. The call comes before Serf's data is merged. */
     onListedLeft?(name: string, incarnation: number): void;
     /** Called when a node's metadata changes. */
     onUpdate(node: NodeState): void;
-    /** Called when a node that never answered a ping is evicted from a full node table. */
+    /**
+     * Called when a node is evicted because the node table is full. Nodes that have answered a probe are never evicted.
+     */
     onEvicted(node: NodeState): void;
   };
   readonly conflicts: {
@@ -67,13 +73,13 @@ export interface MemberlistDelegate {
     onConflict(existing: NodeState, otherIp: Uint8Array, otherPort: number): void;
   };
   readonly intents?: {
-    /** Rebroadcasts the leave intent of node `name`, because another member missed it. */
+    /** Rebroadcasts Serf's `leave` message for the named node, because another member missed it. */
     repeatLeave(name: string): void;
   };
   readonly callers?: {
     /**
-     * Joins the cluster through a node that still lists this node as a member. Called when this node has no peers,
-     * which usually means that it restarted.
+     * Joins the cluster through `address`. Called when this node has no peers but receives a ping from a member that
+     * knows its name. That usually means that this node has restarted.
      * @param done called once, when the join finishes.
      */
     join(address: Address, done: () => void): void;

@@ -4,8 +4,8 @@
 const PUSH_PULL_SCALE_THRESHOLD = 32;
 
 /**
- * The smallest cluster in which receivers need to relay messages. A gossip round has at least 3 targets, so in a
- * smaller cluster the first round reaches every other node.
+ * The smallest cluster in which messages need to be relayed. Each gossip round goes to at least 3 nodes, so in a
+ * smaller cluster the original sender reaches everyone directly.
  */
 const RELAY_NODES_MIN = 5;
 
@@ -14,8 +14,8 @@ const RELAY_NODES_MIN = 5;
  * of `n` nodes is about `n * exp(-limit)`, so the limit grows logarithmically with `n` (SWIM section 4.1).
  *
  * HashiCorp's agents use `mult * ceil(log10(n + 1))`, which in the `lan` profile gives 8 for 99 nodes and 12 for 100.
- * In 90-node simulations with that formula, some member missed the broadcast in 4% of crashes and reported the failure
- * up to 49 s later.
+ * That proved too low in 90-node simulations: after 4% of crashes, at least one member missed the broadcast, and took
+ * up to 49 s longer to report the failure.
  *
  * @param n the number of known nodes, excluding nodes that left.
  */
@@ -37,8 +37,8 @@ export function suspicionMinMs(mult: number, n: number, probeIntervalMs: number)
 }
 
 /**
- * The number of confirmations needed to reduce a suspicion's timeout to the minimum ("K" in Lifeguard IV-B). This is
- * `mult - 2`, or 0 if the cluster is too small to provide that many.
+ * How many other members must also suspect a node before the suspicion timeout drops to its minimum ("K" in Lifeguard
+ * IV-B). This is `mult - 2`, or 0 if the cluster does not have enough members.
  */
 export function suspicionConfirmationsMax(mult: number, n: number): number {
   const k = mult - 2;

@@ -1,4 +1,7 @@
-/** Creates the components of a node's memberlist and wires them together. Based on the SWIM and Lifeguard papers. */
+/**
+ * The entry point of memberlist, the layer that tracks cluster membership and detects failures. It creates the
+ * components and wires them together. Based on the SWIM and Lifeguard papers.
+ */
 import type { Address } from "../base/address.ts";
 import { SizeLimitError, StateError, type TransportError } from "../base/errors.ts";
 import {
@@ -72,7 +75,7 @@ export interface LocalEndpoint {
 export class Memberlist implements TransportSink {
   /** The encryption keys, or undefined if encryption is off. Key changes take effect with the next packet. */
   readonly keyring: Keyring | undefined;
-  /** Pings a node by name. These pings do not count against the repair budget. */
+  /** Pings a node by name. These pings bypass the repair scheduler and its rate limit. */
   readonly pinger: Pick<Pinger, "ping">;
   readonly linkTests: LinkTests;
   readonly #repairs: RepairScheduler;
@@ -170,7 +173,7 @@ export class Memberlist implements TransportSink {
       table.add(node);
       delegate.nodeEvents.onJoin(node);
     }
-    // Reschedule the push/pull: its interval depends on cluster size, and was computed for a single member.
+    // Reschedule the periodic push/pull, because its interval depends on the cluster size, which just changed.
     this.#pushPull.start();
   }
 
@@ -196,7 +199,7 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Runs a push/pull with each partner, up to eight at a time.
+   * Joins a cluster by exchanging state (a push/pull) with each of `partners`, up to eight at a time.
    * @param done called once, after the last push/pull. May never be called if {@linkcode stop} interrupts the join.
    */
   join(partners: readonly Partner[], done: (result: JoinResult) => void): void {
@@ -205,8 +208,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Leaves the cluster. Subsequent calls do nothing except invoke `done`.
-   * @param done called once, asynchronously. If there are other live members, this happens when the leave message
-   *   reaches its transmit limit. On timeout, `done` receives an error, but the node has left regardless.
+   * @param done called once, asynchronously. If there are other live members, this happens once this node has finished
+   *   gossiping its departure. On timeout, `done` receives an error, but the node has left regardless.
    */
   leave(timeoutMs: number, done: (error?: Error) => void): void {
     const end = this.#waits.begin(timeoutMs, "timeout waiting for leave broadcast", done);
@@ -289,26 +292,26 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Starts a push/pull. If the partner has a name, a ping verifies its identity first.
+   * Starts a push/pull. If `partner` includes a node name, a ping first checks that the node is at that address.
    * @param done called once, after the merge or on failure. May never be called if {@linkcode stop} interrupts it.
    */
   pushPullWith(partner: Partner, join: boolean, done: (error?: Error) => void): void {
     this.#pushPull.exchange(partner, join, done);
   }
 
-  /** Briefly marks a node as suspect because it refuses connections. A running node will refute the suspicion. */
+  /** Marks a node that refuses connections as suspect, with a short timeout. If it is running, it will refute this. */
   suspect(name: string): void {
     const node = this.liveNode(name);
     if (node !== undefined && this.#state === "running") this.#parts.membership.suspectMissing(node);
   }
 
-  /** Submits a repair request to the scheduler. */
+  /** Asks the repair scheduler to ping a node or exchange state with it, to make up for missed gossip. */
   repair(request: RepairRequest): void {
     this.#repairs.report(request);
   }
 
   /**
-   * Requests an agent report (lib/report/report.ts) from `node`, over TCP.
+   * Requests a diagnostic report (lib/report/report.ts) from `node`, over TCP.
    * @param request 1 to {@linkcode ASK_BYTES_MAX} bytes.
    * @param done called once, asynchronously, unless the transport closes first. `answer` is the report, valid only
    *   during the call. If `error` and `answer` are both undefined, the agent is alive but sent no report. HashiCorp's
@@ -330,15 +333,18 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Checks whether another node is running at `address` under the local node's name. If not, the local node announces
-   * itself again, which prompts the other members to run the same check.
+   * Checks whether another node with the same name as this one is running at `address`. If there is none, this node
+   * broadcasts its own address again, which prompts the other members to run the same check.
    * @param done called once, unless {@linkcode stop} cancels the check.
    */
   checkNamesake(address: Address, done: (isRunning: boolean) => void): void {
     if (this.#state === "running") this.#addressClaims.checkNamesake(address, done);
   }
 
-  /** Stops this member from refuting reports of its failure whenever `hasAddress` returns false. */
+  /**
+   * Registers a callback that reports whether this host still has its advertised address. Without that address the node
+   * is unreachable, so it stops refuting reports that it has failed.
+   */
   watchAddress(hasAddress: () => boolean): void {
     this.#parts.membership.self.hasAddress = hasAddress;
   }
@@ -396,7 +402,7 @@ export class Memberlist implements TransportSink {
     return this.#engine.options;
   }
 
-  /** Lifeguard's health score of the local node, from 0 (healthy) to 7. */
+  /** This node's health score, as defined in the Lifeguard paper: from 0 (healthy) to 7. */
   get healthScore(): number {
     return this.#engine.awareness.score;
   }

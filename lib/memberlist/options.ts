@@ -29,41 +29,49 @@ export interface ProfileOptions {
    * @default {30000}
    */
   pushPullIntervalMs: number;
-  /** How often a probe starts. Probes may be less frequent while the health score is above 0. @default {1000} */
+  /**
+   * The interval between probes. Probes may be less frequent while this node considers itself unhealthy.
+   * @default {1000}
+   */
   probeIntervalMs: number;
   /**
    * How long to wait for a direct ack before sending indirect pings. Must be less than `probeIntervalMs`.
    * @default {500}
    */
   probeTimeoutMs: number;
-  /** The exclusive upper bound of the health score. @default {8} */
+  /** The maximum factor by which an unhealthy node extends its probe deadlines. See awareness.ts. @default {8} */
   awarenessMaxMultiplier: number;
   /** The interval between regular gossip rounds. @default {200} */
   gossipIntervalMs: number;
   /** How many members each regular gossip round is sent to. @default {3} */
   gossipNodes: number;
   /**
-   * How long a dead node can still be picked as a gossip target, although its packets are never sent (see gossiper.ts).
-   * After this time, the next probe round removes it from the node table. @default {30000}
+   * How long a dead node is kept in the node table. After this time, the next probe round removes it. Until then,
+   * gossip rounds can still pick the node, but they discard its packets (see gossiper.ts).
+   * @default {30000}
    */
   gossipToTheDeadMs: number;
 }
 
 /**
- * Switches for the Lifeguard mechanisms, which are disabled only for comparison in experiments. Turning all of them
- * off, along with `eagerGossip`, `deathWatch`, `refutableDeaths` and `finalPings`, yields plain SWIM with suspicion.
+ * Turns the individual Lifeguard extensions to SWIM on or off. Disable them only for experiments. To get plain SWIM
+ * with suspicion, also disable `eagerGossip`, `deathWatch`, `refutableDeaths` and `finalPings`.
  */
 export interface LifeguardOptions {
-  /** Enables the health score, and the nacks that change it (Lifeguard IV-A). @default {true} */
+  /**
+   * If true, a node tracks its own health using nacks, and waits longer for acks while unhealthy (Lifeguard IV-A).
+   * @default {true}
+   */
   probe: boolean;
   /**
-   * Enables suspicion timeouts that start long and become shorter with each confirmation (Lifeguard IV-B).
+   * If true, a suspicion timeout starts out long and shrinks as more members suspect the node (Lifeguard IV-B).
    * @default {true}
    */
   suspicion: boolean;
   /**
-   * If true, a ping to a suspect is sent together with a suspect message, so that the suspect can refute the suspicion
-   * (Lifeguard IV-C). @default {true}
+   * If true, each ping to a suspected node includes a `suspect` message, so that the node learns of the suspicion and
+   * can refute it (Lifeguard IV-C).
+   * @default {true}
    */
   buddy: boolean;
 }
@@ -96,19 +104,21 @@ export interface MemberlistOptions extends ProfileOptions {
    */
   deathWatch: boolean;
   /**
-   * If true, a dead message starts a short suspicion that the node can refute (precedence.ts). If false, the node is
-   * declared dead immediately. Disable only for experiments. @default {true}
+   * If true, a node that is reported dead gets a short time to refute the report (precedence.ts). If false, the node is
+   * declared dead immediately. Disable only for experiments.
+   * @default {true}
    */
   refutableDeaths: boolean;
   /**
-   * How long the node table remembers a node that left, including its last incarnation. A rejoining node learns that
-   * incarnation from its peers and picks a higher one. Until it does, HashiCorp's agents ignore it.
+   * How long the node table remembers a node that left. If the node rejoins, it needs to learn its last incarnation
+   * from its peers, because HashiCorp's agents ignore it until it announces a higher one.
    * @default {86400000}
    */
   leftMemoryMs: number;
   /**
-   * If true, a suspect is pinged again before being declared dead, and an ack extends its deadline. Disable only for
-   * experiments. @default {true}
+   * If true, a suspected node is pinged again before being declared dead, and an ack extends its deadline. Disable only
+   * for experiments.
+   * @default {true}
    */
   finalPings: boolean;
   /**
@@ -166,8 +176,8 @@ export const PROFILES: Readonly<Record<ProfileName, Readonly<ProfileOptions>>> =
     gossipNodes: 4,
     gossipToTheDeadMs: 60_000,
   }),
-  // HashiCorp's `local` profile lowers `retransmitMult` to 2. This one does not, because gossip would often miss a
-  // member.
+  // Unlike HashiCorp's `local` profile, this one does not lower `retransmitMult` to 2. With so few retransmissions,
+  // gossip would often miss a member.
   local: Object.freeze({
     ...LAN,
     tcpTimeoutMs: 1_000,

@@ -1,8 +1,8 @@
 /**
  * Detects within three seconds that a member's process has exited. See protocol.md C.17.
  *
- * When an idle stream (idle_streams.ts) closes unexpectedly, this member reconnects to the peer. If the peer does not
- * answer, it is probed 1.5 s after the stream closed:
+ * Members keep idle TCP streams open to each other (idle_streams.ts). When one closes unexpectedly, this member
+ * reconnects to the peer. If the peer does not answer, it is probed 1.5 s after the stream closed:
  *
  * ```
  * connection               probe          result
@@ -18,7 +18,8 @@
  *   sides lose the stream in that case, which is why a member always pings the peer after losing a stream.
  *
  * A simpler design would fail a regular probe as soon as the connection is refused, and immediately probe any node that
- * another member suspects. That saves one second with ten members, but nothing with a thousand.
+ * another member suspects. That design speeds up detection by one second in a ten-member cluster, but not at all with a
+ * thousand members.
  */
 import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -35,17 +36,23 @@ import { sendPing } from "../ping/send_ping.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /**
- * The maximum number of concurrent checks. It matches the stream limit, because a firewall can drop every stream
- * simultaneously.
+ * The maximum number of peers that can be checked for a crash at the same time. A firewall can drop all idle streams
+ * simultaneously, so this equals the maximum number of idle streams.
  */
 const CHECKS_MAX = 32;
 /** How long to wait after losing a stream before probing the peer. */
 const PROBE_DELAY_MS = 1_500;
-/** A ping that arrives within this time of losing a stream may have been sent before the peer exited. */
+/**
+ * A ping normally proves that its sender is alive. For this long after a stream is lost, it proves nothing, because the
+ * peer may have sent it just before exiting.
+ */
 const IN_FLIGHT_MS = 500;
-/** How often to ping the peer to show that this member is still running. The pings stop after PROBE_DELAY_MS. */
+/**
+ * When a stream breaks, the peer may think that this member crashed. To show that it is still running, this member
+ * pings the peer at this interval until PROBE_DELAY_MS has passed.
+ */
 const SIGN_OF_LIFE_MS = 400;
-/** Timeouts for probing a peer after losing its stream. They do not depend on the profile or the health score. */
+/** Timeouts for probing a peer after the stream to it is lost. Unlike regular probe timeouts, these are fixed. */
 const PROBE_TIMES: ProbeTimes = {
   timeoutMs: PROFILES.lan.probeTimeoutMs,
   deadlineMs: PROFILES.lan.probeIntervalMs,
@@ -58,9 +65,12 @@ const RECONNECT_MS = 5;
 const CONNECTIONS_MAX = 10;
 /** The timeout for connecting to a node that another member reported dead. */
 const REPORT_TIMEOUT_MS = 500;
-/** The timeout for the final connection attempt, which must finish before this member reports a node dead. */
+/** Before reporting a node as dead, this member tries to connect one last time. This is that attempt's timeout. */
 const LAST_TIMEOUT_MS = 100;
-/** Rate limit for verifying death reports. A report that exceeds the limit starts a suspicion instead. */
+/**
+ * Limits how often this member connects to nodes to verify that they are dead. Beyond this limit, a node that another
+ * member reports as dead is simply marked as suspect.
+ */
 const DEATH_REPORTS_BURST = 32;
 const DEATH_REPORTS_PER_SECOND = 8;
 
@@ -68,11 +78,11 @@ const DEATH_REPORTS_PER_SECOND = 8;
 export class DeathWatch {
   readonly streams: IdleStreams;
   readonly #parts: Parts;
-  /** The running checks, by member name. At most CHECKS_MAX entries. */
+  /** The checks in progress, keyed by member name. At most CHECKS_MAX entries. */
   readonly #checks = new Map<string, DeathCheck>();
   /**
-   * The names of nodes whose reported death is being verified. The size of the set is bounded by DEATH_REPORTS_BURST,
-   * DEATH_REPORTS_PER_SECOND and REPORT_TIMEOUT_MS.
+   * The names of nodes that were reported dead and are now being checked. The size of the set is bounded by
+   * DEATH_REPORTS_BURST, DEATH_REPORTS_PER_SECOND and REPORT_TIMEOUT_MS.
    */
   readonly #reported = new Set<string>();
   readonly #deathReports: TokenBucket;
@@ -139,7 +149,7 @@ export class DeathWatch {
   }
 }
 
-/** Checks whether a peer is dead after its idle stream was lost. */
+/** Checks whether a peer has died. A check starts when the idle TCP connection to that peer closes unexpectedly. */
 class DeathCheck {
   /** True once the peer has answered. From then on, the check only sends pings to show that this member is alive. */
   isAnswered = false;
@@ -155,7 +165,7 @@ class DeathCheck {
   #isRefused = false;
   #hasPinged = false;
 
-  /** @param onEnd called when the check finishes. If the node appears to be dead, it receives the dead message. */
+  /** @param onEnd called when the check finishes. Its argument is a `dead` message if the node appears to have died. */
   constructor(parts: Parts, node: NodeState, onEnd: (death?: Accusation) => void) {
     const { clock, counters } = parts.engine;
     this.#parts = parts;
@@ -219,7 +229,7 @@ class DeathCheck {
   #onOutcome(outcome: ProbeOutcome): void {
     const { accusation } = this.#probe;
     if (outcome !== ProbeOutcome.failed || accusation === undefined) return this.#end();
-    // A ping or a higher incarnation shows that the peer is running, despite the refused connection.
+    // Even if the connection was refused, the peer must be running if it sent a ping or raised its incarnation.
     const isRunning = this.#hasPinged || accusation.incarnation > this.#incarnationBefore;
     if (this.#isRefused && !isRunning && this.#isConnected()) this.#end({ ...accusation, refused: true });
     else {

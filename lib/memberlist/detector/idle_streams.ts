@@ -26,8 +26,8 @@ const ACCEPTED_MS = 300_000;
 /** The timeout for the ping that opens a stream. */
 const OPEN_TIMEOUT_MS = 5_000;
 /**
- * After FAILURES_MAX failed attempts to open a stream, wait RETRY_MS before trying again. This happens when all peers
- * run HashiCorp's agent, which never keeps a stream open.
+ * After FAILURES_MAX failed attempts to open a stream, wait RETRY_MS before trying again. HashiCorp's agent never keeps
+ * a stream open, so every attempt fails if all peers run that agent.
  */
 const FAILURES_MAX = 10;
 const RETRY_MS = 600_000;
@@ -54,10 +54,10 @@ export class IdleStreams {
   #failures = 0;
   /** The time of the latest attempt, in monotonic milliseconds. */
   #triedMs = 0;
-  /** The number of nodes at the previous tick. */
+  /** The size of the node table when `onTick` last ran. Used to tell whether the cluster is growing. */
   #nodeCount = 0;
 
-  /** @param onLost called with the peer's name when a stream closes without a goodbye. */
+  /** @param onLost called with the peer's name when a stream closes unexpectedly. */
   constructor(parts: Parts, onLost: (name: string) => void) {
     this.#parts = parts;
     this.#engine = parts.engine;
@@ -74,7 +74,7 @@ export class IdleStreams {
   /**
    * Closes expired streams, and opens a new one if there are too few. Called once per probe interval.
    *
-   * One stream is enough to detect a crash, so additional streams are deferred while this process is lagging or the
+   * One stream is enough to detect a crash, so additional streams are deferred while this process is overloaded or the
    * cluster is growing. Deferring them also spreads the streams across all members instead of the first few to join.
    */
   onTick(): void {
@@ -90,8 +90,8 @@ export class IdleStreams {
   }
 
   /**
-   * Keeps an incoming ping's stream open, unless the stream limit has been reached. The stream replaces any earlier one
-   * from the same member.
+   * Keeps a stream open after a ping has arrived on it, unless too many streams are open already. Any earlier stream
+   * from the same member is closed.
    * @param name the name of the member that sent the ping.
    * @returns true if the stream stays open.
    */
@@ -108,7 +108,8 @@ export class IdleStreams {
     this.#isOpening = true;
     this.#triedMs = nowMs;
     this.#failures++;
-    // Timing out too early costs two extra connections: this member retries, and the peer checks for a crash.
+    // Allow extra time under load. Giving up too early would cause two more connections: this member would retry, and
+    // the peer would connect back to check whether this member had crashed.
     const timeoutMs = OPEN_TIMEOUT_MS + this.#engine.lag.replySlackMs;
     pingOverTcp(this.#parts, node, { timeoutMs, hold: true }, (_, stream) => {
       this.#isOpening = false;

@@ -1,4 +1,4 @@
-/** Answers pings and indirect pings. See protocol.md C.10. */
+/** Answers pings, and pings other nodes when a member asks for an indirect ping. See protocol.md C.10. */
 import { isGone, type NodeState } from "../state/node_state.ts";
 import { Address, sameIp } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -23,8 +23,8 @@ type Source = Pick<Ping, "sourceAddr" | "sourcePort">;
 const writer = new MsgpackWriter();
 
 /**
- * True if the ping targets an address that the local node listens on but does not advertise. The node used that address
- * before it restarted, and answering would make it look as if two nodes shared the name.
+ * True if the ping was meant for an address that this node no longer advertises. After a restart, a node may still
+ * receive packets at its old address. If it answered them, it would look like two nodes with the same name.
  */
 export function isForOldAddress({ at }: Readonly<Ping>, { address }: Readonly<NodeState>): boolean {
   return at !== "" && at !== String(address);
@@ -37,7 +37,10 @@ export class PingResponder {
   /** Timeouts for pings sent on behalf of other members, keyed by sequence number. At most PENDING_MAX entries. */
   readonly #timeouts = new Map<number, Timer>();
 
-  /** @param onCaller called with the sender after answering a ping that names both its sender and its target. */
+  /**
+   * @param onCaller called with the sender of each answered ping. Skipped if the ping lacks the sender's name or the
+   *   target's name.
+   */
   constructor(engine: MemberlistEngine, sender: PacketSender, onCaller: (caller: PingTarget) => void) {
     this.#engine = engine;
     this.#sender = sender;
@@ -97,7 +100,8 @@ export class PingResponder {
       this.#drop(ownSeqNo);
       if (!isAcked && !nack) return;
       writer.reset();
-      // Omit the coordinate: the requester cannot use it without knowing the direct round-trip time.
+      // Forward the ack without the target's network coordinate. To use the coordinate, the requester would need its
+      // own round-trip time to the target.
       if (isAcked) encodeAck(writer, seqNo, null);
       else encodeNack(writer, seqNo);
       this.#send(sourceNode, requester);
@@ -109,7 +113,10 @@ export class PingResponder {
     return ownSeqNo;
   }
 
-  /** Sends the encoded message. The recipient counts as a member only if `to` is the known address of `name`. */
+  /**
+   * Sends the message in `writer`. The recipient is treated as a member only if its name and address match an entry in
+   * the node table.
+   */
   #send(name: string, to: Address): void {
     const isMember = this.#engine.table.get(name)?.address.equals(to) === true;
     this.#sender.sendDirect(to, writer.view(), isMember);

@@ -11,8 +11,8 @@
  *   direct     the member was pinged
  *   indirect   indirect pings and a TCP ping were sent. A late ack to the direct ping still counts
  * ```
- * Indirect pings go through randomly chosen members, which the code calls helpers. If the timer fires late, the
- * outcome is `late`, because an ack may still be waiting in the socket buffer.
+ * Indirect pings go through randomly chosen members, which the code calls helpers. If the timer fires late, the probe
+ * is inconclusive (outcome `late`), because an ack may still be waiting in the socket buffer.
  *
  * Inputs: acks, nacks, the TCP reply, time. Output: a {@linkcode ProbeOutcome}.
  */
@@ -106,14 +106,15 @@ export class Probe implements AckSink {
   }
 
   /**
-   * How much a failed probe adds to the health score (where 0 is healthy): 1 for each missing nack, or 1 if no nacks
-   * were expected (Lifeguard IV-A).
+   * The penalty that a failed probe adds to this node's health score (0 is healthy). Members that are asked to ping the
+   * target should at least reply with a nack, so each missing nack adds 1. If no nacks were expected, the penalty is 1.
+   * See Lifeguard IV-A.
    */
   get missingNacks(): number {
     return this.#nacksExpected === 0 ? 1 : Math.max(0, this.#nacksExpected - this.#nacksReceived);
   }
 
-  /** The suspect message to send if the probe fails. Undefined if the target's address has changed. */
+  /** The `suspect` message to send if the probe fails. Undefined if the target's address has changed. */
   get accusation(): Accusation | undefined {
     const { table, local } = this.#parts.engine;
     const node = this.#target!.name;
@@ -157,8 +158,8 @@ export class Probe implements AckSink {
     if (!target.hasAnswered && target.address === this.#address) table.change(target, { hasAnswered: true });
     this.#ackedSeqNo = this.#seqNo;
     const isPause = tookMs > this.#times!.deadlineMs;
-    // In the indirect stage, another member may have relayed the ack. A relayed ack has no payload, and its `tookMs` is
-    // not the direct round-trip time.
+    // Once indirect pings are out, an ack may have come through another member, in which case `tookMs` is not the
+    // direct round-trip time. Relayed acks can be recognized by their empty payload.
     const isFromTarget = this.#stage === "direct" || payload.length > 0;
     if (isFromTarget && !isPause) {
       this.roundTripMs = tookMs;
@@ -210,7 +211,8 @@ export class Probe implements AckSink {
   #pingOverTcp(target: NodeState, timeoutMs: number): void {
     const seqNo = this.#seqNo;
     pingOverTcp(this.#parts, target, { timeoutMs, seqNo }, (error) => {
-      // Ignore the result if a UDP ack already arrived. On a slow link, the TCP ping may simply run out of time.
+      // Ignore the TCP result if the target already answered over UDP. On a slow link, the TCP ping can time out even
+      // though nothing is wrong.
       if (seqNo === this.#ackedSeqNo) return;
       if (error !== undefined) {
         const { logger, observer } = this.#parts.engine;

@@ -1,6 +1,6 @@
 /**
- * Probes one member per probe interval. A failed probe starts a suspicion, and any outcome can change the health score.
- * See SWIM section 4.3, Lifeguard IV-A and protocol.md C.10.
+ * Probes one member per probe interval. If a probe fails, its target is marked as suspect. Each outcome can also change
+ * this node's health score. See SWIM section 4.3, Lifeguard IV-A and protocol.md C.10.
  *
  * ```
  *              timer                     the probe ends
@@ -28,11 +28,11 @@ import { Probe, ProbeOutcome } from "./probe.ts";
 const TCP_ONLY_LINES_BURST = 3;
 const TCP_ONLY_LINES_PER_SECOND = 0.1;
 
-/** Receives probe ticks and results. */
+/** A listener that is notified of each probe interval and of probe results. */
 interface ProbeListener {
   /** Called once per probe interval, so that listeners do not need their own timers. */
   onTick?(): void;
-  /** Called after each probe that member `name` answered directly. */
+  /** Called with the round-trip time whenever a member answers a probe directly over UDP. */
   onRoundTrip?(name: string, tookMs: number): void;
   /** Called when a probe's direct ping went unanswered. @param isAlive true if an indirect or TCP ping succeeded. */
   onPingLost?(node: NodeState, isAlive: boolean): void;
@@ -49,7 +49,7 @@ export class Prober {
   readonly #tickTimer = new Timer(() => this.onTimer());
   readonly #listeners: readonly ProbeListener[];
   #nextTickMs = 0;
-  /** True if the timer fired during the current probe, in which case the next probe starts as soon as it finishes. */
+  /** True if the next probe is already due, but has to wait for the current probe to finish. */
   #isTickPending = false;
   /** The index of the next node in the probe order. */
   #index = 0;
@@ -121,7 +121,8 @@ export class Prober {
     awareness.apply(outcome === ProbeOutcome.late ? 1 : -1);
     if (outcome !== ProbeOutcome.ackedOverTcp) return;
     for (const listener of this.#listeners) listener.onAckedOverTcp?.(target);
-    // Members send acks to this node's advertised address, so a wrong address looks exactly like blocked UDP.
+    // Name both possible causes. If this node advertises the wrong address, UDP acks never reach it, which looks
+    // exactly like blocked UDP.
     this.#tcpOnlyLines.log(
       LogLevel.warn,
       `memberlist: Was able to connect to ${target.name} over TCP but UDP probes failed: UDP is blocked, or this ` +

@@ -6,7 +6,7 @@ import { isGone, type NodeState } from "../state/node_state.ts";
 
 export class UnreachedNodes {
   readonly #parts: Parts;
-  /** Bounded by the size of the node table, because each tick removes nodes that died or left. */
+  /** The names of the unreachable nodes. `onTick` removes nodes that died or left, which keeps the set bounded. */
   readonly #names = new Set<string>();
 
   constructor(parts: Parts) {
@@ -28,7 +28,10 @@ export class UnreachedNodes {
     this.#names.delete(name);
   }
 
-  /** Pings once more to distinguish a lost packet from a broken link, since the next probe may be minutes away. */
+  /**
+   * Marks a node as unreachable. Its next probe may be minutes away, so if the node is known to be alive, it is pinged
+   * once more in case only a single packet was lost.
+   */
   onPingLost(node: NodeState, isAlive: boolean): void {
     const isNew = !this.#names.has(node.name);
     this.#names.add(node.name);

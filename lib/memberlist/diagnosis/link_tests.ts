@@ -23,18 +23,18 @@ import type { Network } from "../network/network.ts";
 import { isLate } from "../ping/lateness.ts";
 import { pingOverTcp, type PingTarget } from "../ping/stream_ping.ts";
 
-/** The maximum number of concurrent tests: 32 for this agent's own diagnosis, plus 32 requested by other agents. */
+/** The maximum number of concurrent link tests: 32 started by this agent, plus 32 requested by other agents. */
 const TESTS_MAX = 64;
 const ROUNDS = 3;
 const ROUND_MS = 500;
 /**
- * Padded ping sizes in bytes, chosen to bracket the packet size limits of tunnels and provider networks. The test also
- * sends an unpadded ping and a ping of `packetBytesMax` bytes.
+ * The sizes that test pings are padded to, in bytes. They lie on either side of the packet size limits that are common
+ * in tunnels and provider networks. The test also sends an unpadded ping and a ping of `packetBytesMax` bytes.
  */
 const PADDED_BYTES = [576, 1000, 1200, 1300];
 /** The size of the padding field's header: 4 bytes for the `Pad` key, and 3 for the value's type and length. */
 const PAD_HEADER_BYTES = 7;
-/** The minimum padding in bytes. With less padding, the header could be shorter than PAD_HEADER_BYTES. */
+/** The minimum padding in bytes. Less padding could be encoded with a header shorter than PAD_HEADER_BYTES. */
 const PAD_BYTES_MIN = 256;
 
 // Only one ping is encoded at a time, so all tests can share the writer.
@@ -157,8 +157,8 @@ class RunningTest {
   }
 
   /**
-   * Sends a ping padded to a datagram size of `bytes`. The padding is omitted if it would be shorter than
-   * PAD_BYTES_MIN.
+   * Sends a UDP ping, padded so that the datagram is `bytes` long. If that would take less than PAD_BYTES_MIN of
+   * padding, the ping is sent unpadded.
    */
   #ping(bytes: number): void {
     const { engine: { acks, clock, local }, sender } = this.#parts;
@@ -184,7 +184,7 @@ class RunningTest {
     this.#endIfComplete();
   }
 
-  /** Sends the largest UDP ping the first time the node answers. */
+  /** When the node answers for the first time, follows up with a UDP ping of the maximum size. */
   #onAnswer(): void {
     if (this.#hasAnswered || this.#hasEnded) return;
     this.#hasAnswered = true;

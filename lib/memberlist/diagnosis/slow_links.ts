@@ -22,7 +22,7 @@ export class SlowLinks {
   readonly #engine: MemberlistEngine;
   /** The latest round trips, at most ACKS entries. */
   readonly #latest: { readonly name: string; readonly tookMs: number }[] = [];
-  /** The number of consecutive late acks from each member whose last ack was late. */
+  /** The number of consecutive late acks from each member. An ack that arrives on time removes the member's entry. */
   readonly #late = new Map<string, number>();
   #nextLineMs = -Infinity;
 
@@ -30,10 +30,10 @@ export class SlowLinks {
     this.#engine = engine;
   }
 
-  /** Call this after each probe that member `name` answered directly. */
+  /** Records a round-trip time. Call this whenever a member answers a probe directly over UDP. */
   onRoundTrip(name: string, tookMs: number): void {
     const { lag, options: { probeTimeoutMs }, table } = this.#engine;
-    // A CPU-starved process reads its acks late even if the network is fast.
+    // Ignore samples while this process is short of CPU time, because acks are then read late even on a fast network.
     if (lag.slackMs > 0) return;
     const latest = this.#latest;
     if (latest.push({ name, tookMs }) > ACKS) latest.shift();
@@ -41,13 +41,13 @@ export class SlowLinks {
       this.#late.delete(name);
       return;
     }
-    // Keep the map bounded: it may still contain members that died or left.
+    // Entries for members that died or left would pile up, so clear the map when it is as large as the node table.
     if (this.#late.size >= table.size) this.#late.clear();
     const inARow = 1 + (this.#late.get(name) ?? 0);
     this.#late.set(name, inARow);
     if (latest.length < ACKS) return;
     const late = latest.filter((ack) => ack.tookMs > probeTimeoutMs);
-    // In a three-node cluster, a single slow member can account for most of the recent acks.
+    // Don't blame the whole network for one slow member, which may have sent most of the acks in a three-node cluster.
     const isOnlyThisMember = table.size > 2 && late.every((ack) => ack.name === name);
     if (late.length > ACKS / 2 && !isOnlyThisMember) {
       const longestMs = Math.max(...late.map((ack) => ack.tookMs));

@@ -1,10 +1,10 @@
-/** Waits, with a timeout, until a broadcast has reached its transmit limit. */
+/** Lets a caller wait, with a timeout, until a broadcast has been gossiped the required number of times. */
 import type { Clock } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 
 export class BroadcastWaits {
   readonly #clock: Clock;
-  /** One timer for each pending leave or metadata update. */
+  /** One timer for each broadcast that a caller is waiting on. */
   readonly #timers = new Set<Timer>();
 
   constructor(clock: Clock) {
@@ -12,8 +12,8 @@ export class BroadcastWaits {
   }
 
   /**
-   * Starts waiting. `done` always runs from a timer, because a broadcast can finish while a packet is being filled,
-   * when it would be unsafe for the callback to send a message.
+   * Starts waiting for a broadcast. A broadcast can finish while a packet is being built, and nothing may be sent at
+   * that point. `done` is therefore called from a timer, so that it can safely send messages.
    * @param done called once, with the error that ended the wait, if any. On timeout, its message is `timeoutText`.
    * @returns a function that ends the wait.
    */

@@ -8,14 +8,17 @@ import type { Urgency } from "../state/broadcast_queue.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 
-/** The minimum time between early rounds (see {@linkcode Gossiper}). Messages queued in the meantime are batched. */
+/**
+ * The minimum time between early rounds, which gossip new messages without waiting for the regular interval. Messages
+ * queued during this gap are sent together.
+ */
 const EARLY_GAP_MS = 10;
-/** Rate limit for early rounds (see {@linkcode Gossiper}). */
+/** Rate limit for early rounds, which gossip new messages without waiting for the regular interval. */
 const EARLY_PER_SECOND = 20;
 const EARLY_BURST = 10;
 /**
- * An early round with up to this many messages per packet counts as one round against EARLY_PER_SECOND. Larger rounds
- * count proportionally more.
+ * The rate limit charges more for large gossip rounds. A round with up to this many messages per packet costs one
+ * token, and larger rounds cost proportionally more.
  */
 const MESSAGES_PER_ROUND = 5;
 
@@ -28,8 +31,8 @@ const MESSAGES_PER_ROUND = 5;
  * early round with a locally created message    transmit limit - `gossipNodes` - 1, but at least `gossipNodes`
  * other early rounds, and ticks                 `gossipNodes`
  * ```
- * Each packet counts as one transmission. The early round saves a few transmissions for the next tick or two, because
- * if all of its packets are lost, no other member can resend the message.
+ * Each packet counts as one transmission. If every packet of the first round is lost, only this member has the message.
+ * The early round therefore leaves a few transmissions for the next tick or two.
  *
  * Early rounds change when a message is sent, not how many times. They are rate-limited: once the limit is reached,
  * messages are batched into the next round. They help even under heavy load: without them, at 200 messages per second,
@@ -39,7 +42,7 @@ const MESSAGES_PER_ROUND = 5;
  * reason, another member's join announcement waits for the next tick if one is already scheduled. Otherwise a new
  * cluster would send twice as many packets just when its hosts are busy starting up.
  *
- * While this process is lagging (lag.ts), ticks are less frequent and only its own messages trigger an early round.
+ * While this process is overloaded (lag.ts), ticks are less frequent and only its own messages trigger an early round.
  * Each message is still sent the same number of times, but in fewer, fuller packets.
  *
  * Two other ways of reducing the packet count were measured with 30 members and rejected:
@@ -49,7 +52,7 @@ const MESSAGES_PER_ROUND = 5;
  *   and an event takes 103 ms instead of 31 ms to reach all members.
  *
  * The timers stop when the queues are empty or no other member is known. They restart when the next message is queued,
- * such as a new member's alive message.
+ * such as a new member's `alive` message.
  */
 export class Gossiper {
   readonly #engine: MemberlistEngine;
@@ -59,9 +62,11 @@ export class Gossiper {
   readonly #earlyRounds: TokenBucket;
   readonly #roundMs: Metric;
   /**
-   * True if `node` can be picked as a gossip target. Packets for dead nodes are never actually sent, because the
-   * address may now belong to another cluster (protocol.md C.16), but they still count as transmissions. Otherwise an
-   * isolated member would keep its messages declaring everyone else dead, and spread them once the partition healed.
+   * True if `node` can be picked as a gossip target.
+   *
+   * Nodes that died recently can be picked, but their packets are discarded, because the address may now belong to
+   * another cluster (protocol.md C.16). Picking them serves only to drain the queue. Otherwise, an isolated member
+   * would hold on to its `dead` messages about everyone else, and spread them once the partition healed.
    */
   readonly #isTarget = (node: NodeState) => {
     const { clock, local, options } = this.#engine;
@@ -69,10 +74,10 @@ export class Gossiper {
     return node.status !== NodeStatus.dead ||
       clock.nowMs() - node.statusChangeMs <= options.gossipToTheDeadMs;
   };
-  /** Ticks fire at multiples of the gossip interval after this time. Undefined while the gossiper is stopped. */
+  /** The start time from which regular gossip rounds are scheduled. Undefined while the gossiper is stopped. */
   #phaseMs: number | undefined = undefined;
   #lastEarlyMs = -Infinity;
-  /** True if the next early round includes a message that originated on this member. */
+  /** True if the upcoming gossip round includes a message that this member created, rather than only relayed ones. */
   #isSource = false;
 
   constructor(engine: MemberlistEngine, sender: PacketSender) {
@@ -89,7 +94,7 @@ export class Gossiper {
 
   start(): void {
     const { clock, random, options } = this.#engine;
-    // Delay the first tick by a random amount, so that members do not all send at the same time.
+    // Delay the first regular round by a random amount, so that members do not all send at the same time.
     this.#phaseMs = clock.nowMs() + random.uniform() * options.gossipIntervalMs;
     if (this.#isWaiting()) this.onBroadcastQueued("own");
   }
@@ -141,7 +146,10 @@ export class Gossiper {
     if (messages > 0 && this.#phaseMs !== undefined && this.#isWaiting()) this.#armTick(this.#phaseMs);
   }
 
-  /** Sends a packet to each of `nodes` random members. @returns the number of messages in the fullest packet. */
+  /**
+   * Sends one gossip packet to each of several random members. `nodes` says how many members to pick.
+   * @returns the number of messages in the fullest packet.
+   */
   #sendRound(nodes: number): number {
     const { clock, table } = this.#engine;
     const startMs = clock.nowMs();

@@ -1,4 +1,4 @@
-/** Gossips long messages: user events and queries that do not fit in a packet. See protocol.md C.12. */
+/** Uses TCP to spread user events and queries that are too long for a UDP packet. See protocol.md C.12. */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
@@ -47,7 +47,7 @@ export class LongGossiper {
   #nextNumber = 0;
   /** Send queues, keyed by member name. */
   readonly #links = new Map<string, Link>();
-  /** The links that are waiting for a connection, in FIFO order. */
+  /** The per-member send queues that are waiting for a connection, in FIFO order. */
   readonly #ready: Link[] = [];
   #open = 0;
   readonly #pause = new Timer(() => this.#sendNext());
@@ -118,7 +118,7 @@ export class LongGossiper {
   #sendFirst(link: Link): void {
     const { name, waiting } = link;
     const node = this.#engine.table.get(name);
-    // The member failed or left after the messages were queued, and its address may now belong to another cluster.
+    // Drop the queue if the member has since failed or left, because its address may now belong to another cluster.
     if (node === undefined || isGone(node)) return void this.#links.delete(name);
     const number = waiting.shift()!;
     const request = this.#messages.get(number);
@@ -128,7 +128,7 @@ export class LongGossiper {
       if (waiting.length > 0) this.#ready.push(link);
       else this.#links.delete(name);
     };
-    // The message was dropped.
+    // Skip the message if it was dropped to make room for newer ones.
     if (request === undefined) return onSent();
     this.#open++;
     this.#bytes.take(request.length);
@@ -155,7 +155,10 @@ export class LongGossiper {
   }
 }
 
-/** Appends messages to a queue. On overflow, removes the oldest entries, whose messages were already dropped. */
+/**
+ * Appends message IDs to a queue. If the queue overflows, its oldest IDs are removed. This loses nothing, because the
+ * messages they refer to have already been dropped.
+ */
 function add(waiting: number[], messages: readonly number[]): void {
   waiting.push(...messages);
   if (waiting.length > WAITING_MAX) waiting.splice(0, waiting.length - WAITING_MAX);

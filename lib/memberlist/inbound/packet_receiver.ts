@@ -44,7 +44,7 @@ const MESSAGES_MAX = 512;
 /** The maximum number of pings and indirect pings in one packet. Agents send one. */
 const REQUESTS_MAX = 8;
 
-/** Log messages for packets that fail the label, decryption or checksum step, keyed by counter name. */
+/** The text to log when a packet has the wrong label, cannot be decrypted or has a bad checksum. */
 const WRAPPER_FAILURES = {
   labelMismatches: "discarding packet with",
   undecryptable: "Decrypt packet failed:",
@@ -80,7 +80,7 @@ export class PacketReceiver {
   readonly #deathWatch: DeathWatch | undefined;
   readonly #receivedBytes: Metric;
 
-  // The current packet's remaining allowance of messages, pings and decompressed bytes.
+  // Per-packet limits: how many more messages, pings and decompressed bytes the current packet may contain.
   #messagesLeft = 0;
   #requestsLeft = 0;
   #decompressedBytesLeft = 0;
@@ -224,8 +224,8 @@ export class PacketReceiver {
   }
 
   #onCompound(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
-    // Handle dead messages last, as HashiCorp's agents do. When a node leaves, the same packet may contain Serf's leave
-    // message. That message must be handled first, or Serf would report the node as failed.
+    // Handle `dead` messages last, as HashiCorp's agents do. A departing node sends both a `dead` message and Serf's
+    // `leave` message, possibly in one packet. If the `dead` message were handled first, Serf would report a failure.
     const deaths: number[] = [];
     const missing = decodeCompound(bytes, start, end, (partStart, partEnd) => {
       if (bytes[partStart] === MessageType.dead) deaths.push(partStart, partEnd);
@@ -241,8 +241,8 @@ export class PacketReceiver {
 
   #onCompressed(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
     const allowance = this.#decompressedBytesLeft;
-    // If decompressMessage() throws, the allowance stays at 0 and the packet's remaining compressed messages fail
-    // immediately. This stops a single packet from triggering many expensive decompressions.
+    // Zero the allowance first, so that it stays at 0 if decompression throws. Any other compressed messages in the
+    // packet then fail immediately, which stops one packet from triggering many expensive decompressions.
     this.#decompressedBytesLeft = 0;
     const message = decompressMessage(bytes, start, end, allowance);
     this.#decompressedBytesLeft = allowance - message.length;

@@ -35,8 +35,8 @@ const FAILURES: ReadonlyMap<number, string> = new Map([
 ]);
 
 /**
- * Rate limit for sending agent reports (lib/report/report.ts) to other agents. Requests over the limit get an ack with
- * an empty report, and can be retried later.
+ * Limits how often other agents can fetch this agent's diagnostic report (lib/report/report.ts). Requests over the
+ * limit get an empty report, and can be retried later.
  */
 const REPORTS_BURST = 20;
 const REPORTS_PER_SECOND = 10;
@@ -60,7 +60,7 @@ export class StreamServer {
   }
 
   /**
-   * @param request must not be modified afterwards, because a push/pull is merged after this method returns.
+   * @param request must not be modified afterwards, because a push/pull may still be reading it in the background.
    * @returns the reply, or null to close the stream without a reply.
    */
   onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | null {
@@ -80,7 +80,7 @@ export class StreamServer {
       if (error instanceof WrongKeyError) counters.undecryptable++;
       if (error instanceof WrongLabelError) counters.labelMismatches++;
       this.#onFailed(from, what + error.message);
-      // Like HashiCorp's agents, send an `err` reply only if the request could not be unwrapped.
+      // Like HashiCorp's agents, send an `err` reply only for errors in the outer layers, such as failed decryption.
       return error instanceof StreamUnwrapError ? this.#frames.encodeErr(error.message) : null;
     }
   }
@@ -129,7 +129,7 @@ export class StreamServer {
     return this.#frames.encode(this.#writer.view(), "reply");
   }
 
-  /** @returns the requested agent report, null if there is none, or an empty array if rate-limited. */
+  /** @returns the requested diagnostic report, null if there is none, or an empty array if rate-limited. */
   #reportFor({ ask }: Readonly<Ping>): Uint8Array | null {
     if (ask.length === 0) return null;
     const { clock, counters, onReportRequest } = this.#engine;

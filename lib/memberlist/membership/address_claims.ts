@@ -1,6 +1,7 @@
 /**
- * Resolves address claims: alive messages that list a known node at a different address. Either the node restarted with
- * a new address, as containers and cloud hosts do, or two nodes share a name. Pinging the old address shows which:
+ * Resolves address claims: `alive` messages that list a known node at a different address. Either the node restarted
+ * with a new address, as containers and cloud hosts do, or two nodes share a name. A ping to the old address tells the
+ * two cases apart:
  *
  * ```
  * unknown --claim--> asking --no answer from the old address--> the node has moved --> unknown
@@ -9,9 +10,9 @@
  * Every member runs its own check, because any single member might have a bad link to the old address. Claims are
  * gossiped immediately so that all members check at the same time.
  *
- * If the claim is about the local node, it pings the claimed address instead. If there is no answer, it announces
- * itself with a higher incarnation than the claim's. HashiCorp's agents ignore this announcement while they still list
- * the node at its old address, so it is repeated until they have dropped the old entry.
+ * A node that receives a claim about itself pings the claimed address instead. If there is no answer, the node
+ * overrides the claim by announcing a higher incarnation. HashiCorp's agents ignore this announcement while they still
+ * list the node at its old address, so it is repeated until they have dropped the old entry.
  *
  * A claim is considered only if its incarnation is higher than the known one. A restarted node begins at incarnation 1,
  * so this member first tells the node which incarnation it has to exceed.
@@ -24,30 +25,30 @@ import { type Alive, encodeAlive } from "../messages/messages.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 
 /**
- * The maximum number of concurrent address checks. Excess claims are ignored, but they will arrive again, because other
- * members gossip the new address after finishing their own checks.
+ * The maximum number of address changes that can be verified at the same time. Any others can safely be ignored,
+ * because other members will gossip the new address again once they have verified it.
  */
 const CLAIMS_MAX = 128;
 /**
- * For this long after the old address answers, new claims are treated as conflicts without being checked. This limits
- * forged claims to one check per member in each such period.
+ * How long a confirmed name conflict is remembered. During this time, messages that give the node a different address
+ * are rejected without another ping. This stops forged messages from triggering a flood of pings.
  */
 const CONFLICT_MS = 3_000;
-/** How often the local node repeats its alive message after changing address. */
+/** How often the local node repeats its `alive` message after changing address. */
 const REPEAT_MS = 5_000;
 
 const writer = new MsgpackWriter();
 
-/** An alive message whose address differs from the node's known address. */
+/** An `alive` message whose address differs from the node's known address. */
 interface Claim extends Alive {
   readonly address: Address;
 }
 
-/** The state of one node's address check. */
+/** Tracks a check of whether a node has really moved to a new address. */
 interface Pending {
-  /** The claim with the highest incarnation. */
+  /** The newest `alive` message, by incarnation, that gives the node a different address. */
   newest: Claim;
-  /** Armed while the name is in conflict. */
+  /** Started when two nodes turn out to share the name. When it fires, the conflict is forgotten. */
   readonly expiry: Timer;
 }
 
@@ -57,10 +58,10 @@ export class AddressClaims {
   readonly #pending = new Map<string, Pending>();
   readonly #onLocalMove: () => void;
   readonly #repeatTimer = new Timer(() => this.#repeat());
-  /** The local node's latest address change: the new address, and when to stop repeating the alive message. */
+  /** The local node's latest address change: the new address, and when to stop repeating the `alive` message. */
   #move: { readonly to: Address; readonly endMs: number; isReported: boolean } | undefined = undefined;
 
-  /** @param onLocalMove called once per local address change, after peers have had time to check the new address. */
+  /** @param onLocalMove called after this node changes its address, once peers have had time to verify the change. */
   constructor(parts: Parts, onLocalMove: () => void) {
     this.#parts = parts;
     this.#onLocalMove = onLocalMove;
@@ -79,7 +80,7 @@ export class AddressClaims {
     const { engine: { clock, local }, pinger } = this.#parts;
     pinger.ping({ name: local.name, address }, { effort: "full", isAtAddress: true }, (error) => {
       if (error !== undefined) this.#overrule(local.incarnation);
-      // Defer the callback: it may stop the memberlist, which is still processing the packet that carried the ack.
+      // Defer the callback, because it might stop the memberlist in the middle of processing a packet.
       clock.arm(new Timer(() => done(error === undefined)), 0);
     });
   }
@@ -99,7 +100,7 @@ export class AddressClaims {
         return;
       }
     }
-    // For the local node, only the first claimed address is checked.
+    // If several messages give this node a different address, check only the first one.
     if (node === local && pending !== undefined) return;
     const claim = copyOf(alive, port);
     if (pending !== undefined) pending.newest = claim;
@@ -124,8 +125,8 @@ export class AddressClaims {
         return;
       }
       if (node === local || isFresh && awareness.score === 0) return onSilence();
-      // The claim may be stale, or this member may be too unhealthy to receive acks (Lifeguard IV-A). Accept the move
-      // only if the new address answers.
+      // The old address did not answer, but that proves little here: the message may be stale, or this member may be
+      // too unhealthy to receive acks (Lifeguard IV-A). Accept the move only if the new address answers.
       pinger.ping({ name, address: newest.address }, { effort: "brief" }, (error) => {
         if (error === undefined) onSilence();
         else this.#pending.delete(name);
@@ -140,7 +141,7 @@ export class AddressClaims {
     this.#pending.set(name, pending);
   }
 
-  /** Overrides a stale address for the local node by announcing its current address to the cluster. */
+  /** Broadcasts this node's current address, to correct members that still have an old one. */
   #overrule(incarnation: number): void {
     const { engine: { clock, local, options, table }, membership } = this.#parts;
     membership.self.overrule(incarnation);
@@ -163,11 +164,11 @@ export class AddressClaims {
   }
 
   /**
-   * Gossips a claim under a separate queue key, so that it does not replace a queued message about the known address.
-   * HashiCorp's agents still need that message.
+   * Gossips an `alive` message that gives a node a new address. It gets its own queue key so that it does not replace a
+   * queued message about the old address, which HashiCorp's agents still need.
    *
-   * The claim is withheld from the node at the known address. A HashiCorp agent starts a name conflict vote for every
-   * copy it receives, and two concurrent votes can make it exit (protocol.md D.10).
+   * The message is never sent to the old address. A HashiCorp agent there would start a vote on the name conflict each
+   * time it received the message, and two concurrent votes can make it exit (protocol.md D.10).
    */
   #gossip(claim: Claim, knownAddress: Address): void {
     const { queue } = this.#parts.engine;

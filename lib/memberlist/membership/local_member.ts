@@ -8,7 +8,10 @@ import { type Accusation, accuse, type Alive, sharedVersions, versionBytes } fro
 import type { MemberlistOptions } from "../options.ts";
 import { isGone, type LocalNode, META_BYTES_MAX, NodeState, NodeStatus } from "../state/node_state.ts";
 
-/** Incarnations are 32 bits on the wire. A node that reaches this value can no longer refute messages. */
+/**
+ * The highest incarnation that fits in the 32-bit wire field. Refuting a message requires a higher incarnation, so a
+ * node that reaches this value can no longer refute anything.
+ */
 const INCARNATION_MAX = 0xffffffff;
 
 /**
@@ -18,13 +21,13 @@ const INCARNATION_MAX = 0xffffffff;
 const VERSIONS = [1, 5, 2, 2, 5] as const;
 
 /**
- * The minimum memberlist protocol version that a node announces when its metadata is full. Full metadata leaves no room
- * for Serf's extension level byte after the tags, so this value signals extension support instead (protocol.md D.9). No
- * peer is excluded, because every Serf release supports version 2.
+ * A node normally signals support for protocol extensions with a byte after the tags in its metadata. If the tags leave
+ * no room for that byte, the node signals support by advertising this value as its minimum memberlist version
+ * (protocol.md D.9). This excludes no peers, because every Serf release supports version 2.
  */
 export const FULL_META_PROTOCOL_MIN = 2;
 
-/** Creates the local node's record. Its status is `dead` until the node announces itself. */
+/** Creates the local node's record. Its status starts as `dead`, and becomes `alive` when the memberlist starts. */
 export function createLocalNode(options: MemberlistOptions, address: Address, nowMs: number): LocalNode {
   const versions = sharedVersions(Uint8Array.of(...VERSIONS, options.delegateProtocol));
   return new NodeState(options.name, address, NodeStatus.dead, nowMs, { versions });
@@ -33,8 +36,8 @@ export function createLocalNode(options: MemberlistOptions, address: Address, no
 /** Broadcasts the local node's state. Only this class increases the local incarnation. */
 export class LocalMember {
   /**
-   * Returns false while the advertised address is not assigned to this host. Refuting a failure in that state would
-   * revive the member at an unreachable address, and its peers would report it as failed again.
+   * Returns false if this host has lost its advertised address. The node is then unreachable, so it does not refute
+   * reports that it has failed. If it did, peers would mark it as alive only to see it fail again.
    */
   hasAddress: () => boolean = () => true;
   readonly #engine: MemberlistEngine;
@@ -45,7 +48,7 @@ export class LocalMember {
     this.#broadcasts = broadcasts;
   }
 
-  /** Adds the local node to the table as alive with incarnation 1, and broadcasts an alive message. */
+  /** Adds the local node to the table as alive with incarnation 1, and broadcasts an `alive` message. */
   announceAlive(): void {
     const { table, clock, local, metrics, delegate } = this.#engine;
     table.addLocal(local);
@@ -58,7 +61,7 @@ export class LocalMember {
   }
 
   /**
-   * Broadcasts new metadata with the next incarnation.
+   * Increments the incarnation and broadcasts the new metadata.
    * @param meta at most 512 bytes. The bytes are copied.
    * @param onSent called once, when the broadcast reaches its transmit limit or is replaced by a newer one.
    */
@@ -80,7 +83,8 @@ export class LocalMember {
   }
 
   /**
-   * Marks the local node as left and broadcasts its dead message. From then on, the node stops refuting messages.
+   * Sets this node's status to `left` and tells the cluster. In the protocol, a node leaves by broadcasting a `dead`
+   * message about itself. From then on, it no longer refutes messages.
    * @param onSent called once, when the transmit limit is reached.
    */
   announceLeave(onSent: () => void): void {
@@ -93,8 +97,8 @@ export class LocalMember {
   }
 
   /**
-   * Refutes an alive message that describes the local node incorrectly. Ignores older incarnations and echoes of the
-   * node's own latest announcement.
+   * Handles an `alive` message about this node, and refutes it if it is wrong. Messages with an older incarnation are
+   * ignored, as is this node's own latest message when a peer gossips it back.
    */
   onAlive({ incarnation, addr, meta, vsn }: Readonly<Alive>, port: number): void {
     const { local, peerLog } = this.#engine;
@@ -102,7 +106,7 @@ export class LocalMember {
     const isEcho = incarnation === local.incarnation && bytesEqual(meta, local.meta) &&
       bytesEqual(vsn.subarray(0, 6), ownVsn);
     if (incarnation < local.incarnation || isEcho) return;
-    // This is normal after a restart, because peers still have the node's previous state.
+    // Don't log a warning: after a restart, it is normal for peers to still have this node's previous state.
     if (peerLog.admits(LogLevel.info)) {
       const address = `${ipText(addr)}:${port}`;
       peerLog.log(
@@ -113,28 +117,28 @@ export class LocalMember {
     this.#refute(incarnation);
   }
 
-  /** Refutes a suspect or a dead message about the local node. */
+  /** Refutes a `suspect` or `dead` message about the local node. */
   onAccusation(type: "suspect" | "dead", { incarnation, from }: Readonly<Accusation>): void {
     if (!this.hasAddress()) return;
-    // Don't warn about this node's own leave message, which peers still remember when it rejoins.
+    // When this node rejoins, peers may send back the message it broadcast on leaving. That needs no warning.
     const level = from === this.#engine.local.name ? LogLevel.info : LogLevel.warn;
     this.#engine.peerLog.log(level, `memberlist: Refuting a ${type} message (from: ${from})`);
     this.#refute(incarnation);
   }
 
-  /** @returns the local node's alive message, valid until the next membership message is encoded. */
+  /** @returns the local node's `alive` message, valid until the next membership message is encoded. */
   encodeAlive(): Uint8Array {
     return this.#broadcasts.encodeKnown(this.#engine.local);
   }
 
-  /** Broadcasts the latest alive message again. */
+  /** Broadcasts the latest `alive` message again. */
   announceAgain(): void {
     this.#broadcasts.alive(this.#engine.local);
   }
 
   /**
-   * Announces an incarnation above `incarnation`. Peers that still list the local node at an old, unresponsive address
-   * accept the new address only if it comes with a higher incarnation.
+   * Overrides an outdated record of this node by broadcasting a higher incarnation than the given one. Peers accept a
+   * new address only if it comes with a higher incarnation.
    */
   overrule(incarnation: number): void {
     const { local } = this.#engine;
@@ -142,8 +146,8 @@ export class LocalMember {
   }
 
   /**
-   * Announces a higher incarnation. Also worsens the health score, since this node may have been too slow to respond
-   * (Lifeguard IV-A).
+   * Refutes a claim about this node by broadcasting a higher incarnation. The claim may mean that this node was too
+   * slow to respond, so its health score also gets worse (Lifeguard IV-A).
    */
   #refute(incarnation: number): void {
     this.#engine.counters.refutes++;

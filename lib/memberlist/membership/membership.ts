@@ -2,9 +2,9 @@
  * Applies membership messages to the node table, following the rules in precedence.ts. Messages about the local node
  * are handled in local_member.ts.
  *
- * Inputs: alive, suspect and dead messages, push/pull entries, and ping senders. Outputs: broadcasts, delegate calls,
- * and packets that prompt a node to refute stale state. A new broadcast about a node replaces any that is still queued.
- * A node has a Suspicion object for as long as its status is `suspect`.
+ * Inputs: `alive`, `suspect` and `dead` messages, push/pull entries, and ping senders. Outputs: broadcasts, delegate
+ * calls, and packets that prompt a node to refute stale state. A new broadcast about a node replaces any that is still
+ * queued. A node has a Suspicion object for as long as its status is `suspect`.
  */
 import { Address, ipText, sameIp } from "../../base/address.ts";
 import { bytesEqual } from "../../base/bytes.ts";
@@ -31,11 +31,11 @@ import { isCompatible } from "./version_check.ts";
 /** Lets nodes with identical metadata share one array. Caches up to 256 distinct values. */
 const metas = new SharedCopies(256);
 
-/** Rate limit for `#sendKnownState` packets, which any host can trigger. */
+/** Rate limit for packets that ask a node to correct outdated state. Needed because any host can trigger them. */
 const KNOWN_STATES_BURST = 32;
 const KNOWN_STATES_PER_SECOND = 8;
 
-/** Maps the status of a push/pull entry to the accusation that it implies, if any. */
+/** How to interpret each node status in a push/pull. Indexed by status: `alive`, `suspect`, `dead`, `left`. */
 const LISTED_CLAIMS: readonly (Claim | undefined)[] = [undefined, "suspect", "reportedDead", "reportedDead"];
 
 /** Applies membership messages to the node table. */
@@ -50,13 +50,13 @@ export class Membership {
   readonly #sender: PacketSender;
   readonly #knownStates: TokenBucket;
   /**
-   * Called when another member reports that a node's process exited. A listener that returns true must verify the
-   * report, then call {@linkcode onProcessEnded} if it is correct, or {@linkcode onDead} to start a short suspicion if
-   * not. If the listener returns false, the short suspicion starts immediately.
+   * Called when another member reports that a node's process exited. If the listener returns false, the node is marked
+   * as suspect with a short timeout. If it returns true, it must verify the report itself. It then calls
+   * {@linkcode onProcessEnded} if the report was correct, and {@linkcode onDead} otherwise.
    */
   onProcessEndReported: ((accusation: Readonly<Accusation>) => boolean) | undefined = undefined;
   /**
-   * Called when an alive message lists a known node (possibly the local node) at a different address. The listener
+   * Called when an `alive` message lists a known node (possibly the local node) at a different address. The listener
    * checks whether the node moved, then calls {@linkcode onMoved} or {@linkcode onConflict}.
    */
   onAddressClaimed: ((node: NodeState, alive: Readonly<Alive>, port: number) => void) | undefined = undefined;
@@ -78,12 +78,12 @@ export class Membership {
     this.#knownStates = new TokenBucket(KNOWN_STATES_BURST, KNOWN_STATES_PER_SECOND, engine.clock.nowMs());
   }
 
-  /** @param listener called when a suspect answers pings but has not refuted the suspicion. */
+  /** @param listener called when a suspected node answers pings but has not refuted the suspicion. */
   set onRefutationMissing(listener: (node: NodeState) => void) {
     this.#suspicions.onRefutationMissing = listener;
   }
 
-  /** @param listener called after each UDP ping to a suspect that has not answered yet. */
+  /** @param listener called after each UDP ping to a suspected node that has not answered yet. */
   set onSuspectPinged(listener: (node: NodeState) => void) {
     this.#suspicions.onPinged = listener;
   }
@@ -93,7 +93,7 @@ export class Membership {
     for (const node of this.#engine.table.nodes) this.#suspicions.end(node);
   }
 
-  /** Applies an alive message (protocol.md C.3). @param from the sender, if the message was just received. */
+  /** Applies an `alive` message (protocol.md C.3). @param from the sender, if the message was just received. */
   onAlive(alive: Readonly<Alive>, from?: Address): void {
     const { counters, table, bindPort } = this.#engine;
     const isAboutLocal = alive.node === this.#local.name;
@@ -124,19 +124,19 @@ export class Membership {
     }
   }
 
-  /** Handles a ping from node `name`. If the node is listed as dead or left, prompts it to refute that status. */
+  /** Handles a ping from the named node. If its status here is `dead` or `left`, prompts it to correct that. */
   onPingFrom(name: string): void {
     const node = this.#engine.table.get(name);
     if (node !== undefined && isGone(node)) this.#sendKnownState(node);
   }
 
-  /** Applies a suspect message (protocol.md C.4). */
+  /** Applies a `suspect` message (protocol.md C.4). */
   onSuspect(accusation: Readonly<Accusation>): void {
     const kind = accusation.from === this.#local.name ? "unanswered" : "reported";
     this.#onAccusation("suspect", accusation, kind);
   }
 
-  /** Applies a dead message (protocol.md C.5). If the message is from the node itself, the node has left. */
+  /** Applies a `dead` message (protocol.md C.5). A node that sends one about itself is leaving gracefully. */
   onDead(accusation: Readonly<Accusation>): void {
     const { refutableDeaths, suspicionMult } = this.#engine.options;
     const isRefutable = refutableDeaths && suspicionMult > 0;
@@ -149,7 +149,7 @@ export class Membership {
     this.#onAccusation("dead", accusation, "refused");
   }
 
-  /** @param kind how this member learned of the claim. */
+  /** @param kind the reason to record if the node's status changes. */
   #onAccusation(claim: Claim, accusation: Readonly<Accusation>, kind: ReasonKind): void {
     const { table, counters } = this.#engine;
     const node = table.get(accusation.node);
@@ -187,8 +187,8 @@ export class Membership {
   }
 
   /**
-   * Resends the local node's refutation to an accuser that missed it and still suspects an older incarnation. One
-   * datagram avoids a push/pull with this node, which is probably already overloaded.
+   * Resends this node's `alive` message to a member that missed it and still suspects this node. Otherwise that member
+   * would start a push/pull, which costs far more, and this node is probably already overloaded.
    */
   #repeatRefutation(accuser: string): void {
     const node = this.#engine.table.get(accuser);
@@ -197,14 +197,14 @@ export class Membership {
   }
 
   /**
-   * Starts a short suspicion to find out whether a node is still alive. Either the node refutes it, or a member with
-   * newer information responds.
+   * Marks a node as suspect, with a short timeout, to find out whether it is still alive. If it is, the node itself or
+   * a member with newer information will respond.
    */
   suspectMissing(node: NodeState): void {
     this.#onAccusation("reportedDead", accuse(node, this.#local.name), "doubted");
   }
 
-  /** Rebroadcasts a node's departure. As in the original announcement, Serf's leave message goes first. */
+  /** Tells the cluster again that a node left, by queuing Serf's `leave` message and then a `dead` message. */
   repeatLeave(node: NodeState): void {
     this.#engine.delegate.intents?.repeatLeave(node.name);
     this.#broadcasts.dead(accuse(node, node.name));
@@ -217,7 +217,7 @@ export class Membership {
     this.#suspicions.begin(node, accusation.from);
   }
 
-  /** Adds a confirmation to the suspicion. Only a confirmation that shortens the timeout is gossiped. */
+  /** Records that another member also suspects the node. If this shortens the timeout, the message is relayed. */
   #confirm(node: NodeState, accusation: Readonly<Accusation>): void {
     if (!node.suspicion!.confirm(accusation.from)) return;
     this.#engine.observer?.onSuspicion(node.name, accusation.from);
@@ -228,7 +228,7 @@ export class Membership {
   #suspectBriefly(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
     if (accusation.refused && this.onProcessEndReported?.(accusation) === true) return;
     if (node.suspicion === undefined) this.#suspect(node, accusation, reason);
-    // Broadcast the higher incarnation, because the node's refutation has to exceed it.
+    // The node is already suspected, but at a lower incarnation. Gossip the new one, which a refutation must exceed.
     else if (accusation.incarnation > node.incarnation) this.#broadcastSuspect(node, accusation);
     this.#suspicions.onDeclaredDead(node);
   }
@@ -239,7 +239,7 @@ export class Membership {
     this.#engine.table.change(node, { incarnation: accusation.incarnation });
   }
 
-  /** Marks the node as left if the accusation comes from the node itself, and as dead in all other cases. */
+  /** Sets the node's status to `dead`, or to `left` if the node sent the message about itself. */
   #declareDead(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
     const { delegate, metrics, peerLog, table } = this.#engine;
     const { incarnation, from } = accusation;
@@ -263,13 +263,13 @@ export class Membership {
   }
 
   /**
-   * Applies one node's entry from a push/pull (protocol.md C.8). A node listed as dead or left is only marked as
-   * suspect. It may have come back in the meantime, so it gets a chance to refute the entry.
+   * Applies one node's entry from a push/pull (protocol.md C.8). An entry that says `dead` or `left` may be out of
+   * date, so the node is only marked as suspect. This gives it a chance to show that it is alive.
    */
   mergeNode(entry: Readonly<PushPullNode>, from?: Address): void {
     const { name: node, state, incarnation, addr, port, meta, vsn } = entry;
     const { delegate, table } = this.#engine;
-    // Whatever its status, an entry can reveal that the sender has an outdated address for the local node.
+    // An entry with the wrong address for this node must be corrected, so treat it like an `alive` message too.
     if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
       this.onAlive({ incarnation, node, addr, port, meta, vsn }, from);
     }
@@ -289,7 +289,8 @@ export class Membership {
     if (node === undefined) return;
     const incarnation = this.#tombstones.of(node.name);
     if (alive.incarnation > incarnation) return this.#makeAlive(node, alive, port);
-    // Either the message is stale or the node restarted. Treat it as recently dead until it refutes that status.
+    // The node died or left earlier, so either the message is stale or the node has restarted. Keep it marked as dead,
+    // and tell it so. If it is running, it will reply with a higher incarnation.
     this.#sendKnownState(
       this.#engine.table.change(node, { incarnation, versions: sharedVersions(alive.vsn) }),
     );
@@ -306,8 +307,8 @@ export class Membership {
       this.onAddressClaimed?.(node, alive, port);
       return;
     } else if (changeBy("alive", alive.incarnation, node) === "none") {
-      // Either the message predates the leave, or a new node is reusing the name and started at incarnation 1. Send the
-      // leave to that address only, since everyone else has it. A new node will reply with a higher incarnation.
+      // The node left. Either the message is stale, or a new node is reusing the name and started at incarnation 1.
+      // Tell only that address about the departure. If a new node is there, it will announce a higher incarnation.
       const { name, incarnation } = node;
       this.#sendKnown(
         Address.fromBytes(alive.addr, port)!,
@@ -329,7 +330,7 @@ export class Membership {
     const { delegate, table } = this.#engine;
     const node = table.get(alive.node);
     const isNews = node !== undefined && changeBy("alive", alive.incarnation, node) !== "none";
-    // Other messages about the node have arrived in the meantime.
+    // If the node's record changed while the move was being verified, process the message again from the start.
     if (!isNews || !node.address.equals(oldAddress)) return this.onAlive(alive);
     this.#logMove(node, alive.addr, alive.port);
     this.#suspicions.end(node);
@@ -350,8 +351,8 @@ export class Membership {
   }
 
   /**
-   * Sends the known incarnation of node `name` to the address `to`, prompting that node to announce a higher one. Sends
-   * nothing if a different node now uses the address, because the message would make it suspect `name`.
+   * Sends a `suspect` message to the named node at `to`, which prompts it to announce a higher incarnation. Sends
+   * nothing if a different node now has that address, because that node would believe the message.
    */
   sendIncarnation(name: string, incarnation: number, to: Address): void {
     const isTaken = this.#engine.table.nodes.some((node) =>
@@ -361,10 +362,10 @@ export class Membership {
   }
 
   /**
-   * Sends a node this member's record of it, so that the node can refute anything that is out of date.
+   * Tells a node what this member has on record about it, so that the node can correct anything that is out of date.
    *
-   * A restarted node begins at incarnation 1 again, so this member ignores its alive messages. Without a refutation,
-   * this member would continue to list the node as dead or left, or keep its old metadata.
+   * A restarted node begins at incarnation 1 again, so this member ignores its `alive` messages. Without a refutation,
+   * this member would continue to list the node as `dead` or `left`, or keep its old metadata.
    */
   #sendKnownState(node: NodeState): void {
     this.#sendKnown(node.address, () => this.#broadcasts.encodeKnown(node));
@@ -376,7 +377,7 @@ export class Membership {
     this.#sender.sendAlone(to, encode());
   }
 
-  /** Updates the node's record from an alive message, rebroadcasts the message, and notifies the delegate. */
+  /** Updates the node's record from an `alive` message, rebroadcasts the message, and notifies the delegate. */
   #makeAlive(node: NodeState, alive: Readonly<Alive>, port: number): void {
     const { clock, counters, delegate, metrics, observer, table } = this.#engine;
     const isNewMeta = !bytesEqual(node.meta, alive.meta);
@@ -428,10 +429,11 @@ function sameEndpoint(node: Readonly<NodeState>, ip: Uint8Array, port: number): 
 }
 
 /**
- * Validates an alive message's name, address and metadata. An oversized message would never fit in a gossip packet and
- * would stay in the broadcast queue, allowing hostile peers to exhaust memory.
+ * Validates an `alive` message's name, address and metadata. An oversized message would never fit in a gossip packet
+ * and would stay in the broadcast queue, allowing hostile peers to exhaust memory.
  *
- * The metadata limit does not apply to messages about the local node, because it must be able to refute them.
+ * The metadata limit does not apply to messages about the local node, which must get through so that the node can
+ * refute them.
  * @returns the reason why the message is malformed, or undefined if it is valid.
  */
 function findFault({ node, addr, meta }: Readonly<Alive>, isAboutLocal: boolean): string | undefined {

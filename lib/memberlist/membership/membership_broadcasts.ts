@@ -1,4 +1,4 @@
-/** Encodes alive, suspect and dead messages and queues them for gossip. See protocol.md C.12. */
+/** Encodes `alive`, `suspect` and `dead` messages and queues them for gossip. See protocol.md C.12. */
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { BroadcastQueue, Urgency } from "../state/broadcast_queue.ts";
 import {
@@ -26,7 +26,7 @@ export class MembershipBroadcasts {
   }
 
   /**
-   * Queues an alive message.
+   * Queues an `alive` message.
    * @param onSent called when the transmit limit is reached or a newer message replaces this one.
    */
   alive(node: NodeState, onSent?: () => void): void {
@@ -34,15 +34,16 @@ export class MembershipBroadcasts {
     this.#send(node.name, this.#urgencyOf(node.name), onSent);
   }
 
-  /** Queues the alive message for a newly discovered node. */
+  /** Queues the `alive` message for a newly discovered node. */
   joined(node: NodeState): void {
     this.#encodeAlive(node);
     this.#send(node.name, "routine");
   }
 
   /**
-   * Encodes a node's known state as an alive message. If the node is dead or has left, encodes a suspect message for
-   * the node to refute instead. The result is valid until the next call on this object.
+   * Encodes what this member knows about a node. For a live node, this is an `alive` message. For a node that died or
+   * left, it is a `suspect` message, which the node will refute if it is running again. The result is valid until the
+   * next call on this object.
    */
   encodeKnown(node: NodeState): Uint8Array {
     if (isGone(node)) return this.encodeSuspicion(node.name, node.incarnation);
@@ -50,12 +51,12 @@ export class MembershipBroadcasts {
     return this.#writer.view();
   }
 
-  /** Encodes a suspect message for the node to refute. The result is valid until the next call on this object. */
+  /** Encodes a `suspect` message for the node to refute. The result is valid until the next call on this object. */
   encodeSuspicion(node: string, incarnation: number): Uint8Array {
     return this.#encode(MessageType.suspect, { incarnation, node, from: this.#localName, refused: false });
   }
 
-  /** Encodes the node's leave announcement. The result is valid until the next call on this object. */
+  /** Encodes a `dead` message saying that the node left. The result is valid until the next call on this object. */
   encodeLeave(node: string, incarnation: number): Uint8Array {
     return this.#encode(MessageType.dead, { incarnation, node, from: node, refused: false });
   }
@@ -66,7 +67,7 @@ export class MembershipBroadcasts {
   }
 
   /**
-   * Queues a dead message.
+   * Queues a `dead` message.
    * @param onSent called when the transmit limit is reached or a newer message replaces this one.
    */
   dead(accusation: Readonly<Accusation>, onSent?: () => void): void {

@@ -10,12 +10,14 @@
  * confirm (here: dead)     alive               suspect
  * ```
  * This implementation differs from SWIM in four ways. HashiCorp's agents share the first three:
- * - An alive message with a higher incarnation revives a dead node.
- * - A dead message with i < j is ignored.
- * - A suspect message about a suspect node confirms the suspicion and shortens its timeout (Lifeguard IV-B).
- * - A dead message from the node itself means that the node left. Any other dead message only starts a short suspicion
- *   that the node can refute, unless death_watch.ts confirms that its process exited. HashiCorp's agents declare the
- *   node dead immediately, so one host with a bad connection can make every member flap between dead and alive.
+ * - An `alive` message with a higher incarnation revives a dead node.
+ * - A `dead` message with i < j is ignored.
+ * - If a node is already suspected, another `suspect` message confirms the suspicion and shortens its timeout
+ *   (Lifeguard IV-B).
+ * - A `dead` message from the node itself means that the node left. Any other `dead` message only starts a short
+ *   suspicion that the node can refute, unless death_watch.ts confirms that its process exited. HashiCorp's agents
+ *   declare the node dead immediately, so one host with a bad connection can make every member flap between dead and
+ *   alive.
  */
 import type { NodeState } from "../state/node_state.ts";
 
@@ -29,16 +31,16 @@ export type Claim = "alive" | "suspect" | "reportedDead" | "dead" | "left";
 /**
  * The effect of a message on a node.
  * - `confirm`: add a confirmation to the current suspicion.
- * - `suspectBriefly`: start a short suspicion, or shorten the current one.
- * - `raise`: update only the incarnation. The node rejoined and left again, so a delayed alive message from that rejoin
- *   must be ignored.
+ * - `suspectBriefly`: mark the node as suspect with a short timeout, or shorten its current timeout.
+ * - `raise`: update only the incarnation. The node rejoined and left again, so a delayed `alive` message from that
+ *   rejoin must be ignored.
  * - `none`: do nothing.
  *
  * Any other value is the node's new status.
  */
 export type Change = "alive" | "suspect" | "confirm" | "suspectBriefly" | "dead" | "left" | "raise" | "none";
 
-/** The effect of each claim, indexed by the node's current status. Claims with an older incarnation have no effect. */
+/** The effect of each kind of message (rows) for each current node status (columns). */
 // deno-fmt-ignore
 const CHANGES: Readonly<Record<Claim, readonly [Change, Change, Change, Change]>> = {
   // known status: alive             suspect           dead     left

@@ -1,6 +1,6 @@
 /**
- * Runs the suspicion timers, and pings suspects before declaring them dead. See precedence.ts for the rules,
- * suspicion.ts for the deadlines, and Lifeguard IV-B.
+ * Runs a timer for each node that is suspected of having failed, and pings the node before declaring it dead. See
+ * precedence.ts for the rules, suspicion.ts for the deadlines, and Lifeguard IV-B.
  *
  * The pings are needed because a refutation is gossiped a limited number of times, so some members may miss it:
  *
@@ -17,9 +17,10 @@
  * about the suspicion, and the next one brings back its refutation.
  *
  * A dead node never answers, so its deadline is postponed only for a late timer or a final ping. A node that answers
- * pings but never refutes the suspicion is declared dead one minimum timeout after its original deadline.
+ * pings but never refutes the suspicion is still declared dead, but its deadline is first extended by the minimum
+ * timeout.
  *
- * Inputs: suspect messages, refutations, acks, time. Output: the nodes whose suspicion timed out.
+ * Inputs: `suspect` messages, refutations, acks, time. Output: the nodes whose suspicion timed out.
  */
 import { LogLevel } from "../../base/ports.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -30,14 +31,14 @@ import type { PacketSender } from "../network/packet_sender.ts";
 import { sendPing } from "../ping/send_ping.ts";
 import { Suspicion } from "../state/suspicion.ts";
 
-/** Starts and ends suspicions. Each suspicion is stored in the suspect's {@linkcode NodeState}. */
+/** Manages the timeouts of nodes that are suspected of having failed. Their state is kept in {@linkcode NodeState}. */
 export class Suspicions {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
   readonly #onTimedOut: (node: NodeState) => void;
-  /** Called when a suspect answers pings but has not refuted the suspicion. */
+  /** Called when a suspected node answers pings but has not refuted the suspicion. */
   onRefutationMissing: ((node: NodeState) => void) | undefined = undefined;
-  /** Called after each UDP ping to a suspect that has not answered yet. */
+  /** Called after each UDP ping to a suspected node that has not answered yet. */
   onPinged: ((node: NodeState) => void) | undefined = undefined;
 
   /** @param onTimedOut called when a node fails to refute a suspicion in time. It must call {@linkcode end}. */
@@ -47,7 +48,7 @@ export class Suspicions {
     this.#onTimedOut = onTimedOut;
   }
 
-  /** Starts a suspicion. The node must not already be under suspicion. */
+  /** Starts the suspicion timer for a node. The node must not already be under suspicion. */
   begin(node: NodeState, accuser: string): void {
     const { options, table, clock } = this.#engine;
     const n = table.clusterSize;
@@ -60,9 +61,9 @@ export class Suspicions {
   }
 
   /**
-   * Shortens the suspicion after another member declares the node dead. That member's suspicion may have started up to
-   * one probe timeout earlier, so the new timeout is the minimum timeout minus one probe timeout. As a result, both
-   * members report the failure at about the same time.
+   * Shortens a node's suspicion timeout after another member declares the node dead, so that both members report the
+   * failure at about the same time. The other member may have had a head start of up to one probe timeout, so that much
+   * is subtracted from the minimum suspicion timeout.
    */
   onDeclaredDead({ name }: NodeState): void {
     const suspect = this.#engine.table.get(name)!;
@@ -70,7 +71,7 @@ export class Suspicions {
     this.arm(suspect);
   }
 
-  /** Ends the node's suspicion, if it has one. */
+  /** Cancels the node's suspicion timer and discards the related state. Does nothing if the node is not suspected. */
   end(node: NodeState): void {
     const { clock, acks, table } = this.#engine;
     const { suspicion } = table.get(node.name) ?? node;
@@ -85,7 +86,10 @@ export class Suspicions {
     return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs);
   }
 
-  /** Adjusts the suspicion for the current lag. @returns the time of its next ping or deadline, whichever is first. */
+  /**
+   * Extends the suspicion timeout if this process is overloaded.
+   * @returns the time of the next ping or the deadline, whichever comes first.
+   */
   #dueMs(suspicion: Suspicion): number {
     const { lag, options, table } = this.#engine;
     suspicion.extraMs = suspicionMinMs(options.suspicionMult, table.clusterSize, lag.replySlackMs);
@@ -93,12 +97,14 @@ export class Suspicions {
     return Math.min(pingMs, suspicion.deadlineMs);
   }
 
-  /** Arms the suspicion timer for the next ping or the deadline. Call this after each confirmation. */
+  /**
+   * Arms the timer for the next ping or the deadline. Call this again whenever another member confirms the suspicion.
+   */
   arm(node: NodeState): void {
     const { clock, options } = this.#engine;
     const suspicion = node.suspicion!;
     const waitMs = Math.max(0, this.#dueMs(suspicion) - clock.nowMs());
-    // While lag is extending the timeout, recheck every probe interval in case the lag has subsided.
+    // If the timeout was extended because this process is overloaded, recheck the load every probe interval.
     clock.arm(suspicion.timer, suspicion.extraMs > 0 ? Math.min(waitMs, options.probeIntervalMs) : waitMs);
   }
 
@@ -135,7 +141,7 @@ export class Suspicions {
 
   #onDeadline(node: NodeState, { confirmations, isConfirmed }: Suspicion): void {
     const { metrics, peerLog } = this.#engine;
-    // Count suspicions that expire with too few confirmations, which may indicate a local network problem.
+    // If too few other members suspected the node, the problem may be this member's own network. Count these cases.
     if (!isConfirmed) metrics.counter("memberlist.degraded.timeout", 1);
     // It is fine if the rate limiter drops this line, because Serf also logs every failure.
     peerLog.log(

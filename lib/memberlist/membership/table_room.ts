@@ -29,7 +29,7 @@ export class TableRoom {
   }
 
   /**
-   * Adds a node. Its status is dead until the caller changes it.
+   * Adds a node. Its status is `dead` until the caller changes it.
    * @returns the new node, or undefined if the table is full and no node can be removed.
    */
   add(name: string, address: Address): NodeState | undefined {

@@ -4,9 +4,9 @@ import { type NodeState, NodeStatus, type NodeVersions } from "../state/node_sta
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
 
 /**
- * True if the local node and a node with version bytes `vsn` support each other's current protocol versions. Callers
- * simply ignore incompatible nodes. In HashiCorp's agents, a single incompatible live node blocks every push/pull, and
- * therefore every join.
+ * True if this node and another node support each other's current protocol versions. `vsn` holds the other node's
+ * versions. Callers simply ignore incompatible nodes, whereas HashiCorp's agents reject every push/pull, and therefore
+ * every join, while a single incompatible node is alive.
  */
 export function isCompatible(vsn: Uint8Array, local: Readonly<NodeVersions>): boolean {
   const node = sharedVersions(vsn);

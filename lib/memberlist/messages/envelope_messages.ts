@@ -18,7 +18,7 @@ const U16_MAX = 0xffff;
 export const PACKET_DECOMPRESSED_BYTES_MAX: number = 64 * 1024;
 /**
  * The maximum size of a decompressed stream message in bytes: 20 MiB, which is 200 bytes for each node of a full table.
- * Decompression blocks the event loop, and a hostile peer needs only 20 KB to reach this limit.
+ * A limit is needed because decompression blocks the event loop, and a malicious 20 KB message can expand to this size.
  */
 export const STREAM_DECOMPRESSED_BYTES_MAX: number = 20 * 1024 * 1024;
 /** The maximum size of a compressed stream message in bytes. A push/pull with 50,000 nodes takes up to 4 MB. */

@@ -32,8 +32,8 @@ export interface Ping {
   /** TCP only. Asks the receiver to keep the connection open. HashiCorp's agents ignore this field. */
   hold: boolean;
   /**
-   * TCP only. A request for an agent report (lib/report/report.ts), at most {@linkcode ASK_BYTES_MAX} bytes. Empty if
-   * no report is requested. HashiCorp's agents ignore this field.
+   * TCP only. A request for a diagnostic report (lib/report/report.ts), at most {@linkcode ASK_BYTES_MAX} bytes. Empty
+   * if no report is requested. HashiCorp's agents ignore this field.
    */
   ask: Uint8Array;
   /**
@@ -43,9 +43,9 @@ export interface Ping {
   at: string;
 }
 
-/** The maximum size of a request for an agent report, in bytes. */
+/** The maximum size of a request for a diagnostic report, in bytes. */
 export const ASK_BYTES_MAX = 4 * 1024;
-/** The maximum size of an agent report in bytes. The ack that carries it is limited to 64 KiB. */
+/** The maximum size of a diagnostic report in bytes. The ack that carries it is limited to 64 KiB. */
 export const ANSWER_BYTES_MAX: number = 60 * 1024;
 
 const PING = new StructFields("SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode", "Hold", "Ask", "At");
@@ -120,7 +120,7 @@ const INDIRECT_PING = record({
   port: ["Port", uint16],
   /** The name of the node to ping. */
   node: ["Node", text],
-  /** True if the receiver must send a nack when it gets no ack. */
+  /** True if the sender wants a nack (negative acknowledgment) when the target does not answer. */
   nack: ["Nack", flag],
   // Where to send the ack, as in a direct ping.
   sourceAddr: ["SourceAddr", omitEmpty(bytes)],
@@ -142,8 +142,8 @@ export interface Ack {
   /** TCP only. True if the responder will keep the connection open. */
   hold: boolean;
   /**
-   * TCP only. The requested agent report, at most {@linkcode ANSWER_BYTES_MAX} bytes. Null if there is no report, and
-   * empty if the request was rate-limited.
+   * TCP only. The requested diagnostic report, at most {@linkcode ANSWER_BYTES_MAX} bytes. Null if there is no report,
+   * and empty if the request was rate-limited.
    */
   answer: Uint8Array | null;
 }

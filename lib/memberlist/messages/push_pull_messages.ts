@@ -1,5 +1,5 @@
 /**
- * Codecs for the two multipart TCP messages: push/pull, and the user message that carries Serf's data.
+ * Codecs for the two TCP messages that consist of several parts: `pushPull`, and `user`, which carries Serf's data.
  *
  * ```
  * 06 {Brief? bool, Join bool, Nodes int, UserStateLen int}   then Nodes entries   then UserStateLen raw bytes
@@ -24,10 +24,10 @@ const U32_MAX = 0xffffffff;
 
 /** The maximum number of nodes in a push/pull. The latest version of HashiCorp's memberlist has the same limit. */
 export const PUSH_PULL_NODES_MAX = 1_048_576;
-/** The maximum size of Serf's part of a push/pull: 20 MiB. stream_frames.ts sets a lower limit for user messages. */
+/** The maximum size of Serf's part of a push/pull: 20 MiB. stream_frames.ts sets a lower limit for `user` messages. */
 export const SERF_DATA_BYTES_MAX: number = 20 * 1024 * 1024;
 
-/** The maximum number of values to skip in a push/pull's unknown fields. Real agents do not send unknown fields. */
+/** Unknown fields in a push/pull are skipped, up to this many values in total. Real agents do not send any. */
 const UNKNOWN_VALUES_MAX = 64 * 1024;
 /** The maximum size of a node entry in bytes. Valid entries are under 1.2 KiB. */
 const NODE_BYTES_MAX = 64 * 1024;
@@ -37,7 +37,7 @@ export interface PushPullHeader {
   nodes: number;
   userStateLen: number;
   join: boolean;
-  /** True if both sides may omit the events that members can fetch separately. Older agents ignore this field. */
+  /** True if both sides may leave out events that can be fetched separately. Older agents ignore this field. */
   isBrief?: boolean;
 }
 
@@ -176,13 +176,13 @@ export class PushPullMessage {
 
 const USER_HEADER = single("UserMsgLen", uint(SERF_DATA_BYTES_MAX));
 
-/** Writes the stream header for a user message. The caller must then append `userMsgLen` bytes of content. */
+/** Writes the stream header for a `user` message. The caller must then append `userMsgLen` bytes of content. */
 export function encodeUserHeader(writer: MsgpackWriter, userMsgLen: number): void {
   USER_HEADER.write(writer.byte(MessageType.user), userMsgLen);
 }
 
 /**
- * @returns the length of the user message that follows the header.
+ * @returns the length of the `user` message that follows the header.
  * @throws {WireError} when the header is malformed, or the length is above {@linkcode SERF_DATA_BYTES_MAX}.
  */
 export function decodeUserHeader(reader: MsgpackReader): number {
@@ -190,7 +190,7 @@ export function decodeUserHeader(reader: MsgpackReader): number {
 }
 
 /**
- * Decodes a user message that was received on a stream.
+ * Decodes a `user` message that was received on a stream.
  * @param message begins with its type byte.
  * @returns the content, as a view into `message`.
  * @throws {WireError} when the message is malformed.

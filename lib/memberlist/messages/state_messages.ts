@@ -1,4 +1,4 @@
-/** Codecs for the node state messages: alive, suspect and dead. See messages.ts for conventions and layouts. */
+/** Codecs for the `alive`, `suspect` and `dead` messages. See messages.ts for conventions and layouts. */
 import { containsAt, NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
@@ -23,12 +23,14 @@ const ACCUSATION = record({
   /** The member that suspects the node or has declared it dead. */
   from: ["From", text],
   /**
-   * Dead messages only. True if the node's host refused a connection, which shows that its process exited. HashiCorp's
-   * agents ignore this field.
+   * Used only in `dead` messages. True if the node's host refused a connection, which shows that its process exited.
+   * HashiCorp's agents ignore this field.
    */
   refused: ["Refused", omitEmpty(flag)],
 });
-/** A suspect or a dead message. A dead message with `node === from` means that the node left. */
+/**
+ * The body of a `suspect` or `dead` message. A node announces that it is leaving with a `dead` message about itself.
+ */
 export type Accusation = Of<typeof ACCUSATION>;
 
 /** Creates a message in which member `from` reports a node as suspect or dead. */
@@ -39,7 +41,7 @@ export function accuse(
   return { incarnation, node: name, from, refused: false };
 }
 
-/** Appends a suspect or a dead message. */
+/** Appends a `suspect` or `dead` message. */
 export function encodeAccusation(
   writer: MsgpackWriter,
   type: typeof MessageType.suspect | typeof MessageType.dead,
@@ -53,7 +55,7 @@ export function decodeAccusation(bytes: Uint8Array, start: number, end: number):
   return ACCUSATION.read(reader.reset(bytes, start, end));
 }
 
-/** An alive message. It is the most frequent membership message, so it has a specialized codec for speed. */
+/** An `alive` message. It is the most frequent membership message, so it has a specialized codec for speed. */
 export interface Alive {
   /** An unsigned 32-bit integer. */
   incarnation: number;
@@ -79,7 +81,7 @@ export function createAlive(): Alive {
   return { incarnation: 0, node: "", addr: NO_BYTES, port: 0, meta: NO_BYTES, vsn: NO_BYTES };
 }
 
-/** Appends an alive message. `vsn` must be six bytes long; see {@linkcode decodeAlive}. */
+/** Appends an `alive` message. `vsn` must be six bytes long; see {@linkcode decodeAlive}. */
 export function encodeAlive(writer: MsgpackWriter, alive: Readonly<Alive>): void {
   writer.byte(MessageType.alive).mapHeader(6);
   writer.string("Addr").bytes(alive.addr).string("Incarnation").uint(alive.incarnation);

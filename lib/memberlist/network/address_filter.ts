@@ -1,5 +1,6 @@
 /**
- * Rejects traffic and members from outside the allowed networks, and remote members that advertise a loopback address.
+ * Rejects traffic and members from outside the allowed networks. Also rejects members on other hosts that advertise a
+ * loopback address.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import { type Address, ipText, sameIp } from "../../base/address.ts";
@@ -35,9 +36,9 @@ export function refuseAddress(
 }
 
 /**
- * Refuses a member that a remote host announced with a loopback address. The address would point to this host instead
- * of the member, and DNS would publish it. The check is skipped if the local node also advertises a loopback address,
- * because the cluster may be connected through tunnels.
+ * Refuses a member that runs on another host but advertises a loopback address. On this host, that address would not
+ * lead to the member, yet DNS would publish it. The check is skipped if this node also advertises a loopback address,
+ * because the cluster may then be connected through tunnels.
  * @returns true if the member was refused.
  */
 export function refuseLoopback(

@@ -31,7 +31,10 @@ const CRC_VERSION = 5;
  * accounting for a third of the CPU time per packet.
  */
 const COMPRESSION_BYTES_MIN = 400;
-/** Serf's messages get priority in every Nth packet. Otherwise there might never be room for a long one. */
+/**
+ * Membership messages normally go into a packet first, which may never leave room for a long Serf message. To prevent
+ * that, Serf's messages go first in every Nth packet.
+ */
 const SERF_FIRST_PERIOD = 4;
 /** When more than this many membership broadcasts are queued, Serf's messages get priority in every second packet. */
 const LONG_QUEUE = 32;
@@ -62,7 +65,10 @@ export class PacketSender implements BroadcastSink {
   readonly #sentBytes: Metric;
   readonly #label: Label;
   readonly #keyring: Keyring | undefined;
-  /** The bytes that the label and encryption add to a packet. This is an overestimate if `verifyOutgoing` is false. */
+  /**
+   * The number of bytes that the label and encryption add to a packet. If there is a keyring, encryption is counted
+   * even while outgoing packets are sent unencrypted.
+   */
   readonly overheadBytes: number;
   /** The maximum size of a gossip packet in bytes, excluding label, encryption and checksum overhead. */
   readonly #budgetBytes: number;
@@ -72,7 +78,7 @@ export class PacketSender implements BroadcastSink {
   #leftBytes = 0;
   #leftMessages = 0;
   #isFilling = false;
-  /** The number of packets sent to members since Serf's messages last had priority. */
+  /** Counts packets, so that Serf's messages can be given priority in every Nth one. See SERF_FIRST_PERIOD. */
   #sinceSerfFirst = 0;
 
   constructor(engine: MemberlistEngine, label: Label, keyring: Keyring | undefined) {
@@ -85,7 +91,7 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Sends a failure detector message, and fills the rest of the packet with queued broadcasts.
+   * Sends a probe message, such as a ping or an ack, and fills the rest of the packet with queued broadcasts.
    * @param isMember false for an unknown host. In that case, Serf's broadcasts are left out and the packet does not
    *   count towards any transmit limit. Otherwise, a flood of pings could drain the broadcast queue.
    * @returns false when the operating system refused the packet.
@@ -120,8 +126,8 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Sends a packet containing only queued broadcasts. If the node is dead, the broadcasts count as transmitted but
-   * nothing is sent.
+   * Sends a packet containing only queued broadcasts. If the node is dead, the packet is built and then discarded, so
+   * that the queue still drains.
    * @returns the number of messages in the packet. Empty packets are not sent.
    */
   sendGossip(node: NodeState): number {
@@ -136,7 +142,7 @@ export class PacketSender implements BroadcastSink {
 
   reserve(messageBytes: number): boolean {
     const bytes = messageBytes + COMPOUND_PART_OVERHEAD_BYTES;
-    // A message with long tags may exceed a small packet size limit. Send it on its own, or it would wait forever.
+    // Always accept the first message. With long tags it may exceed the size limit, and would otherwise never be sent.
     const isAlone = this.#leftMessages === COMPOUND_PARTS_MAX;
     if (bytes > this.#leftBytes && !isAlone || this.#leftMessages === 0) return false;
     this.#leftBytes -= bytes;

@@ -34,7 +34,7 @@ import {
   StreamFrameReader,
 } from "./stream_frame_reader.ts";
 
-/** The member that opens the connection sends the request, which begins with the label. The reply has no label. */
+/** The direction of a message on a stream. The member that connects sends the request. Only requests carry a label. */
 export type StreamDirection = "request" | "reply";
 
 /**

@@ -1,4 +1,4 @@
-/** Uses TCP to send user messages (Serf's messages) that are too long for a datagram. See protocol.md B. */
+/** Sends Serf's messages over TCP when they are too long for a datagram. See protocol.md B. */
 import type { Address } from "../../base/address.ts";
 import { type TransportError, WireError } from "../../base/errors.ts";
 import type { FrameReader } from "../../base/ports.ts";
@@ -8,14 +8,17 @@ import { decodeUserStream, encodeUserHeader, MessageType } from "../messages/mes
 import type { Network } from "./network.ts";
 import type { StreamDirection, StreamFrames } from "./stream_frames.ts";
 
-/** Provides backpressure by waiting until the peer has handled the message and closed the stream. */
+/**
+ * A reader that accepts any reply. Using it makes the sender wait until the peer has handled the message and closed the
+ * stream, which provides backpressure.
+ */
 export const ANY_REPLY: FrameReader = { scan: (_, length) => length };
 
 // Only one message is encoded at a time, so all callers can share the writer.
 const writer = new MsgpackWriter();
 
 /**
- * Encodes a frame that can be sent to any number of members.
+ * Wraps a Serf message for sending over TCP. The result can be reused for any number of recipients.
  *
  * @param message Serf's type byte and body, which are copied. This implementation accepts at most 64 KiB.
  * @param mayCompress false for event batches. Compressing them for every member that fetches them would take about a
@@ -54,7 +57,7 @@ export function sendUserRequest(
 }
 
 /**
- * Sends a user message over TCP and reads the reply.
+ * Sends a `user` message over TCP and reads the reply.
  * @param message see {@linkcode encodeUserFrame}. The reply has the same format.
  * @param done see {@linkcode sendUserRequest}. `reply` is undefined if the request failed or no valid reply arrived.
  */

@@ -1,7 +1,7 @@
 /**
- * Checks whether a given node is running at an address by pinging it by name. Other nodes ignore these pings, so
- * nothing leaks if the address now belongs to another cluster (protocol.md C.16). Unlike a probe, the check does not
- * affect the node's status or the health score.
+ * Checks whether a particular node is running at an address. Each ping carries the node's name and is ignored by any
+ * other node, so nothing leaks if the address now belongs to another cluster (protocol.md C.16). Unlike a probe, the
+ * check does not affect the node's status or the health score.
  *
  * To tolerate packet loss, `brief` and `full` checks combine UDP, TCP and indirect pings:
  *
@@ -26,15 +26,14 @@ import { isLate } from "./lateness.ts";
 import { pingOverTcp, type PingTarget } from "./stream_ping.ts";
 
 /**
- * The number of UDP pings at each effort level. `datagram` waits one probe interval for its ack. `stream` sends a
- * single TCP ping, which tests the same path that a push/pull uses. `brief` and `full` combine UDP, TCP and indirect
- * pings.
+ * The number of UDP pings sent for each value of the `effort` option. `datagram` sends one and waits a probe interval
+ * for the ack. `stream` uses only TCP, as a push/pull does. `brief` and `full` combine UDP, TCP and indirect pings.
  */
 const DATAGRAMS = { datagram: 1, stream: 0, brief: 2, full: 4 } as const;
 
 export interface PingOptions {
   readonly effort: keyof typeof DATAGRAMS;
-  /** If true, the node answers only if it advertises the target address. Listening on it is not enough. */
+  /** If true, the node answers only if the ping was sent to its advertised address, not to another of its addresses. */
   readonly isAtAddress?: boolean;
   /** If true, UDP pings omit the sender's name, so the receiver answers without taking any other action. */
   readonly isAnonymous?: boolean;

@@ -1,4 +1,4 @@
-/** Sends UDP pings. */
+/** Sends the UDP pings that the failure detector uses to check whether a node is alive. */
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { MemberlistEngine } from "../engine.ts";
 import { accuse, encodeAccusation, encodePing, MessageType, pingFrom } from "../messages/messages.ts";
@@ -10,8 +10,8 @@ const pingWriter = new MsgpackWriter();
 const suspectWriter = new MsgpackWriter();
 
 /**
- * Sends a UDP ping to `target`. If the target is under suspicion, the packet also includes a suspect message for it to
- * refute (Lifeguard IV-C). That message goes first, so the target can return its refutation and ack in one packet.
+ * Sends a UDP ping to `target`. If the target is under suspicion, the packet also includes a `suspect` message for it
+ * to refute (Lifeguard IV-C). That message goes first, so the target can return its refutation and ack in one packet.
  * @returns false when the operating system refused the packet.
  */
 export function sendPing(

@@ -24,9 +24,12 @@ export interface StreamPingOptions {
   readonly seqNo?: number;
   /** If true, the other end is asked to keep the connection open. @default {false} */
   readonly hold?: boolean;
-  /** A request for an agent report. See {@linkcode Ping.ask}. @default {none} */
+  /** A request for a diagnostic report. See {@linkcode Ping.ask}. @default {none} */
   readonly ask?: Uint8Array;
-  /** If true, the node answers only if it advertises the target address. See {@linkcode Ping.at}. @default {false} */
+  /**
+   * If true, the node answers only if the ping was sent to its advertised address. See {@linkcode Ping.at}.
+   * @default {false}
+   */
   readonly isAtAddress?: boolean;
 }
 
@@ -37,7 +40,7 @@ export type PingTarget = Readonly<Pick<NodeState, "name" | "address">>;
  * Called once when a TCP ping finishes, unless the transport closes first. `error` is undefined on success.
  * @param stream set if the peer is keeping the connection open. To keep this side open too, call `stream.keepOpen`
  *   before returning.
- * @param answer the requested agent report, valid only during the call. Undefined if the other end sent no report.
+ * @param answer the requested diagnostic report, valid only during the call. Undefined if the other end sent no report.
  */
 export type StreamPingEnd = (
   error?: TransportError | WireError,

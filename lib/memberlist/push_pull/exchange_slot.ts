@@ -1,6 +1,6 @@
 /**
- * Throttles repairs based on how long push/pulls take. A slow push/pull means that this host, the peer or the network
- * is overloaded, and more push/pulls would make things worse.
+ * Throttles repairs, which are the extra push/pulls (state exchanges) that make up for missed gossip. A slow push/pull
+ * means that this host, the peer or the network is overloaded, and more push/pulls would make things worse.
  *
  * Every outgoing push/pull occupies a shared slot, but only repairs wait for the slot to become free:
  *
@@ -12,22 +12,25 @@
  * has failed              not at all
  * ```
  * To keep a hung peer from blocking all repairs, a push/pull never holds the slot for more than half the minimum
- * suspicion timeout. That timeout grows with cluster size and with this process's lag.
+ * suspicion timeout. That timeout grows with cluster size and with the load on this process.
  */
 import type { MemberlistEngine } from "../engine.ts";
 import { suspicionMinMs } from "../formulas.ts";
 
-/** The maximum fraction of time spent on repair push/pulls. It can be exceeded if they hit `#occupiedMsMax`. */
+/**
+ * The fraction of time that may be spent on push/pulls for repairs. Very slow push/pulls can exceed it, because the
+ * cooldown after each one is capped (see `#occupiedMsMax`).
+ */
 const BUSY_SHARE = 1 / 4;
 
-/** Callbacks through which a push/pull reports its progress to the slot. */
+/** Callbacks that a push/pull calls when it connects and when it finishes. */
 export interface SlotUse {
   onConnected(): void;
   onEnd(isSuccess: boolean): void;
 }
 
 export class ExchangeSlot {
-  /** Called when a push/pull finishes, since {@linkcode freeAtMs} may have moved earlier. */
+  /** Called when a push/pull finishes, because the next one may now be able to start sooner. */
   onRelease: () => void = () => {};
   readonly #engine: MemberlistEngine;
   /** The push/pulls in progress. The transport limits how many there can be. */
@@ -45,7 +48,7 @@ export class ExchangeSlot {
     return atMs;
   }
 
-  /** The longest that a single push/pull may hold the slot. */
+  /** The maximum time for which one push/pull may delay the next. */
   get #occupiedMsMax(): number {
     const { lag, options, table } = this.#engine;
     return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs + lag.slackMs) /

@@ -10,7 +10,7 @@ const PARALLEL_MAX = 8;
 
 /** The result of a join. The join succeeded if `contacted` is greater than 0. */
 export interface JoinResult {
-  /** The number of successful push/pulls. A push/pull with the local node counts too. */
+  /** The number of addresses that were contacted successfully. This can include the node's own address. */
   readonly contacted: number;
   /** One entry for each address that could not be joined, in the order the addresses were given. */
   readonly failures: readonly JoinFailure[];

@@ -3,8 +3,9 @@ import { Address } from "../../base/address.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
 /**
- * A bare address is trusted, so the state is sent to whichever agent is listening there. An address paired with a node
- * name was saved earlier and may now belong to another cluster, so the named node must answer a ping first.
+ * The peer for a push/pull. Given only an address, this node sends its state to whichever agent is listening there.
+ * Addresses that were saved earlier also come with a node name. Such an address may now belong to another cluster, so
+ * the named node must answer a ping first.
  */
 export type Partner = Address | PingTarget;
 

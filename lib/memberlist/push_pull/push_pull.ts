@@ -45,17 +45,17 @@ const REPLY_BURST_MS = 5;
 const SMALL_REPLY_BYTES = 64 * 1024;
 
 /**
- * A peer that lists no more than this many nodes has just started and needs the full table. It knows only itself, and
- * perhaps a few nodes from the first gossip it received.
+ * If a peer's push/pull lists at most this many nodes, the peer is assumed to have just started, and is always sent the
+ * full node table. A new peer knows only itself, and perhaps a few nodes from early gossip.
  */
 const STARTING_NODES_MAX = 3;
 
-/** A lagging member delays its periodic push/pull by this fraction of the interval. */
+/** An overloaded member postpones its periodic push/pull by this fraction of the interval. */
 const POSTPONED_INTERVALS = 1 / 2;
 
 /** Tracks whether the node table is up to date. See catch_up.ts. */
 export interface TableReview {
-  /** True if this node does not know which of the other nodes are alive. */
+  /** True if this node may have missed membership changes, for example during a network partition. */
   readonly isOutdated: boolean;
   /** Called after a push/pull reply has been merged. */
   onReply(reply: PushPullMessage): Steps;
@@ -63,7 +63,7 @@ export interface TableReview {
 
 /** Exchanges the node table and Serf's data with other members over TCP. */
 export class PushPull {
-  /** True until the first push/pull, which makes this node a member of a cluster. */
+  /** True until this node completes its first push/pull and thereby joins a cluster. */
   isNew = true;
   readonly review: TableReview;
   readonly slot: ExchangeSlot;
@@ -76,11 +76,11 @@ export class PushPull {
   #isRunning = false;
   /** True while a periodic push/pull is in progress, which can be a long time if the peer is unreachable. */
   #isExchanging = false;
-  /** True if the periodic push/pull was postponed because of lag. It is never postponed twice in a row. */
+  /** True if the periodic push/pull was postponed due to overload. It is never postponed twice in a row. */
   #isPostponed = false;
   /**
-   * Caches the latest large reply of each kind, along with its encryption key. Cached replies are reused when encoding
-   * is taking too much time.
+   * Large replies, cached for reuse when encoding is taking too much time. There is one entry per combination of reply
+   * flags, and each records the key that the reply was encrypted with.
    */
   readonly #lastReplies = new Map<string, { bytes: Uint8Array; key: Uint8Array | undefined }>();
   readonly #replyTime: TimeShare;
@@ -138,9 +138,9 @@ export class PushPull {
   }
 
   /**
-   * Runs a push/pull. If the partner has a name, a ping verifies its identity first. The ping uses TCP so that it tests
-   * the same path as the push/pull. An agent with a different name closes the connection, which results in a "closed"
-   * TransportError.
+   * Runs a push/pull. If `partner` includes a node name, a ping first checks that the node is at that address. The ping
+   * uses TCP so that it tests the same path as the push/pull. An agent with a different name closes the connection,
+   * which results in a "closed" TransportError.
    *
    * @param done called at most once, after the merge or on failure. Called synchronously if nothing can be sent. Never
    *   called if the memberlist stops during the ping or the merge, or if the transport closes.
@@ -313,8 +313,8 @@ export class PushPull {
     const { local } = this.#engine;
     const { incarnation } = local;
     yield* this.#merge(remote, join, from);
-    // If the reply triggered a refutation, send it to the partner directly. Gossip would skip the partner if the local
-    // table lists it as dead.
+    // If the reply was wrong about this node, the merge has queued an `alive` message to correct it. Send that message
+    // to the peer directly too, because gossip would skip the peer if it is listed as dead here.
     const hasRefuted = local.incarnation > incarnation && local.status === NodeStatus.alive;
     if (hasRefuted) this.#parts.sender.sendAlone(from, this.#membership.self.encodeAlive());
     yield* this.review.onReply(remote);

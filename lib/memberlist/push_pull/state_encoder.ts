@@ -13,9 +13,9 @@ const vsnBytes = new Uint8Array(6);
 export interface StateKind {
   readonly join: boolean;
   readonly isBrief: boolean;
-  /** False if this node is unsure which other nodes are alive. In that case, its live peers are omitted. */
+  /** False if the node table may be out of date. Other live nodes are then left out, since they may no longer exist. */
   readonly isSure: boolean;
-  /** The recipient's address. A suspected recipient is always included, so that it can refute the suspicion. */
+  /** The recipient's address. If the recipient is suspected, its entry is always sent, so that it can respond. */
   readonly to?: Address;
 }
 

@@ -11,10 +11,11 @@
  * ```
  * While the table is outdated, this node shares only the entries that it is sure of (state_encoder.ts). Otherwise,
  * recently started members would add nodes that no longer exist. If a node in the local table is missing from a reply:
- * - A live node is treated as if the reply listed it as dead, because dead nodes are dropped from push/pulls after
- *   30 s. Nodes that joined within that time are exempt, since the peer probably just has not heard of them yet.
- * - A dead node may actually have left before the peer started. To find out, this node runs all ten push/pulls, each
- *   with a different member.
+ * - A node that is listed here as alive may have died, because dead nodes are dropped from push/pulls after 30 s. It is
+ *   marked as suspect. Nodes that joined within that time are exempt, since the peer probably just has not heard of
+ *   them yet.
+ * - A node that is listed here as dead may actually have left gracefully before the peer started. To find out, this
+ *   node runs all ten push/pulls, each with a different member.
  */
 import type { Steps } from "../../base/sliced_work.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -25,25 +26,34 @@ import type { TableReview } from "../push_pull/push_pull.ts";
 
 /** The table is considered outdated once failed probes outnumber successful ones by this much. */
 const LEAD_OUTDATED = 3;
-/** Caps the surplus of failed probes, so that it quickly returns to zero after a long partition heals. */
+/** The cap on `#lead` (failed probes minus successful ones), so that it drops to zero soon after a partition heals. */
 const LEAD_MAX = 6;
-/** The table is considered outdated if this fraction of the live nodes was revived within one probe interval. */
+/**
+ * When many dead nodes come back within one probe interval, a partition has probably healed and the node table is
+ * outdated. This is the threshold, as a fraction of the live nodes.
+ */
 const RETURNED_PART = 1 / 4;
 const RETURNED_MIN = 2;
-/** Assume that the process was paused after this many probe intervals without a tick, plus an allowance for lag. */
+/** If the probe timer does not fire for this many intervals (more under load), assume that the process was paused. */
 const PAUSE_INTERVALS = 3;
-/** The maximum number of push/pulls. A limit is needed because no member is up to date after a network-wide outage. */
+/**
+ * The maximum number of push/pulls to try when looking for a member with an up-to-date node table. After a network-wide
+ * outage there is no such member, so the search needs a limit.
+ */
 const EXCHANGES = 10;
-/** How many up-to-date members must reply. One is not enough, because it may have missed the same changes. */
+/**
+ * How many members must send their node table before this node trusts its own again. One is not enough, because that
+ * member may have missed the same changes.
+ */
 const REPLIES = 2;
 /** The maximum number of nodes to mark as suspect based on a single reply. */
 const SUSPECTED_MAX = 128;
 
-/** The interface through which a catch-up requests push/pulls. */
+/** The callbacks that {@linkcode CatchUp} uses to request push/pulls. */
 interface Asker {
   /** Requests a push/pull with a random live member, preferably one not in `asked`. @returns the member's name. */
   ask(asked: ReadonlySet<string>, persists: () => boolean): string | undefined;
-  /** True if the push/pull for the previous request has not started yet. */
+  /** True if the most recently requested push/pull has not started yet. */
   isWaiting(): boolean;
 }
 
@@ -57,13 +67,13 @@ export class CatchUp implements TableReview {
   #repliesLeft = 0;
   /** True once no more push/pulls are needed. Any that are still queued will be dropped. */
   #isFinished = false;
-  /** The members that were asked since the table became outdated. At most EXCHANGES. */
+  /** The members chosen for a push/pull since the node table became outdated. At most EXCHANGES entries. */
   readonly #asked = new Set<string>();
   #tickMs = Infinity;
   #resumedMs = -Infinity;
-  /** The time of the last tick at which the table was up to date and probes were succeeding. */
+  /** The last time at which the node table was up to date and probes were succeeding. */
   #inTouchMs = Infinity;
-  /** The counters at the previous tick. */
+  /** The counter values from the previous call to `onTick`. */
   #before = { received: 0, probes: 0, probesFailed: 0, returns: 0 };
 
   constructor(engine: MemberlistEngine, membership: Membership, asker: Asker) {
@@ -77,8 +87,9 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True for one probe timeout after the process resumes from a pause, while it is reading stale packets. The pause is
-   * detected here because those packets may be handled before the next tick.
+   * True just after the process resumes from a pause, while it works through the stale packets that piled up. This
+   * lasts one probe timeout. The getter detects the pause itself, because those packets may be read before `onTick`
+   * runs.
    */
   get isResuming(): boolean {
     const { clock, lag, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
@@ -94,7 +105,7 @@ export class CatchUp implements TableReview {
   onTick(): void {
     const { counters, clock, table } = this.#engine;
     const { probes, probesFailed, returns } = counters;
-    // If UDP is blocked, TCP requests are the only sign that the network has recovered.
+    // Count TCP requests too: if UDP is blocked, they are the only sign that the network has recovered.
     const received = counters.packetsReceived + counters.streamsServed;
     const before = this.#before;
     this.#before = { received, probes, probesFailed, returns };
@@ -126,7 +137,7 @@ export class CatchUp implements TableReview {
       known.add(name);
       if (state === NodeStatus.alive) alive++;
     });
-    // The peer's table is also outdated, so it listed only itself as alive.
+    // A peer whose own table is outdated lists only itself as alive. Its reply says nothing about missing nodes.
     if (alive < 2) return;
     const { table, local } = this.#engine;
     const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);
@@ -139,8 +150,9 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True if the node was alive so recently that peers would still list it even if it had since died. Updates received
-   * while the table was outdated may date back to the start of the pause or partition.
+   * True if the node joined or came back only recently. Peers remember dead nodes for a while, so a peer that does not
+   * list such a node simply has not heard of it yet. Updates that arrived during a pause or partition may have been
+   * delayed, so their age is measured from the start of the outage.
    */
   #isNewcomer({ statusChangeMs }: NodeState): boolean {
     const { clock, options } = this.#engine;

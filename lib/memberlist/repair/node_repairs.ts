@@ -1,4 +1,7 @@
-/** Submits memberlist's repair requests to the scheduler. Serf submits its own in member_repairs.ts. */
+/**
+ * Requests repairs (extra pings or push/pulls) when there are signs that membership gossip was missed. Serf requests
+ * its own repairs in member_repairs.ts.
+ */
 import type { Parts } from "../membership/parts.ts";
 import { refuseAddress } from "../network/address_filter.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
@@ -8,7 +11,7 @@ import type { RepairScheduler } from "./scheduler.ts";
 
 /** Stale messages about a node may keep arriving for this long after it leaves. */
 const SETTLED_MS = 1_000;
-/** Roughly how many members investigate a missed leave in a large cluster. */
+/** When a node that left is reported as failed, only about this many members ping it, however large the cluster is. */
 const CHECKERS = 50;
 
 export class NodeRepairs {
@@ -26,7 +29,7 @@ export class NodeRepairs {
   }
 
   /**
-   * Requests a repair when an unknown node pings this node by name, which shows that the sender considers it a member.
+   * Requests a push/pull when a ping shows that the sender knows this node, but this node does not know the sender.
    * This happens when many agents start together and gossip misses some of them, or when this node restarts without
    * rejoining.
    * @param about the sender, whose identity may be forged.
@@ -83,7 +86,7 @@ export class NodeRepairs {
     });
   }
 
-  /** Pings the suspect over TCP too. A TCP ack prevents a suspicion, so it must also be able to help clear one. */
+  /** Pings a suspected node over TCP. Regular probes accept a TCP ack as a sign of life, so this check must too. */
   #onSuspectPinged(about: NodeState): void {
     const { options, table } = this.#parts.engine;
     const suspicion = about.suspicion!;
@@ -98,13 +101,13 @@ export class NodeRepairs {
   }
 
   /**
-   * Rebroadcasts a node's leave, so that a member that missed it does not report a failure. The node is pinged first in
-   * case it has rejoined.
+   * Tells the cluster again that a node left, so that members that missed its departure do not report it as failed. The
+   * node is pinged first in case it has rejoined.
    */
   #onLeaveMissed(about: NodeState): void {
     const { engine: { clock, local, random, table }, membership } = this.#parts;
     const { name } = about;
-    // If the table is outdated, the node may have rejoined at another address without this member noticing.
+    // Do nothing if the node table is outdated, because the node may since have rejoined at another address.
     if (about === local || this.#pushPull.review.isOutdated) return;
     if (clock.nowMs() - about.statusChangeMs < SETTLED_MS || random.below(table.aliveCount) >= CHECKERS) {
       return;

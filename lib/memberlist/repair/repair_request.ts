@@ -1,4 +1,7 @@
-/** Defines the reasons for requesting a repair and the remedy for each. See "Repair flow" in architecture.md. */
+/**
+ * A repair is an extra ping or push/pull that makes up for missed gossip. This file lists the reasons for requesting
+ * one, and the steps to take for each. See "Repair flow" in architecture.md.
+ */
 import type { PingEnd, PingOptions } from "../ping/pinger.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
@@ -14,12 +17,12 @@ export interface Remedy {
 }
 
 /**
- * The remedy for each reason, in priority order. The first six reasons are paced by this member's own timers. Any host
- * can trigger the last five with forged messages, so they only get whatever budget is left over.
+ * The steps to take for each kind of repair, in priority order. The first six are triggered by this member's own
+ * timers. The other five have lower priority, because any host can trigger them with forged messages.
  */
 // deno-fmt-ignore
 const TABLE = {
-  /** This member missed gossip during a partition. The request targets a random live member. */
+  /** This member missed gossip during a partition, and catches up from a random live member. */
   cutOff:      {                               pushPull: "plain" },
   /** This member missed gossip that was sent to its old address. */
   moved:       {                               pushPull: "plain" },
@@ -27,19 +30,23 @@ const TABLE = {
   failed:      { ping: { effort: "datagram" }, pushPull: "join" },
   /** Like `failed`, but less frequent, and uses TCP in case UDP is blocked. */
   reconnect:   { ping: { effort: "stream" },   pushPull: "join" },
-  /** A peer is stuck in the `leaving` status, because this member missed either its refutation or its departure. */
+  /** A peer is stuck in the `leaving` status. This member missed the message saying whether it really left. */
   leaving:     { ping: { effort: "stream" },   pushPull: "plain" },
-  /** A peer answers probes only over TCP, so it cannot have received this member's latest incarnation by gossip. */
+  /**
+   * A peer is reachable only over TCP. Gossip uses UDP, so the peer has missed this member's latest `alive` message.
+   */
   unannounced: {                               pushPull: "plain" },
-  /** A suspect answers pings, but its refutation has not arrived. */
+  /** A suspected node answers pings, but the `alive` message that would clear the suspicion has not arrived. */
   unrefuted:   {                               pushPull: "plain", isSpread: true },
-  /** A suspect did not answer over UDP. If UDP is blocked, it can only learn of the suspicion through a push/pull. */
+  /** A suspected node did not answer over UDP. If UDP is blocked, only a push/pull can tell it that it is suspected. */
   unanswered:  { ping: { effort: "stream" },   pushPull: "plain", isSpread: true },
-  /** A peer suspects a node that left. Either the peer missed the leave, or this member missed the node rejoining. */
+  /**
+   * A peer suspects a node that is listed here as `left`. Either the peer missed the departure, or the node rejoined.
+   */
   missedLeave: { ping: { effort: "brief" } },
   /**
-   * An unknown node pinged this member. The ping back is anonymous, so that it cannot trigger the same repair on that
-   * node.
+   * An unknown node pinged this member. This member pings it in return, but without giving its own name, so that the
+   * two nodes do not keep triggering this repair on each other.
    */
   stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain", isSpread: true },
   /** After two clusters merge, the other cluster's recent events are only available through a push/pull. */
@@ -56,7 +63,10 @@ export interface RepairRequest {
   readonly about: PingTarget;
   /** Returns false if the repair is no longer needed. Called before each step and before {@linkcode onPinged}. */
   readonly persists?: () => boolean;
-  /** The deadline for the push/pull. Halfway to the deadline, it starts even if the exchange slot is occupied. */
+  /**
+   * Returns the deadline for the push/pull. A push/pull normally waits for others to finish, but it stops waiting once
+   * half the time until the deadline has passed.
+   */
   readonly deadlineMs?: () => number;
   readonly onPinged?: PingEnd;
   /**

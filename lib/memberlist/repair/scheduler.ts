@@ -1,6 +1,6 @@
 /**
- * Schedules all of a member's repairs from a single queue with a shared budget. Each request goes through the steps
- * that repair_request.ts defines for its reason:
+ * Schedules repairs: the extra pings and push/pulls that make up for missed gossip. All repairs share one queue and one
+ * rate limit, called the budget. Each request goes through the steps that repair_request.ts defines for its reason:
  *
  * ```
  * reported --budget--> ping by name --ack, budget, free slot--> push/pull --> settled
@@ -18,28 +18,34 @@ import type { Pinger, PingOptions } from "../ping/pinger.ts";
 import type { PushPull } from "../push_pull/push_pull.ts";
 import { type Reason, REASONS, REMEDIES, type RepairRequest } from "./repair_request.ts";
 
-/** The budget in tokens: 4 push/pulls or 40 datagrams per second, after a burst of 30 push/pulls. */
+/** The rate limit for repairs, in tokens. It allows a burst of 30 push/pulls, then 4 (or 40 UDP pings) per second. */
 const TOKENS_BURST = 300;
 const TOKENS_PER_SECOND = 40;
-/** The token cost of a ping at each effort level, and of a push/pull. */
+/** How many rate limit tokens each kind of ping costs, and how many a push/pull costs. */
 const COST = { datagram: 1, stream: 2, brief: 4, full: 6, pushPull: 10 } as const;
-/** The maximum number of open requests per reason, so that one kind of request cannot crowd out the others. */
+/** The maximum number of pending requests of each kind, so that one kind cannot crowd out the others. */
 const REQUESTS_MAX = 32;
-/** The average gap between push/pulls to a node when every member requests the same repair for it. See `isSpread`. */
+/**
+ * Many members may want a push/pull with the same node at the same time, so each waits for a random delay. The maximum
+ * delay grows by this much per member. See `isSpread`.
+ */
 const SPREAD_MS_PER_MEMBER = 40;
 const SPREAD_MS_MAX = 5_000;
-/** Clusters up to this size need no random delay, because a node can serve this many members concurrently. */
+/** In clusters up to this size, push/pulls are not staggered, because one node can serve all members concurrently. */
 const UNSPREAD_MEMBERS = 10;
 
 type Exchanges = Pick<PushPull, "exchange" | "slot">;
 
-/** An open request. */
+/** A repair that is queued or in progress. */
 interface Repair {
   readonly key: string;
   readonly request: RepairRequest;
   /** The next step to run. Undefined while a step is in progress. */
   next: PingOptions | "pushPull" | undefined;
-  /** The push/pull waits until `earliestMs`, and stops waiting for the slot at `latestMs`. Both are monotonic times. */
+  /**
+   * The push/pull cannot start before `earliestMs`. After `latestMs`, it no longer waits for other push/pulls to
+   * finish. Both are monotonic times.
+   */
   earliestMs: number;
   latestMs: number;
 }
@@ -48,7 +54,7 @@ export class RepairScheduler {
   readonly #engine: MemberlistEngine;
   readonly #pinger: Pick<Pinger, "ping">;
   readonly #pushPull: Exchanges;
-  /** The open requests for each reason, keyed by address and name, oldest first. */
+  /** The pending requests, grouped by reason. Each group is keyed by node address and name, oldest first. */
   readonly #queue = new Map<Reason, Map<string, Repair>>(REASONS.map((reason) => [reason, new Map()]));
   readonly #budget: TokenBucket;
   readonly #timer = new Timer(() => this.#run());
@@ -59,11 +65,11 @@ export class RepairScheduler {
     this.#pinger = pinger;
     this.#pushPull = pushPull;
     this.#budget = new TokenBucket(TOKENS_BURST, TOKENS_PER_SECOND, engine.clock.nowMs());
-    // Use a timer so that the push/pull's completion callback runs first. It may make queued requests unnecessary.
+    // When a push/pull finishes, let its callback run before checking the queue. It may make some requests unnecessary.
     pushPull.slot.onRelease = () => this.#timer.armed && engine.clock.arm(this.#timer, 0);
   }
 
-  /** Queues a request unless it duplicates an open one. The first step may start before this method returns. */
+  /** Queues a request unless an identical one is pending. The repair may start before this method returns. */
   report(request: RepairRequest): void {
     const { reason, about: { name, address } } = request;
     const open = this.#queue.get(reason)!;
@@ -76,18 +82,18 @@ export class RepairScheduler {
     this.#run();
   }
 
-  /** True if a request with this reason is waiting for its next step. */
+  /** True if a request of this kind is waiting for its ping or push/pull to start. */
   isWaiting(reason: Reason): boolean {
     return [...this.#queue.get(reason)!.values()].some(({ next }) => next !== undefined);
   }
 
-  /** Prevents any new steps from starting. */
+  /** Stops the scheduler from starting any more pings or push/pulls. */
   stop(): void {
     this.#isStopped = true;
     this.#engine.clock.disarm(this.#timer);
   }
 
-  /** Starts the steps that are due, and arms the timer for the next one. */
+  /** Starts the pings and push/pulls that are due, and arms the timer for the next one. */
   #run(): void {
     const { clock } = this.#engine;
     let wakeMs = Infinity;

@@ -1,6 +1,7 @@
 /**
- * Announces the local node over TCP when UDP is blocked. Alive messages normally spread by gossip. Without it, peers
- * would only learn of a rejoin, a refutation or new tags through periodic push/pulls, which can take minutes.
+ * Sends this node's state to its peers over TCP when UDP is blocked. Changes such as a rejoin, a refutation or new tags
+ * normally spread by UDP gossip. Without gossip, peers would have to wait for a periodic push/pull, which can take
+ * minutes.
  *
  * Whenever the incarnation changes, this node runs one push/pull with each member that answers a probe only over TCP.
  * It stops at the first UDP ack, which shows that gossip is getting through, so ordinary packet loss causes few
@@ -11,21 +12,26 @@ import { isGone, type NodeState } from "../state/node_state.ts";
 import type { RepairScheduler } from "./scheduler.ts";
 
 /**
- * The maximum number of incarnations to announce without receiving any inbound connection. Rejoining takes two: the
- * initial incarnation, and one to refute the failure. Without a limit, an unreachable member would keep refuting
- * suspicions forever.
+ * A node that can connect to its peers but cannot be reached by them would be stuck in a cycle of suspicions and
+ * refutations. To prevent this, it announces at most this many incarnations until it receives an inbound connection.
+ * Rejoining takes two: the initial incarnation, and a higher one to refute the node's earlier failure.
  */
 const UNREACHED_INCARNATIONS_MAX = 2;
 
 export class TcpAnnouncer {
   readonly #engine: MemberlistEngine;
   readonly #repairs: RepairScheduler;
-  /** The local incarnation at the time of the last UDP ack. */
+  /**
+   * This node's incarnation when it last received a UDP ack. UDP worked then, so gossip is assumed to have spread it.
+   */
   #gossipedIncarnation = 0;
-  /** The incarnation being announced, and the members notified so far (bounded by the size of the node table). */
+  /** The incarnation that is being sent to peers over TCP. `#told` lists the members that were already notified. */
   #incarnation = 0;
   readonly #told = new Set<string>();
-  /** The last seen value of the `streamsServed` counter, and how many incarnations were announced since it changed. */
+  /**
+   * Counts the incarnations announced since the last inbound connection. `streamsServed` is the number of inbound
+   * connections at that time.
+   */
   #unreached = { streamsServed: 0, incarnations: 0 };
 
   constructor(engine: MemberlistEngine, repairs: RepairScheduler) {
@@ -47,7 +53,7 @@ export class TcpAnnouncer {
     this.#repairs.report({ reason: "unannounced", about });
   }
 
-  /** @returns false if the announcement must wait because this member appears to be unreachable. */
+  /** @returns false if the incarnation must not be sent yet, because peers seem unable to connect to this node. */
   #begin(incarnation: number): boolean {
     const { streamsServed } = this.#engine.counters;
     if (streamsServed > this.#unreached.streamsServed) this.#unreached = { streamsServed, incarnations: 0 };

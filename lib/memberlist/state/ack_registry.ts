@@ -8,7 +8,7 @@ export interface AckSink {
   onNack?(): void;
 }
 
-/** Indirect ping requests are refused once this many pings are pending. */
+/** Once this many pings are pending, this node refuses to send pings on behalf of other members. */
 const PENDING_MAX = 1024;
 
 /**
@@ -34,7 +34,7 @@ export class AckRegistry {
     return this.#pending.size;
   }
 
-  /** True if too many pings are pending to accept more indirect ping requests. */
+  /** True if so many pings are pending that this node should not send any more on behalf of other members. */
   get isFull(): boolean {
     return this.size >= PENDING_MAX;
   }

@@ -1,6 +1,6 @@
 /**
- * The transmit-limited queue: each broadcast is sent a limited number of times and then removed. Broadcasts with the
- * fewest transmissions go first. See SWIM section 4.1 and protocol.md C.12.
+ * The queue of messages waiting to be gossiped. Each broadcast is sent a limited number of times and then removed.
+ * Broadcasts with the fewest transmissions go first. See SWIM section 4.1 and protocol.md C.12.
  */
 import type { Address } from "../../base/address.ts";
 import { Slab } from "../../base/slab.ts";
@@ -30,8 +30,8 @@ export interface BroadcastQueueOptions {
   /** Called whenever a message is queued. */
   readonly onQueued: (urgency: Urgency) => void;
   /**
-   * Breaks ties between broadcasts with the same transmit count. "oldest" favors the least recently queued or sent.
-   * "newest" does the opposite, so that a refutation does not get stuck behind thousands of messages.
+   * Which broadcast goes first when several have been sent equally often. "oldest" picks the one that has waited
+   * longest. "newest" does the opposite, so that an urgent update does not get stuck behind thousands of messages.
    */
   readonly first: "oldest" | "newest";
 }
@@ -61,7 +61,7 @@ class Entry {
   ) {}
 }
 
-/** A doubly linked list of entries with the same transmit count, starting with the least recently queued or sent. */
+/** A doubly linked list of entries that have been sent equally often. The entry that has waited longest is first. */
 class Tier {
   first: Entry | undefined = undefined;
   last: Entry | undefined = undefined;
@@ -85,8 +85,9 @@ class Tier {
 }
 
 /**
- * The queue keeps one {@linkcode Tier} per transmit count. {@linkcode BroadcastQueueOptions.first} sets the order
- * within a tier. (HashiCorp's agents instead send the longest message first, and break ties by picking the newest.)
+ * A queue that groups messages into tiers by how many times they have been sent.
+ * {@linkcode BroadcastQueueOptions.first} sets the order within a tier. (HashiCorp's agents instead send the longest
+ * message first, and break ties by picking the newest.)
  *
  * There is at most one entry per key, such as a node name. Entries without a key can accumulate indefinitely, so the
  * queue's owner must call {@linkcode prune}.
@@ -136,8 +137,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Excludes the message with this key from packets sent to `address`. Those packets still count as transmissions, so
-   * the message eventually leaves the queue even if there is no other recipient.
+   * Prevents the message with this key from being sent to `address`. Each skipped send still counts towards the
+   * transmit limit. Otherwise, the message would stay queued forever if there were no other recipient.
    */
   withhold(key: string, address: Address): void {
     const entry = this.#byKey.get(key);
@@ -145,8 +146,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Fills a packet, preferring the messages with the fewest transmissions. They are written newest first, so that
-   * HashiCorp's agents, which process a packet in reverse order, apply the newest message last.
+   * Fills a packet, preferring the messages that have been sent least often. HashiCorp's agents process a packet from
+   * back to front, so the messages are written newest first to make sure that the newest is applied last.
    * @param isCounted true if the packet counts towards the transmit limit.
    * @param to the receiver of the packet, for {@linkcode withhold}.
    */
@@ -161,8 +162,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Shrinks the queue to at most `entriesMax` entries. Entries with the most transmissions are removed first, starting
-   * with the least recently queued or sent.
+   * Shrinks the queue to at most `entriesMax` entries. The entries that have been sent most often are removed first. In
+   * a tie, the one that has waited longest is removed.
    */
   prune(entriesMax: number): void {
     const dropped: Entry[] = [];
@@ -192,7 +193,7 @@ export class BroadcastQueue {
     return chosen;
   }
 
-  /** Moves the sent entries to the next tier. Entries that have reached the transmit limit are removed. */
+  /** Increments each entry's transmit count, and removes the entries that have reached the limit. */
   #countTransmits(sent: readonly Entry[]): void {
     const limit = transmitLimit(this.#options.retransmitMult, this.#options.nodeCount());
     for (const entry of sent) {

@@ -1,4 +1,4 @@
-/** Defines the record that the node table keeps for each node, along with its statuses and size limits. */
+/** Defines the record that the node table keeps for each node, the possible node statuses, and related size limits. */
 import type { Address } from "../../base/address.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
 import { ANNOUNCED, type StatusReason } from "../../base/status_reason.ts";
@@ -11,17 +11,17 @@ export type NodeStatus = typeof NodeStatus[keyof typeof NodeStatus];
 /** The maximum size of a node's metadata in bytes. HashiCorp's agents refuse to start if it is exceeded. */
 export const META_BYTES_MAX = 512;
 /**
- * Only a forged message can push an incarnation this high. At 2^32 - 1, a node can no longer refute messages or change
- * its tags. Members therefore forget these incarnations soon after the node dies or leaves, so that restarting the node
- * fixes the problem.
+ * Incarnations this high can only result from a forged message. They are dangerous because a node that reaches the
+ * maximum (2^32 - 1) can no longer refute messages or change its tags. Members forget such an incarnation soon after
+ * the node dies or leaves, so that a restart fixes the problem.
  */
 export const INCARNATION_FORGED = 2 ** 31;
 /** The maximum length of a node name in UTF-8 bytes. This ensures that every membership message fits in a packet. */
 export const NAME_BYTES_MAX = 512;
 
 /**
- * The six version bytes in an alive message: the minimum, maximum and current protocol versions of memberlist (`p`) and
- * Serf (`d`). Nodes with identical versions usually share one read-only record; see {@linkcode sharedVersions}.
+ * The six version bytes in an `alive` message: the minimum, maximum and current protocol versions of memberlist (`p`)
+ * and Serf (`d`). Nodes with identical versions usually share one read-only record; see {@linkcode sharedVersions}.
  */
 export interface NodeVersions {
   pMin: number;
@@ -49,7 +49,7 @@ export class NodeState {
   readonly versions: Readonly<NodeVersions> = NO_VERSIONS;
   /** True if the node has answered a ping at its current address. Only probe.ts sets this field to true. */
   readonly hasAnswered: boolean = false;
-  /** Defined only while `status` is suspect. */
+  /** The state of the suspicion timer. Defined only while `status` is `suspect`. */
   readonly suspicion: Suspicion | undefined = undefined;
 
   /** @param others the fields that differ from the defaults. */

@@ -30,7 +30,7 @@ export class NodeTable {
     return this.#names.length;
   }
 
-  /** The number of nodes that have not left. This is the `n` in formulas.ts. */
+  /** The number of nodes whose status is not `left`. This is the `n` in formulas.ts. */
   get clusterSize(): number {
     return this.size - this.#counts[NodeStatus.left]!;
   }

@@ -1,23 +1,23 @@
-/** Computes a suspicion's deadline and when to ping the suspect beforehand. The timer is armed by suspicions.ts. */
+/** Computes when to ping a suspected node and when to declare it dead. The timer is armed by suspicions.ts. */
 import { Timer } from "../../base/timer_heap.ts";
 import type { AckSink } from "./ack_registry.ts";
 import { suspicionTimeoutMs } from "../formulas.ts";
 
-/** How many times to ping the suspect before a deadline. The pings are one probe timeout apart. */
+/** How many times to ping a suspected node just before its timeout expires. The pings are one probe timeout apart. */
 const FINAL_PINGS = 2;
 
 /**
  * Why a deadline is postponed.
  * - `late`: this process was paused.
- * - `answered`: the suspect acknowledged a ping.
- * - `unasked`: a confirmation moved the deadline into the past, and the suspect has not been pinged recently.
+ * - `answered`: the suspected node acknowledged a ping.
+ * - `unasked`: the timeout was shortened and expired before the suspected node could be sent a final ping.
  */
 export type PostponeReason = "late" | "answered" | "unasked";
 
 /**
- * A suspicion starts with the maximum timeout, and each confirmation shortens it towards the minimum (Lifeguard IV-B).
- * If only one member has trouble reaching a node, nobody confirms the suspicion, so the node gets the full timeout
- * before it is declared dead.
+ * Tracks a node that is suspected of having failed. The timeout starts at its maximum, and shrinks each time another
+ * member confirms the suspicion (Lifeguard IV-B). If only one member has trouble reaching a node, nobody confirms the
+ * suspicion, so the node gets the full timeout before it is declared dead.
  *
  * {@linkcode postpone} can extend the deadline at most once per {@linkcode PostponeReason}.
  */
@@ -33,11 +33,11 @@ export class Suspicion implements AckSink {
   /** The reasons already used to postpone the deadline. Each {@linkcode PostponeReason} appears at most once. */
   #postponements: readonly PostponeReason[] = [];
   #pingedMs = -Infinity;
-  /** The sequence number shared by all pings to the suspect. Undefined while no ack is expected. */
+  /** The sequence number shared by all pings to the suspected node. Undefined while no ack is expected. */
   pingSeqNo: number | undefined = undefined;
-  /** True if the suspect acknowledged a UDP or TCP ping during this suspicion. */
+  /** True if the suspected node acknowledged a UDP or TCP ping during this suspicion. */
   isAnswered = false;
-  /** Extra time added to both the minimum and current timeouts while this process is lagging (lag.ts). */
+  /** Extra time that the suspected node is given while this process is overloaded (lag.ts). */
   extraMs = 0;
 
   /**
@@ -67,24 +67,27 @@ export class Suspicion implements AckSink {
     return this.#accusers.length - 1;
   }
 
-  /** True if enough confirmations have arrived to reduce the timeout to its minimum. */
+  /** True if enough other members also suspect the node for the timeout to be at its minimum. */
   get isConfirmed(): boolean {
     return this.confirmations >= this.#k;
   }
 
-  /** When the node will be declared dead, in monotonic milliseconds. A confirmation can move this into the past. */
+  /** When the node will be declared dead, in monotonic milliseconds. May be in the past if the timeout just shrank. */
   get deadlineMs(): number {
     const timeoutMs = suspicionTimeoutMs(this.#minMs, this.#maxMs, this.#k, this.confirmations);
     return Math.max(this.#startMs + timeoutMs + this.extraMs, this.#postponedMs);
   }
 
-  /** The earliest time that a suspect can be declared dead if it answered a ping, regardless of later confirmations. */
+  /**
+   * A suspected node that answers a ping is given extra time. This is the earliest that such a node can be declared
+   * dead, no matter how many members confirm the suspicion.
+   */
   get answeredDeadlineMs(): number {
     return this.#postponements.includes("answered") ? this.#postponedMs : this.#startMs + 2 * this.#minMs;
   }
 
   /**
-   * Postpones the deadline to `untilMs`. Later confirmations cannot undo this.
+   * Postpones the deadline to `untilMs`. The new deadline holds even if more members confirm the suspicion.
    * @returns false if the deadline was already postponed for this reason.
    */
   postpone(reason: PostponeReason, untilMs: number): boolean {
@@ -100,9 +103,9 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * Computes when to ping the suspect next. Two pings are sent just before the minimum timeout expires, because
-   * confirmations may bring the deadline forward to that point. If the actual deadline is later, two more pings are
-   * sent just before it.
+   * Computes when to ping the suspected node next. Two pings are sent just before the earliest possible deadline, in
+   * case other members confirm the suspicion and the timeout drops to its minimum. If the actual deadline turns out to
+   * be later, two more pings are sent just before it.
    * @returns monotonic milliseconds, possibly in the past. Infinity if no more pings are needed.
    */
   nextPingMs(probeTimeoutMs: number): number {
@@ -117,12 +120,12 @@ export class Suspicion implements AckSink {
     return Infinity;
   }
 
-  /** True if the last ping to the suspect is too old to count as one of the {@linkcode FINAL_PINGS}. */
+  /** True if the suspected node has not been pinged recently, and so needs a final ping before it is declared dead. */
   isUnasked(nowMs: number, probeTimeoutMs: number): boolean {
     return nowMs - this.#pingedMs > (FINAL_PINGS + 1) * probeTimeoutMs;
   }
 
-  /** Call this method after each ping to the suspect. */
+  /** Call this method after each ping to the suspected node. */
   onPinged(nowMs: number): void {
     this.#pingedMs = nowMs;
   }
@@ -137,7 +140,7 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * Adds a confirmation.
+   * Records that another member also suspects the node.
    * @returns false if `accuser` already suspects the node, or if the timeout is already the minimum timeout.
    */
   confirm(accuser: string): boolean {
