@@ -1,4 +1,4 @@
-/** Sends a direct query to one member, and retries until the member answers. See protocol.md D.5. */
+/** Sends a query directly to one member, without gossip, and retries until the member answers. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
@@ -12,15 +12,16 @@ import type { StreamQueue } from "./stream_queue.ts";
 
 /** Maximum retry backoff, in gossip intervals. The delay starts at one interval and doubles after each attempt. */
 const PAUSE_INTERVALS_MAX = 8;
-/** Number of members that relay each retry. Like gossip, relays can reach a member when the direct path is down. */
+/** Number of other members asked to forward each retry, in case the direct path to the target is down. */
 const RELAYS = 2;
 
 const writer = new MsgpackWriter(1024);
 
 /**
- * Sends the query over UDP, or over TCP if it is large. Once the member confirms receipt, retries are just pings with
- * the same ID, which prompt it to resend a lost response. Pings never run a handler, even if the member has forgotten
- * the query. Retries stop when the member responds, declines or is gone, or when the query ends.
+ * Sends the query over UDP, or over TCP if it is large. After the member confirms receipt, its response can still be
+ * lost. Retries therefore continue, but as `_serf_ping` queries with the same ID, which make the member resend its
+ * response. Unlike the original query, a ping cannot run the handler again if the member no longer remembers the ID.
+ * Retries stop when the member responds, declines to respond, fails or leaves. They also stop when the query ends.
  */
 export class DirectDelivery {
   readonly #timer = new Timer(() => this.send());
@@ -76,7 +77,8 @@ export class DirectDelivery {
   /** @returns the member's address, or undefined if no more attempts are needed. */
   #address(): Address | undefined {
     const { running, member } = this;
-    // Internal queries are never declined, so stop retrying them as soon as the member confirms receipt.
+    // A member never reports that it will not respond to an internal query (one without the `extended` flag). Retries
+    // of an internal query therefore stop as soon as the member confirms receipt.
     const isDone = this.query.flags & QueryFlag.extended
       ? running.hasSettled(member)
       : running.hasReached(member);

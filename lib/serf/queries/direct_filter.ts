@@ -1,10 +1,13 @@
-/** Deduplicates retransmitted direct queries, so that each query is handled at most once. See protocol.md D.5. */
+/**
+ * Ensures that a direct query (one sent without gossip) is handled at most once, even if its sender retries it. See
+ * protocol.md D.5.
+ */
 import type { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 
 /** Maximum number of queries to remember (about 2 MB of memory). */
 const REMEMBERED_MAX = 16_384;
-/** A retry is still recognized if it spends up to this much longer in transit than the first attempt did. */
+/** Safety margin for network delay: a retry may take this much longer to arrive than the first attempt did. */
 const TRAVEL_MS_MAX = 1_000;
 
 /**
@@ -18,7 +21,7 @@ export class DirectFilter {
   readonly #clock: Pick<Clock, "nowMs">;
   /** The arrival time of each query, oldest first. At most {@linkcode REMEMBERED_MAX} entries. */
   readonly #arrivals = new Map<string, number>();
-  /** `#arrivals` contains every received query that was first sent after this time. */
+  /** The time from which `#arrivals` is complete. Queries first sent before this time may be missing from it. */
   #sinceMs: number;
 
   constructor(clock: Pick<Clock, "nowMs">) {

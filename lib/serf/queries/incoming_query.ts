@@ -43,8 +43,8 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   /** Why the latest response was not sent. */
   #fault: string | undefined = undefined;
   /**
-   * Number of event handlers and RPC clients that may still respond. When it drops to 0, this node declines the query.
-   * It starts at 1 so that it cannot reach 0 before every handler and client has seen the query.
+   * Number of event handlers and RPC clients that may still respond. When it drops to 0, this node tells the sender not
+   * to expect a response. It starts at 1 so that it cannot reach 0 before every handler and client has seen the query.
    */
   #claims = 1;
 
@@ -73,7 +73,7 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   }
 
   claim(): void {
-    // Clear the "no handler" reason: if the claim is released without explanation, a handler may or may not have run.
+    // A handler or client has taken the query, so "no handler" is no longer a valid reason for not responding.
     if (this.#fault === RequestFault.noHandler) this.#fault = undefined;
     this.#claims++;
   }
@@ -100,7 +100,10 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
     this.#isAnswered = true;
   }
 
-  /** Notifies the query's sender immediately, because an RPC client can hold up the decline until the deadline. */
+  /**
+   * Immediately tells the query's sender why no response was sent. release() also reports the reason, but possibly too
+   * late, because an RPC client can keep the query open until the deadline.
+   */
   reportUnsent(why: string): void {
     if (this.#isAnswered) return;
     this.#fault = why;

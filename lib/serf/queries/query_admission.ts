@@ -10,10 +10,13 @@ import { QueryFlag, type QueryMessage } from "./query_messages.ts";
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** A `new` query must be handled. A `repeated` query is a retry of a direct query, and needs a receipt. */
+/**
+ * What to do with an incoming query. A `new` query must be handled. `repeated` means that the sender retried a query
+ * that already arrived, so this node only needs to repeat its reply.
+ */
 export type Admission = "new" | "repeated" | "dropped";
 
-/** Admits each query only once, whether it came from a peer or from the local node. */
+/** Ensures that each query is handled only once, whether it came from a peer or from the local node. */
 export class QueryAdmission {
   readonly #engine: SerfEngine;
   readonly #limiter: LogLimiter;
@@ -45,7 +48,8 @@ export class QueryAdmission {
     }
     if (verdict === "full") this.#warn(`dropped query ${name}: too many messages with time ${lTime}`);
     if (verdict !== "new") return "dropped";
-    // On a large query, the `noBroadcast` flag is meant only for HashiCorp's agents, which cannot forward it.
+    // Large queries carry the `noBroadcast` flag only because HashiCorp's agents cannot forward them. This node can
+    // forward them, so it ignores the flag in that case.
     const isPassedOn = (flags & QueryFlag.noBroadcast) === 0 || broadcasts.isLong(message.length);
     // Rebroadcast the query even if its filters do not match this node.
     if (isOwn) broadcasts.queue("query", message);

@@ -26,8 +26,8 @@ export class QueryBuffer {
   }
 
   /**
-   * Starts ignoring queries at or before `lTime`, which this node handled before it restarted. The clock must have
-   * advanced past `lTime`.
+   * Ignores all queries at or before `lTime`, because this node already handled them before it restarted. The clock
+   * must have advanced past `lTime`.
    */
   ignoreUntil(lTime: LamportTime): void {
     this.#ring.ignoreUntil(lTime);

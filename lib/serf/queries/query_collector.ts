@@ -32,11 +32,11 @@ export interface QuerySink {
 /** Maximum number of concurrent queries from the local node. */
 const RUNNING_MAX = 4096;
 /**
- * How many responses a query accepts beyond the number of members alive when it started. This leaves room for nodes
- * that join later, but stops a malicious node from sending unlimited responses under fake names.
+ * A query accepts one response per member that was alive when it started, plus this many extra. The margin allows for
+ * nodes that join later. The limit stops a malicious node from sending endless responses under fake names.
  */
 const NEWCOMERS_MAX = 64;
-/** How many queries to remember after they finish ahead of their timeout. */
+/** How many queries to remember after they end early, so that late responses to them do not cause warnings. */
 const ENDED_EARLY_MAX = 64;
 /** Failure reasons come from other nodes, so they are truncated to this length. */
 const REASON_BYTES_MAX = 200;
@@ -56,9 +56,9 @@ export interface CollectedQuery extends RunningQuery {
   readonly isRunning: boolean;
   /** Ends the query early, and calls `onDone` at the end of this turn of the event loop. */
   end(): void;
-  /** True if the named node has sent any reply to the query. */
+  /** True if the query is known to have reached the named node, because the node sent a reply of some kind. */
   hasReached(name: string): boolean;
-  /** True if the named node has responded or declined. */
+  /** True if the named node has responded, or has said that it will not respond. */
   hasSettled(name: string): boolean;
   /** Called once, when the query ends or is cancelled. */
   onEnded: () => void;
@@ -72,7 +72,7 @@ interface Running {
   /** The deadline, in monotonic milliseconds. Responses after it are dropped, even if the timer fires late. */
   readonly endMs: number;
   // Each of the next four collections holds at most `answersMax` names.
-  /** The nodes heard from so far. The value is true once the node has responded or declined. */
+  /** The nodes heard from so far. The value is true once the node has responded or said that it will not. */
   readonly reached: Map<string, boolean>;
   readonly acked: Set<string>;
   readonly answered: Set<string>;
@@ -160,12 +160,16 @@ export class QueryCollector {
     return handle;
   }
 
-  /** Handles an incoming ack, response or decline, and passes it to the query's {@linkcode QuerySink}. */
+  /**
+   * Passes an incoming reply to the query's {@linkcode QuerySink}. A reply is an ack, a response, or a notice that the
+   * node will not respond.
+   */
   onResponse(response: QueryResponseMessage): void {
     const { lTime, id, from, flags, payload } = response;
     const key = keyOf(response);
     const running = this.#running.get(key);
-    // Receipts and announcements have the `ack` bit set, but count as acks only if the query requested acks.
+    // Two kinds of status message also use the `ack` bit: `receipt` ("the query arrived") and `announcement` ("I have a
+    // response"). They count as acks only if the query requested acks.
     const isNotice = (flags & (ResponseFlag.receipt | ResponseFlag.announcement)) !== 0;
     if (running === undefined) {
       if (isNotice || this.#endedEarly.has(key)) return;
@@ -217,7 +221,7 @@ export class QueryCollector {
     const running = this.#take(key);
     if (running === undefined) return;
     const { name, missing, sink, isRequest } = running;
-    // Don't log lost responses for a request, since its caller receives the reason as an error.
+    // If `isRequest` is set, the caller receives a lost response as an error, so there is no need to log it.
     for (const [from, why] of isRequest ? [] : missing) {
       if (isHandlerFailure(why)) continue;
       this.#metrics.counter("serf.query_lost_responses", 1);
@@ -247,12 +251,15 @@ export class QueryCollector {
   }
 }
 
-/** The key includes the ID because several direct queries can share a Lamport time. */
+/** Returns the map key for a query. Several queries can share a Lamport time, so the key also includes the ID. */
 function keyOf({ lTime, id }: Pick<QueryMessage, "lTime" | "id">): string {
   return `${lTime} ${id}`;
 }
 
-/** Marks a node's response as missing, unless the response arrived ahead of its announcement. */
+/**
+ * Records that a node's response is missing, and why. Called when the node reports that its response is on the way or
+ * could not be sent. Does nothing if the response has already arrived.
+ */
 function noteMissing(
   { answered, missing, answersMax }: Running,
   from: string,

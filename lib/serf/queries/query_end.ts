@@ -5,8 +5,8 @@ import type { MemberRecord } from "../members/member_table.ts";
 import type { CollectedQuery, QuerySink } from "./query_collector.ts";
 
 /**
- * A query targets the members that match its filters and are alive or leaving when it is sent. It ends when it times
- * out, or as soon as every target has:
+ * Detects when a query is complete. The query's targets are the alive or leaving members that matched its filters when
+ * it was sent. The query ends when it times out, or as soon as every target has:
  *
  * - responded,
  * - declined because it has no handler for the query (HashiCorp's agents never decline), or

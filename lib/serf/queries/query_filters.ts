@@ -19,7 +19,7 @@ const WAITING_MAX = 256;
 const LOG_BURST = 10;
 const LOG_PER_SECOND = 1;
 
-/** Evaluates the filters on incoming queries. Every filter must match, and a malformed filter never does. */
+/** Evaluates the filters on incoming queries. All filters must match. A malformed filter counts as a mismatch. */
 export class QueryFilters {
   readonly #engine: SerfEngine;
   readonly #limiter: LogLimiter;

@@ -48,7 +48,7 @@ export const QueryFlag = {
  * - `receipt`: the node received a direct query.
  * - `announcement`: the node has a response that does not fit in this message.
  *
- * In a decline or an announcement, the payload explains why a response was not sent.
+ * If `decline` or `announcement` is set, the payload (if any) explains why a response was not sent.
  */
 export const ResponseFlag = { ack: 1, decline: 1 << 16, receipt: 1 << 17, announcement: 1 << 18 } as const;
 
@@ -60,7 +60,7 @@ const FILTERS: Codec<readonly Uint8Array[]> = {
 };
 const QUERY = record({
   lTime: ["LTime", uint64],
-  /** Identifies the query, together with `lTime`. Sequential for direct queries, and random otherwise. */
+  /** Identifies the query, together with `lTime`. Random for gossiped queries, and sequential otherwise. */
   id: ["ID", uint32],
   /** The sender's IP address: 4 or 16 bytes. May be any length if the query is malformed. */
   addr: ["Addr", bytes],
@@ -80,7 +80,7 @@ const QUERY = record({
   timeoutNs: ["Timeout", { ...int, read: (reader) => reader.intClamped() }],
   name: ["Name", text],
   payload: ["Payload", nullable(bytes)],
-  /** Time since the query started, which is subtracted from the timeout. Set only on retries of a direct query. */
+  /** How long ago the query was first sent. The receiver subtracts this from the timeout. Present only in retries. */
   ageMs: ["Age", optional(uint(Number.MAX_SAFE_INTEGER))],
 });
 export type QueryMessage = Of<typeof QUERY>;

@@ -59,7 +59,7 @@ export class QueryResponder {
     const query = new IncomingQuery(message, to, clock, this.#responses);
     this.#filters.check(message.filters, () => {
       if (admission === "repeated") return this.#onRepeated(query);
-      // A direct query reaches only a few members, so there is no need to stagger their responses.
+      // A query sent directly (without gossip) reaches only a few members, so their responses need no random delay.
       if (isOwn || query.isDirect) this.#onAccepted(query, true);
       else this.#delay.schedule(query.deadlineMs - clock.nowMs(), () => this.#onAccepted(query, false));
     });
@@ -99,8 +99,9 @@ export class QueryResponder {
   }
 
   /**
-   * Responds with the address on record for the requested node name. If the name is unknown, sends an empty response,
-   * because HashiCorp's agents shut down if nobody responds. Ignores queries about the local node's own name.
+   * Responds with the address on record for the requested node name. If the name is unknown, still sends an empty
+   * response, because a HashiCorp agent shuts down if its conflict query gets no responses. Ignores queries about the
+   * local node's own name.
    */
   #onConflict(query: IncomingQuery): void {
     const { localName, table } = this.#engine;

@@ -16,8 +16,8 @@ import { StreamQueue } from "./stream_queue.ts";
 /** Query options: filters, acks, relays and timeout. */
 export interface QueryParams {
   /**
-   * Names of the target nodes, or empty for all nodes. If there are only a few targets and they support direct queries,
-   * the query is sent only to them. Otherwise it is gossiped, and also sent to each named member over UDP.
+   * Names of the target nodes, or empty for all nodes. A query with only a few targets bypasses gossip, provided that
+   * they all support direct queries. Any other query is gossiped, and also sent to each named member over UDP.
    */
   readonly filterNodes: readonly string[];
   /**
@@ -27,17 +27,18 @@ export interface QueryParams {
   readonly filterTags: ReadonlyMap<string, string>;
   /** True to request an ack from each node that matches. */
   readonly requestAck: boolean;
-  /** Number of members that relay each ack and response, in addition to the direct datagram: 0..255. */
+  /** How many other members forward each ack and response, as a backup for the direct path: 0..255. */
   readonly relayFactor: number;
   /** If 0, the default timeout is used. If negative, the query ends immediately. */
   readonly timeoutMs: number;
   /**
-   * True for a request, which is a query to exactly one live member. Direct requests are exempt from `queryBytesMax`.
+   * True for a request, which is a query to exactly one live member. `queryBytesMax` does not apply if the request is
+   * sent directly rather than gossiped.
    */
   readonly isRequest?: boolean | undefined;
   /**
-   * True if the query is part of a burst that is too large for gossip. In a small cluster, the query is then sent as if
-   * it listed every live member by name.
+   * True if the caller is sending more queries in quick succession than gossip can carry. In a small cluster, the query
+   * is then sent directly to each live member.
    */
   readonly isBurst?: boolean | undefined;
 }
@@ -50,7 +51,7 @@ export const QUERY_DEFAULTS: QueryParams = Object.freeze({
   timeoutMs: 0,
 });
 
-/** The default timeout, in gossip intervals, is this value times the number of digits in the node count. */
+/** The default query timeout is this many gossip intervals for each decimal digit in the node count. */
 const TIMEOUT_ROUNDS = 16;
 /** The first Serf protocol version that supports queries. */
 const PROTOCOL_MIN = 4;
@@ -62,13 +63,14 @@ const ID_BOUND = 2 ** 31;
  */
 const DIRECT_MEMBERS_MAX = 8;
 /**
- * The largest cluster in which bursts of queries are sent directly. Up to this size, members respond without delay
- * anyway, and sending the query to each member costs as much as receiving the responses.
+ * In clusters up to this size, queries marked `isBurst` are sent directly to each member instead of being gossiped.
+ * Members of such a small cluster all respond immediately anyway, and sending one packet to each costs no more than
+ * receiving their responses.
  */
 export const BURST_MEMBERS_MAX = 64;
 /**
- * During a burst, skip relays if more than this many members have not replied. The likely cause is overload, which
- * relaying would make worse.
+ * Retries are normally also relayed through other members. During a burst of queries, relaying is skipped if more than
+ * this many members have not replied. The likely cause is overload, which relaying would make worse.
  */
 const RELAYED_MEMBERS_MAX = 2;
 const NS_PER_MS = 1_000_000;
@@ -85,7 +87,10 @@ export class QuerySender {
   readonly #writer = new MsgpackWriter(1024);
   /** This queue does not need to be stopped: shutdown ends all queries, so their queued messages are discarded. */
   readonly #streams: StreamQueue;
-  /** Direct queries use sequential IDs, because receivers remember so many queries that random IDs would collide. */
+  /**
+   * The ID of the last query sent without gossip. These IDs are sequential: receivers remember thousands of them to
+   * detect duplicates, so random IDs would sometimes collide.
+   */
   #directId: number | undefined = undefined;
 
   constructor(engine: SerfEngine, router: MessageRouter) {
@@ -181,8 +186,8 @@ export class QuerySender {
     const bytes = this.#writer.length - 1;
     const bytesMax = Math.min(bytesAllowed, LONG_MESSAGE_BYTES_MAX);
     if (bytes > bytesMax) throw new SizeLimitError(`query exceeds limit of ${bytesMax} bytes`);
-    // Without this flag, HashiCorp's agents would keep a large query in their gossip queue forever, since it never fits
-    // in a packet.
+    // Set `noBroadcast` on a query that does not fit in a packet. HashiCorp's agents could never forward it, so it
+    // would stay in their gossip queues forever.
     if (broadcasts.isLong(bytes)) {
       encodeQuery(this.#writer.reset().byte(MessageType.user), {
         ...query,
@@ -215,7 +220,8 @@ export class QuerySender {
       filters,
       flags: (params.requestAck ? QueryFlag.ack : 0) | (isInternal(name) ? 0 : QueryFlag.extended) |
         (params.isRequest ? QueryFlag.request : 0) |
-        // A member that was just downgraded treats a direct query as an ordinary one, and must not gossip it.
+        // The target may have just been downgraded to a version that ignores the `direct` flag. `noBroadcast` stops
+        // that version from gossiping the query.
         (isDirect ? QueryFlag.direct | QueryFlag.noBroadcast : 0),
       relayFactor: params.relayFactor,
       timeoutNs: Math.max(

@@ -28,8 +28,8 @@ export interface RepeatedQueryOptions {
 /** When to retry the query, as fractions of its timeout. */
 const REPEATS_AT: readonly number[] = [1 / 2, 3 / 4];
 /**
- * A retry lists the members that have yet to respond. Their names may take up at most this many bytes, which is half
- * the default query size limit.
+ * Each retry includes the names of the members that have not responded. This is the maximum total size of those names,
+ * in bytes: half the default size limit for a query.
  */
 const NAMES_BYTES_MAX = 512;
 
@@ -82,7 +82,7 @@ export class RepeatedQuery {
     const at = REPEATS_AT[repeat - 1]!;
     const next = REPEATS_AT[repeat] ?? 1;
     const filterNodes = fitting([...this.#missing]);
-    // Move these members to the end, so that the next retry starts with those that did not fit this time.
+    // A retry has room for only some of the names. Move these to the end, so that the others go first next time.
     for (const name of filterNodes) {
       this.#missing.delete(name);
       this.#missing.add(name);

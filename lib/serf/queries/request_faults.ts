@@ -1,6 +1,6 @@
 /**
- * Reasons why a request (a query to a single member) can go unanswered. The reason given in a decline starts with one
- * of these strings. See protocol.md D.5.
+ * Reasons why a request (a query to a single member) can go unanswered. When a member reports that it will not respond,
+ * its explanation starts with one of these strings. See protocol.md D.5.
  */
 export const RequestFault = {
   noHandler: "it has no handler",
@@ -9,10 +9,10 @@ export const RequestFault = {
   declined: "its handler has given no answer",
 } as const;
 
-/** Decline reasons are truncated to this length, so that they fit in a datagram. */
+/** The reason for not responding is truncated to this length, so that it fits in a datagram. */
 export const REASON_LENGTH_MAX = 200;
 
-/** True if the member's handler failed, leaving no response to send. Any other reason means a response was lost. */
+/** True if `reason` says that the member's handler failed, as opposed to its response being lost. */
 export function isHandlerFailure(reason: string): boolean {
   return reason.startsWith(RequestFault.failed);
 }

@@ -22,7 +22,8 @@ const WAITING_MAX = 256;
  * In clusters of more than 64 members, adds a random delay before a query is acknowledged and its handlers run. The
  * maximum delay grows with the cluster size.
  *
- * Queries that arrive during the delay join the same batch, so handlers receive them in Lamport time order.
+ * Any queries that arrive during the delay are released together when it ends, so that handlers receive them in Lamport
+ * time order.
  */
 export class ResponseDelay {
   readonly #clock: Clock;

@@ -25,7 +25,7 @@ export interface ResponseTarget {
   /** The query's arrival time and deadline, in monotonic milliseconds. */
   readonly arrivalMs: number;
   readonly deadlineMs: number;
-  /** Number of members that relay the response, in addition to the direct datagram. */
+  /** How many other members forward the response, as a backup for the direct path. */
   readonly relayFactor: number;
   /** True if the node that sent the query understands {@linkcode ResponseFlag.decline}, and accepts long responses. */
   readonly isExtended: boolean;
@@ -36,7 +36,10 @@ export interface ResponseTarget {
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** Limits on the number and individual size of cached responses to direct queries. The cache uses at most 6 MB. */
+/**
+ * Responses are cached in case the sender retries its query. These constants limit the number of cached responses and
+ * the size of each, which keeps the cache under 6 MB.
+ */
 const OUTCOMES_MAX = 4_096;
 const OUTCOME_BYTES_MAX = 1_400;
 
@@ -45,14 +48,15 @@ const ASKER_GONE_TEXT = "the member that asked has failed or left";
 /**
  * Sends query responses. Responses of up to `responseBytesMax` bytes are sent over UDP, and also through relays if the
  * query asks for them. Larger responses are sent over TCP if the querying node supports it, and may stay queued until
- * the deadline. Each TCP response is announced over UDP, so that the querying node can tell if it was lost.
+ * the deadline. For each TCP response, a short notice is also sent over UDP, so that the querying node can tell if the
+ * response was lost.
  */
 export class ResponseSender {
   readonly #engine: SerfEngine;
   readonly #message = new MsgpackWriter(1024);
   readonly #streams: StreamQueue;
   readonly #limiter: LogLimiter;
-  /** Recent UDP responses and declines for direct queries, keyed by keyOf(). */
+  /** Recent UDP replies, cached so that they can be resent if the sender retries its query. Keyed by keyOf(). */
   readonly #outcomes = new Map<string, Uint8Array>();
 
   constructor(engine: SerfEngine) {
@@ -73,8 +77,8 @@ export class ResponseSender {
   }
 
   /**
-   * Returns the maximum response size for this query. Large responses are sent only to a known member's address,
-   * because a forged query could name any host.
+   * Returns the maximum response size for this query. Large responses are allowed only if the reply address belongs to
+   * a known member. Otherwise, a forged query could be used to flood any host.
    */
   bytesMaxFor({ isExtended, sourceNode, to }: ResponseTarget): number {
     const { table, options: { responseBytesMax } } = this.#engine;
@@ -83,7 +87,7 @@ export class ResponseSender {
   }
 
   /**
-   * Sends a response, an ack or a decline.
+   * Sends a response, an ack, or a notice that this node will not respond.
    * @param flags a bitmask of ResponseFlag values.
    * @throws {SizeLimitError} in two cases. If the response is too long, nothing was sent. If only the message to the
    *   relays is too long, the response was sent directly, but not through relays.
@@ -104,27 +108,30 @@ export class ResponseSender {
     this.#sendThroughRelays(target);
   }
 
-  /** Resends the cached response or decline for a direct query. @returns false if nothing is cached. */
+  /** Resends the cached reply when the sender retries its query. @returns false if nothing is cached. */
   repeat(target: ResponseTarget): boolean {
     const outcome = this.#outcomes.get(keyOf(target));
     if (outcome !== undefined) this.#engine.memberlist.sendUser(target.to, outcome);
     return outcome !== undefined;
   }
 
-  /** Tells the sender of the query that this node will not respond. @param fault why its response was not sent. */
+  /** Tells the query's sender that this node will not respond. @param fault the reason, if there is one. */
   decline(target: ResponseTarget, fault?: string): void {
     this.#notify(target, ResponseFlag.decline, fault);
   }
 
-  /** Tells the sender of the query that this node has a response. @param fault why the response was not sent. */
+  /**
+   * Tells the query's sender that a response exists, so that the sender can report it as lost if it never arrives.
+   * @param fault the reason, if the response could not be sent.
+   */
   announce(target: ResponseTarget, fault?: string): void {
     if (this.#engine.table.get(target.sourceNode)?.isModern !== true) return;
     this.#notify(target, ResponseFlag.ack | ResponseFlag.announcement, fault);
   }
 
   /**
-   * True if a response should be sent over TCP. A response that would be fragmented uses UDP only if the receiver does
-   * not accept TCP responses.
+   * True if a response should be sent over TCP. That is the case if it exceeds `responseBytesMax`. TCP is also
+   * preferred for any response that does not fit in one packet, provided that the receiver supports it.
    */
   #isLong(bytes: number, bytesMax: number): boolean {
     const { broadcasts, options: { responseBytesMax } } = this.#engine;

@@ -1,4 +1,4 @@
-/** Queues large responses and large direct queries, and sends them over TCP. See protocol.md D.5. */
+/** Queues queries and responses that are too large for UDP, and sends them over TCP. See protocol.md D.5. */
 import type { Address } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -6,19 +6,21 @@ import { TokenBucket } from "../../base/token_bucket.ts";
 import type { SerfEngine } from "../engine.ts";
 
 /**
- * Maximum number of open connections, in total and per member. A member embedded through the library accepts about 100
- * at a time.
+ * Maximum number of open connections, in total and per member. For comparison, an application that embeds Serf as a
+ * library accepts about 100 concurrent connections.
  */
 const OPEN_MAX = 24;
 const OPEN_PER_MEMBER_MAX = 4;
 /**
- * Maximum total size of queued and in-flight messages. Each member may use up to half of the space not used by other
- * members.
+ * Maximum total size of queued and in-flight messages. To keep one destination from filling the queue, each may use
+ * only half of the space that the others leave free.
  */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 /** Each message counts as at least this many bytes, so the size limit also bounds the number of messages. */
 const MESSAGE_BYTES_MIN = 1024;
-/** Rate limit for outgoing bytes. It bounds the traffic that a member can trigger with small queries. */
+/**
+ * Rate limit for outgoing bytes. Without it, a member could send small queries to trigger a flood of large responses.
+ */
 const BYTES_BURST = 16 * 1024 * 1024;
 const BYTES_PER_SECOND = 4 * 1024 * 1024;
 /** Retry delay when the rate limit is exceeded or this host cannot open another connection. */
@@ -35,7 +37,10 @@ export interface Parcel {
    * @returns the message, with memberlist's type byte; undefined if it is no longer needed.
    */
   take(): Uint8Array | undefined;
-  /** Called when the member has read the message or delivery is abandoned. Not called if `take` returned undefined. */
+  /**
+   * Called once the member has read the message, or when sending fails for good. Not called if `take` returned
+   * undefined.
+   */
   onEnd(error?: Error): void;
 }
 
@@ -58,7 +63,7 @@ export class StreamQueue {
   readonly #engine: Pick<SerfEngine, "clock" | "memberlist">;
   readonly #rate: TokenBucket;
   readonly #pause = new Timer(() => this.#sendNext());
-  /** Links with pending messages, least recently served first. */
+  /** One entry for each destination with pending messages. The destination that has waited longest comes first. */
   readonly #links = new Map<string, Link>();
   #open = 0;
   #bytes = 0;
@@ -69,7 +74,7 @@ export class StreamQueue {
     this.#rate = new TokenBucket(BYTES_BURST, BYTES_PER_SECOND, engine.clock.nowMs());
   }
 
-  /** @returns false if the queue is full, in which case the parcel's callbacks are never called. */
+  /** @returns false if the queue is full, in which case the callbacks on `parcel` are never called. */
   add(parcel: Parcel): boolean {
     const key = `${parcel.to}`;
     const bytes = Math.max(parcel.bytes, MESSAGE_BYTES_MIN);
@@ -83,7 +88,7 @@ export class StreamQueue {
     return true;
   }
 
-  /** Stops sending. No parcel callbacks are called after this. */
+  /** Stops sending. After this, no callbacks are called for pending messages. */
   stop(): void {
     this.#isStopped = true;
     this.#engine.clock.disarm(this.#pause);
@@ -101,8 +106,8 @@ export class StreamQueue {
   }
 
   /**
-   * Finds the next link that can send. Skips at most {@linkcode OPEN_MAX} links, because every skipped link has an open
-   * connection.
+   * Finds the next destination that has a queued message and room for another connection. The search is short: every
+   * destination it skips has an open connection, and there are at most {@linkcode OPEN_MAX} of those.
    */
   #nextLink(): Link | undefined {
     for (const link of this.#links.values()) {
