@@ -51,7 +51,7 @@ export interface SerfEngine extends SerfPorts {
   readonly localName: string;
   /** Undefined when the cluster is not encrypted. */
   readonly keyring: Keyring | undefined;
-  /** See {@linkcode KeyManager.warningOnRemoval}. */
+  /** Supplies the warning to report after a key is removed. See {@linkcode KeyManager.warningOnRemoval}. */
   warningOnRemoval?: (key: Uint8Array, done: (warning: string) => void) => void;
   readonly memberlist: MemberlistCalls;
   readonly metrics: MetricsSink;
@@ -81,7 +81,7 @@ export interface OwnedEngine extends SerfEngine {
   tags: ReadonlyMap<string, string>;
 }
 
-/** Memberlist's overhead in a single-message gossip packet: packet type, message count and message length. */
+/** The bytes that memberlist adds to a gossip packet holding one message: packet type, message count and length. */
 const COMPOUND_OVERHEAD_BYTES = 4;
 
 /** @param onEvent called for each event. Events are not coalesced. */

@@ -12,9 +12,12 @@ export interface UserEvent {
   readonly payload: Uint8Array | null;
   /** True if the receiver may skip this event when a newer event has the same name. */
   readonly coalesce: boolean;
-  /** The event's position in its sender's log. Absent if an older agent sent it or forwarded it in a push/pull. */
+  /**
+   * The event's position in its sender's event log. Absent if an older agent sent the event, or if the event arrived in
+   * a push/pull from an older agent.
+   */
   readonly id?: EventNumber;
-  /** True if the sender requested coalescing and a newer event with the same name was already delivered. */
+  /** True if this event is superseded: it allows coalescing, and a newer event with its name was already delivered. */
   readonly isOutdated?: boolean;
 }
 
@@ -30,15 +33,15 @@ export interface QueryEvent {
   /** The name of the node that sent the query. */
   readonly sourceNode: string;
   /**
-   * True if the sender expects either a response or a failure reason. See {@linkcode reportUnsent} and
-   * request_faults.ts.
+   * True if the query is a request, meaning that its sender expects either a response or the reason why there is none.
+   * See {@linkcode reportUnsent} and request_faults.ts.
    */
   readonly isRequest?: boolean;
   /** When the query expires, in monotonic milliseconds. Late responses are rejected. */
   readonly deadlineMs: number;
   /**
-   * Tells Serf that a response will follow. Must be called before the event callback returns. If no receiver claims the
-   * query, its sender does not wait for this node.
+   * Tells Serf that the caller intends to respond. Must be called before the event callback returns. If nobody calls
+   * this method, the query's sender does not wait for a response from this node.
    */
   claim(): void;
   /**

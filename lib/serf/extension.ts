@@ -1,6 +1,7 @@
 /**
- * Lets a higher layer exchange requests with other members, and detect state differences through a digest piggybacked
- * on acks. Both the requests and the digest are opaque to Serf. See protocol.md D.15.
+ * Lets a higher layer send its own requests to other members. That layer can also attach a digest of its state to ping
+ * acks, so that members notice when their states differ. Serf interprets neither the requests nor the digest. See
+ * protocol.md D.15.
  */
 import { concatBytes, readU32, writeU32 } from "../base/bytes.ts";
 import type { SerfEngine } from "./engine.ts";
@@ -18,9 +19,9 @@ export function hasExtension({ meta }: Pick<MemberRecord, "meta">): boolean {
 }
 
 export class Extension implements AckTrailer {
-  /** An unsigned 32-bit integer. Omitted from acks when it is 0. */
+  /** A digest of the higher layer's state, as an unsigned 32-bit integer. It is sent in ping acks unless it is 0. */
   digest = 0;
-  /** Called for each ack from a member that supports the extension. */
+  /** Called with a member's state digest whenever that member acknowledges a ping, if it supports the extension. */
   onDigest: (member: string, digest: number) => void = () => {};
   /** @param request untrusted input, valid only during the call. @returns the reply, or null to send none. */
   onRequest: (request: Uint8Array) => Uint8Array | null = () => null;

@@ -1,6 +1,6 @@
 /**
- * Default values for Serf's options. This file has no imports, because the agent's option table shows some of these
- * defaults and `serf agent -h` should only need to load that table.
+ * Default values for Serf's options. `serf agent -h` shows some of them. This file has no imports, so that printing the
+ * help does not load the rest of Serf.
  */
 
 const DAY_MS = 24 * 60 * 60 * 1_000;

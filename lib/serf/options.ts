@@ -56,7 +56,8 @@ export interface SerfOptions {
   /** Interval between queue depth checks. @default {30000} */
   readonly queueCheckIntervalMs: number;
   /**
-   * How many Lamport times the deduplication buffer for user events covers. Older events are ignored.
+   * The size of the buffer that detects duplicate user events, as a number of Lamport times. Events too old for the
+   * buffer are ignored.
    * @default {512}
    */
   readonly eventBuffer: number;
@@ -67,13 +68,14 @@ export interface SerfOptions {
    */
   readonly directMembersMax: number;
   /**
-   * How many Lamport times the deduplication buffer for queries covers. Older queries are ignored.
+   * The size of the buffer that detects duplicate queries, as a number of Lamport times. Queries too old for the buffer
+   * are ignored.
    * @default {512}
    */
   readonly queryBuffer: number;
   /**
-   * Maximum size of an outgoing user event, in bytes. Applies both to the combined name and payload and to the encoded
-   * event. Must not exceed 9216. If negative, no events can be sent.
+   * Maximum size of an outgoing user event, in bytes. The limit is checked twice: against the name plus payload, and
+   * against the encoded event. Must not exceed 9216. If negative, no events can be sent.
    * @default {512}
    */
   readonly userEventBytesMax: number;

@@ -1,6 +1,9 @@
 /** Tracks the joins, leaves, force-leaves and tag updates that are still in progress. */
 
-/** Fails pending calls on shutdown, because the lower layers never call back once they have stopped. */
+/**
+ * Completes pending calls with an error on shutdown. Otherwise they would hang, because the lower layers run no
+ * callbacks once they have stopped.
+ */
 export class PendingCalls {
   readonly #calls = new Set<() => void>();
 

@@ -138,7 +138,7 @@ export class Serf {
     reaper.stop();
     this.#parts.intents.stop();
     repairs.stop();
-    // Stop the rejoin before memberlist, so that the log does not show a failed rejoin.
+    // Cancel any rejoin attempt first. Otherwise, stopping memberlist would make it fail and log the failure.
     this.#recovery?.stop();
     this.memberlist.stop();
     leaver.stop();
@@ -184,7 +184,7 @@ export class Serf {
    * @throws {StateError} after leave or shutdown.
    */
   join(addresses: readonly Partner[], ignoreOld: boolean, done: (result: JoinResult) => void): void {
-    // After a restart from a snapshot, `ignoreOld` does not apply to events that this node missed while it was down.
+    // A node that restarts from a snapshot still gets the events it missed while down, even if `ignoreOld` is set.
     const isReturn = this.remembered.length > 0 && this.memberlist.isNew;
     this.#join(addresses, !ignoreOld ? "replays" : isReturn ? "returns" : "skips", done);
   }
@@ -221,8 +221,8 @@ export class Serf {
     if (engine.state === "leaving") throw new StateError("Leave already in progress");
     if (engine.state === "shutdown") throw new StateError("Leave called after Shutdown");
     engine.state = "leaving";
-    // Stop repair requests, because a leaving node must not contact failed members. Stop the reaper, because it would
-    // eventually erase the local node.
+    // Stop checking on failed members, because a node that is leaving must not contact them. Stop the reaper, because
+    // it would eventually erase the local node.
     this.#parts.repairs.stop();
     this.#parts.reaper.stop();
     this.#recovery?.leave();
@@ -277,11 +277,12 @@ export class Serf {
   }
 
   /**
-   * Sends a user event to all members. The local node delivers it before this method returns, except in a burst.
+   * Sends a user event to all members. It is delivered locally before this method returns, unless delivery is being
+   * rate-limited.
    *
    * @param payload the bytes to send, or null for no payload. The bytes are copied.
    * @param coalesce true if receivers may skip this event when a newer event has the same name.
-   * @param done called once, after the first send to another member, or at shutdown.
+   * @param done called once, when the event is first sent to another member, or at shutdown.
    * @throws {SizeLimitError} `... exceeds configured limit of N bytes ...`.
    * @throws {StateError} after shutdown.
    */
@@ -305,14 +306,15 @@ export class Serf {
   }
 
   /**
-   * Sends peers any user events that may exist only on this node. Takes at most 2 s. Leaving does this automatically.
+   * Forwards user events that may exist only on this node to its peers. Takes at most 2 s. {@linkcode leave} does this
+   * automatically.
    */
   handOver(done: () => void): void {
     if (this.state === "shutdown") done();
     else this.#parts.eventLog.sender.handOver(done);
   }
 
-  /** Gives access to reports of missed user events, and to the journal stored with the event log positions. */
+  /** The parts of the event log that the agent and the library use, such as reports of missed user events. */
   get events(): EventReports {
     return this.#parts.eventLog;
   }

@@ -13,9 +13,14 @@ export interface SerfPorts extends CorePorts {
   readonly saveKeys?: ((keys: readonly Uint8Array[], done: (error?: Error) => void) => void) | undefined;
   /** The snapshot file, which is closed on shutdown. If undefined, no snapshot is kept. */
   readonly storage?: Storage | undefined;
-  /** The file next to the snapshot that stores event log positions. It is closed on shutdown. */
+  /**
+   * The file that records which user events were delivered. It is stored next to the snapshot, and closed on shutdown.
+   */
   readonly eventStorage?: Storage | undefined;
-  /** True if the snapshot and event files came from another host's image. If so, only the member list is used. */
+  /**
+   * True if the snapshot and event files were copied from another host as part of a machine image. In that case, only
+   * the member list in the snapshot is used.
+   */
   readonly isFromImage?: boolean | undefined;
   /** Called after Serf has lost the vote in a name conflict and has shut down. */
   readonly onSelfShutdown?: (() => void) | undefined;

@@ -1,4 +1,7 @@
-/** The coalescing window: events are buffered while it is open and delivered when it closes. See protocol.md D.13. */
+/**
+ * Provides the time window for coalescing events. Events are buffered while the window is open, and delivered when it
+ * closes. See protocol.md D.13.
+ */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -9,13 +9,13 @@ import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 import { LamportRing, type RingRefusal, type RingSlot } from "../lamport/lamport_ring.ts";
 import type { EventNumber } from "./event_messages.ts";
 
-/** Event log details for a buffered event that has a sequence number. */
+/** Extra information stored for an event that has a sequence number in its sender's event log. */
 export interface Logged {
-  /** Undefined if the event was forwarded by a member running version 1.2.0. */
+  /** The event's position in the log. Undefined if a member running version 1.2.0 forwarded the event. */
   readonly id: EventNumber | undefined;
   /**
-   * Members running version 1.2.0 fetch the event from a log until this monotonic time. Undefined if the event arrived
-   * only in a push/pull and is not in this node's log.
+   * The time until which members running version 1.2.0 are expected to fetch the event from an event log, in monotonic
+   * milliseconds. Undefined if this node received the event only in a push/pull, and so does not have it in a log.
    */
   readonly untilMs: number | undefined;
 }
@@ -38,13 +38,16 @@ export type EventVerdict = RingRefusal | "new" | "duplicate" | "full";
 const EVENTS_PER_TIME_MAX = 4096;
 /**
  * Maximum total size of the buffered events, in bytes. A push/pull carries these events plus the member list, and is
- * limited to 8 MiB after compression. Compression can expand random payloads by a factor of up to 1.5, so the events
- * use at most 3 MiB, leaving at least 5 MiB for the members.
+ * limited to 8 MiB after compression. In the worst case (random payloads), compression makes the data 1.5 times larger.
+ * The events therefore use at most 3 MiB, which leaves at least 5 MiB for the members.
  */
 const RING_BYTES_MAX = 2 * 1024 * 1024;
 /** Sentinel that marks a slot whose events were evicted to free up space. */
 const DROPPED: StoredEvent[] = [];
-/** Duplicate detection uses a linear scan for up to this many events per Lamport time. Beyond that, a set is faster. */
+/**
+ * If a Lamport time has at most this many events, duplicates are found by linear search. With more events, a Set is
+ * faster.
+ */
 const COMPARED_MAX = 32;
 /**
  * When building deduplication keys, payloads up to this length are converted to strings with a simple loop. TextDecoder
@@ -99,7 +102,8 @@ export class EventBuffer {
     this.#bytes += weightOf(name, payload);
     const copy = this.copy(payload);
     const event = logged === undefined ? { name, payload: copy } : { name, payload: copy, logged };
-    // Most slots hold a single event. `[event]` allocates one element, whereas push() on an empty array allocates 17.
+    // Most slots hold a single event. Using `[event]` saves memory, because push() on an empty array reserves space for
+    // 17 elements.
     if (isFirst) slot.entries = [event];
     else slot.entries.push(event);
     this.#identities.get(lTime)?.add(identityOf(name, payload));
@@ -140,8 +144,8 @@ export class EventBuffer {
    * Evicts whole slots, oldest first, until the buffer is within its size limit. Slots that use no more than their fair
    * share of the buffer are kept, so a flood of large events cannot push out small ones.
    *
-   * From then on, an evicted slot rejects events as `full`. The buffer can no longer recognize duplicates of the
-   * evicted events, so they would otherwise be redelivered and rebroadcast forever.
+   * Once a slot is evicted, the buffer cannot recognize duplicates of its events. The slot therefore rejects all events
+   * as `full`. Otherwise, duplicates would be redelivered and rebroadcast forever.
    */
   #makeRoom(): void {
     const { slots } = this.#ring;

@@ -15,8 +15,8 @@ const reader = new MsgpackReader();
 export const NUMBER_MAX: number = 2 ** 48 - 1;
 
 /**
- * The `ID` field is `log:u56be | number:u48be`, followed by `stamp:u48be` for coalescing events. It takes 17 or 23
- * bytes, including the key.
+ * Size of the `ID` value, which is `log:u56be | number:u48be`. Events that allow coalescing append `stamp:u48be`. With
+ * its MessagePack key and header, the field takes 17 bytes, or 23 with a stamp.
  */
 const ID_BYTES = 13;
 const idWithStamp = new Uint8Array(ID_BYTES + 6);
@@ -28,7 +28,7 @@ export interface EventNumber {
   readonly log: number;
   /** The sequence number within the log, starting at 1. */
   readonly number: number;
-  /** Orders coalescing events that share a name, to determine the newest. 0 for non-coalescing events. */
+  /** A timestamp that decides which of several events with the same name is the newest. 0 if `coalesce` is false. */
   readonly stamp: number;
 }
 

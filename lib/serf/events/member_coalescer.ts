@@ -1,4 +1,4 @@
-/** Coalesces member events, so that each member produces at most one event per window. See protocol.md D.13. */
+/** Coalesces member events, so that each member produces at most one event per time window. See protocol.md D.13. */
 import { sameIp } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
 import { isCertainEnd } from "../../base/status_reason.ts";
@@ -6,8 +6,8 @@ import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.
 import type { ListedMember, MemberEvent, MemberEventType } from "../members/member.ts";
 
 /**
- * The coalescing window for members whose process is known to have exited. They cannot refute the failure, so the
- * window only needs to be long enough to group processes that exited together.
+ * A shorter coalescing window, used when a member failed because its process exited. Such a failure cannot be a false
+ * alarm, so the window only needs to be long enough to group processes that exited together.
  */
 const ENDED: CoalesceOptions = { coalescePeriodMs: 200, quiescentPeriodMs: 50 };
 
@@ -15,7 +15,7 @@ const ENDED: CoalesceOptions = { coalescePeriodMs: 200, quiescentPeriodMs: 50 };
 interface Latest {
   readonly type: MemberEventType;
   readonly member: ListedMember;
-  /** True if the member's tags or address changed during the window. */
+  /** True if the member's tags or address changed during the coalescing window. */
   readonly isChanged: boolean;
   /** True if the member failed because its process exited. */
   readonly hasEnded: boolean;
@@ -44,7 +44,7 @@ export class MemberCoalescer {
   // The last event type delivered for each member. The entry is deleted when the member is erased.
   readonly #delivered = new Map<string, MemberEventType>();
 
-  /** @param deliver called once per event type when a window closes. */
+  /** @param deliver called once per event type when a coalescing window closes. */
   constructor(
     clock: Clock,
     deliver: (event: MemberEvent) => void,
@@ -60,8 +60,8 @@ export class MemberCoalescer {
     for (const member of event.members) {
       const hasEnded = type === "member-failed" && member.reason !== undefined && isCertainEnd(member.reason);
       const waiting = this.#latest.get(member.name);
-      // The member is already back at a new address. Deliver both the failure and the join, because many scripts ignore
-      // update events.
+      // If the member exited and is already back at a new address, deliver the failure now. Otherwise, the failure and
+      // the join would merge into an update event, which many scripts ignore.
       if (waiting?.hasEnded && !isSameAddress(waiting.member, member)) this.#endedWindow.deliverNow();
       const before = this.#latest.get(member.name);
       const isChanged = type === "member-update" ||

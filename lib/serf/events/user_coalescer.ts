@@ -9,12 +9,12 @@ const EVENTS_MAX = 4096;
 const BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Buffers user events briefly, then delivers only the newest event for each name. If events without sequence numbers
- * tie for the latest Lamport time, all of them are delivered. Non-coalescing events are delivered immediately, so they
- * can overtake buffered events.
+ * Buffers user events briefly, then delivers only the newest event for each name. Events without sequence numbers are
+ * compared by Lamport time; if several are equally new, all of them are delivered. An event that does not allow
+ * coalescing is delivered immediately, so it can overtake buffered events.
  */
 export class UserCoalescer {
-  /** Called when an event enters the buffer, and again when it is about to be delivered or is superseded. */
+  /** Called when an event enters the buffer, and again when it is removed to be delivered or discarded. */
   onBuffered: (event: UserEvent, isBuffered: boolean) => void = () => {};
   readonly #window: Coalescer;
   readonly #deliver: (event: UserEvent) => void;
@@ -38,7 +38,7 @@ export class UserCoalescer {
   onEvent(event: UserEvent): void {
     if (!event.coalesce) return this.#pass(event);
     if (!event.isOutdated) this.#collect(event);
-    // As in HashiCorp's agents, every event extends the window, even one that was discarded as outdated.
+    // As in HashiCorp's agents, every event extends the coalescing window, even one that was discarded as outdated.
     this.#window.onEvent();
     if (this.#count >= EVENTS_MAX || this.#bytes >= BYTES_MAX) this.#window.deliverNow();
   }
@@ -49,8 +49,9 @@ export class UserCoalescer {
   }
 
   /**
-   * Delivers an event without buffering it. Events from a push/pull always take this path. If the event has a stamp,
-   * the buffer is flushed first to preserve the order.
+   * Delivers an event without buffering it. Events from a push/pull always take this path. A nonzero `stamp` shows that
+   * the event was originally sent with coalescing enabled. In that case, the buffer is flushed first so that the event
+   * does not overtake older ones.
    */
   #pass(event: UserEvent): void {
     if (event.isOutdated) return;
@@ -61,11 +62,13 @@ export class UserCoalescer {
   #collect(event: UserEvent): void {
     this.#lamportClock.witness(event.lTime);
     const known = this.#latest.get(event.name);
-    // Serf has already ordered events with sequence numbers: unless marked outdated, each supersedes the earlier ones.
+    // If the events have sequence numbers, Serf has already compared them and marked the outdated ones. This event was
+    // not marked, so it is the newest.
     const isNewest = event.id !== undefined && known?.every(({ id }) => id !== undefined);
     if (known === undefined || isNewest || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
       for (const old of known ?? []) this.#setBuffered(old, false);
-      // Keep events with sequence numbers in the order they were sent, even if their names differ.
+      // If the event has a sequence number, move its name to the end of the Map. This keeps events with different names
+      // in the order they were sent.
       if (event.id !== undefined) this.#latest.delete(event.name);
       this.#latest.set(event.name, [event]);
       this.#setBuffered(event, true);

@@ -16,7 +16,7 @@ export type BroadcastKind = "intent" | "query" | "event";
 
 export interface BroadcastsOptions {
   readonly retransmitMult: number;
-  /** Returns the total member count, regardless of status. Used to compute the transmit limit. */
+  /** Returns the total member count, regardless of status. The count determines how many times each message is sent. */
   readonly memberCount: () => number;
   /** Called after a message is queued. */
   readonly onQueued: (urgency: Urgency) => void;
@@ -100,14 +100,15 @@ export class Broadcasts {
       if (served < 0 && this.#measuring.hasAdded) served = index;
     });
     this.#measuring.sink = undefined;
-    // A queue whose messages did not fit keeps its place in line until a packet has room.
+    // Move the first queue that added a message to the back of the line. Queues whose messages did not fit stay ahead
+    // of it.
     if (served >= 0) this.#inOrder.push(...this.#inOrder.splice(served, 1));
   }
 
   /**
    * Queues a message that originates from the local node.
-   * @param message Serf's type byte and body. The bytes are copied. If the message is too long for a packet, a user
-   *   event or a query is sent over TCP, and an intent is dropped.
+   * @param message Serf's type byte and body. The bytes are copied. User events and queries that do not fit in a packet
+   *   are sent over TCP. Join and leave messages that do not fit are dropped.
    * @param onFinished called once, when the message reaches its transmit limit or is dropped.
    */
   queue(kind: BroadcastKind, message: Uint8Array, onFinished?: () => void): void {

@@ -81,7 +81,7 @@ export class MessageRouter {
     return this.#malformed + this.#events.malformed;
   }
 
-  /** Number of messages with an unknown type, or with a type that is only valid in a payload or in a push/pull. */
+  /** Number of messages with an unknown type. Includes types that are valid only inside a payload or a push/pull. */
   get unknown(): number {
     return this.#unknown;
   }

@@ -19,8 +19,9 @@ import { SerfMessageType } from "./message_type.ts";
 /** Maximum number of members in a push/pull. */
 const NAMES_MAX = 1_048_576;
 /**
- * Maximum number of user events in a push/pull, to bound decoding time. A real event buffer holds fewer: at most 2 MiB
- * / 64 bytes = 32,768 (event_buffer.ts). The same limit applies to the length of {@linkcode PushPullState.events}.
+ * Maximum number of user events accepted in a push/pull, which limits decoding time. Legitimate peers stay below this,
+ * because an event buffer holds at most 2 MiB / 64 bytes = 32,768 events (event_buffer.ts). The same limit applies to
+ * the length of {@linkcode PushPullState.events}.
  */
 const EVENTS_MAX = 131_072;
 /** Number of names to decode before yielding, which is about 0.1 ms of work. */
@@ -28,8 +29,10 @@ const NAMES_PER_STEP = 256;
 const reader = new MsgpackReader();
 
 /**
- * Whether an event has a sequence number and, if so, whether the push/pull sender has the event in its log (`inLog`) or
- * only received it in another push/pull (`copy`).
+ * Describes an event in a push/pull:
+ * - `no`: the event is treated as having no sequence number.
+ * - `inLog`: it has a sequence number, and the node sending the push/pull has it in an event log.
+ * - `copy`: it has a sequence number, but that node received it only through another push/pull.
  */
 export const Numbered = { no: 0, inLog: 1, copy: 2 } as const;
 
@@ -37,7 +40,7 @@ export interface BufferedEvent {
   name: string;
   /** null is equivalent to an empty payload. */
   payload: Uint8Array | null;
-  /** Set if members that support event logs fetch this event from its sender's log. See {@linkcode Numbered}. */
+  /** A {@linkcode Numbered} value, which tells the receiver whether the event can be fetched from an event log. */
   numbered?: number;
   /** The event's position in its sender's log. Version 1.2.0 does not send this field. */
   id?: EventNumber | undefined;
@@ -55,7 +58,7 @@ export interface BufferedEvents {
   events: readonly BufferedEvent[];
 }
 
-/** The Lamport time of the newest join or leave message about each member, by name. */
+/** Maps each member's name to the Lamport time of the newest join or leave message about that member. */
 export interface StatusLTimes {
   readonly size: number;
   forEach(visit: (lTime: LamportTime, name: string) => void): void;
@@ -67,7 +70,7 @@ export interface StatusLTimes {
  */
 export interface PushPullState {
   lTime: LamportTime;
-  /** The Lamport time of the newest join or leave message about each member, by name; 0 if there is none. */
+  /** Maps each member's name to the Lamport time of the newest join or leave message about it, or 0 if none. */
   statusLTimes: ReadonlyMap<string, LamportTime>;
   /** The names of the members that left. The list can also contain members that are still leaving. */
   leftMembers: readonly string[];
@@ -80,7 +83,7 @@ export interface PushPullState {
    */
   events: readonly (BufferedEvents | null)[];
   queryLTime: LamportTime;
-  /** Older agents neither send nor read this. */
+  /** A summary of the sender's event logs. Older agents neither send nor read this field. */
   log?: LogState | undefined;
 }
 

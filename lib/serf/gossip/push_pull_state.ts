@@ -19,11 +19,11 @@ import {
   readPushPull,
 } from "./push_pull_messages.ts";
 
-/** Join kinds in order of precedence, for when several joins are in progress. */
+/** The kinds of join that this node can start. If several joins are in progress, the kind listed first applies. */
 const OWN_JOINS = ["skips", "replays", "returns"] as const satisfies JoinKind[];
 export type OwnJoin = typeof OWN_JOINS[number];
 
-// All instances can share this writer, because only one push/pull is encoded at a time. It grows with the cluster.
+// All instances can share this writer, because only one push/pull is encoded at a time. Its buffer grows as needed.
 const writer = new MsgpackWriter(2048);
 
 /**
@@ -103,7 +103,8 @@ export class StateExchange {
       return this.#isNews(name, lTime);
     });
     this.#mergeClocks(state);
-    // Do this before #mergeIntents(), which yields: another member could send the old events in the meantime.
+    // A join decides which old events to skip. Make that decision before #mergeIntents() yields, because another member
+    // could send those events while the merge is paused.
     const ownJoin = OWN_JOINS.find((kind) => join && this.#joins[kind] > 0);
     this.#events.onPushPull(state, isListed, ownJoin ?? "none");
     yield* this.#mergeIntents(state);
@@ -138,7 +139,10 @@ export class StateExchange {
     if (state.queryLTime > 0n) queryClock.witness(state.queryLTime - 1n);
   }
 
-  /** Applies each member's latest intent. The Lamport time of a leave is the time listed in the push/pull plus 1. */
+  /**
+   * Applies the latest join or leave that the peer reports for each member. For a member that left, the protocol
+   * requires adding 1 to the reported Lamport time.
+   */
   *#mergeIntents({ failedMembers = [], leftMembers, statusLTimes }: PushPullState): Steps {
     const { table, localName, memberClock } = this.#engine;
     for (const name of failedMembers) {
@@ -182,7 +186,10 @@ function numberedOf(logged: Logged | undefined, nowMs: number): number {
   return nowMs < logged.untilMs ? Numbered.inLog : Numbered.no;
 }
 
-/** Returns the status time to send for a member. Subtracts 1 for a leave, because the receiver adds 1. */
+/**
+ * Returns the Lamport time to report for a member in a push/pull. The receiver adds 1 if the member left, so this
+ * function subtracts 1 to compensate.
+ */
 function sentTimeOf({ lastIntent, statusTime }: MemberRecord): LamportTime {
   return lastIntent === "leave" && statusTime > 0n ? statusTime - 1n : statusTime;
 }

@@ -1,4 +1,4 @@
-/** Force-leave: an operator declares that a member has left, or erases the member. See protocol.md D.13. */
+/** Implements force-leave, which lets an operator mark a member as left or erase it. See protocol.md D.13. */
 import { printableLine } from "../../base/printable.ts";
 import { StateError } from "../../base/errors.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -7,8 +7,8 @@ import { MemberStatus } from "../members/member.ts";
 
 /**
  * Broadcasts a leave message on behalf of the named member.
- * @param prune true to also erase the member. A member listed as alive may have just crashed, so it is pinged first,
- *   and the request is rejected only if it answers.
+ * @param prune true to also erase the member. A running member must not be erased, but one listed as alive may have
+ *   just crashed. Such a member is pinged first, and the call fails if it answers.
  * @param done called once, but never after shutdown. Receives an error if the member answered the ping or the broadcast
  *   timed out. If no other member is alive, the call succeeds without sending anything.
  */

@@ -6,17 +6,18 @@ import { isTextWithin } from "../../base/byte_text.ts";
 import { NAME_BYTES_MAX } from "../../memberlist/state/node_state.ts";
 import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 
-/** Minimum capacity of a generation. In larger clusters, the capacity equals the member count. */
+/** Minimum capacity of each of the buffer's two maps. In larger clusters, the capacity equals the member count. */
 const GENERATION_MIN = 2_048;
 
 /**
- * Expires messages without a timer by keeping two generations. When the newer generation fills up or times out, it
- * replaces the older one. A message is therefore kept for at least the timeout, unless many others push it out.
+ * Stores messages in two maps, so that they expire without a timer. Messages are added to the newer map. When that map
+ * is full or reaches the timeout, it replaces the older map, whose messages are discarded. A message is therefore kept
+ * for at least the timeout, unless many others push it out.
  */
 export class IntentBuffer {
   #newer = new Map<string, LamportTime>();
   #older = new Map<string, LamportTime>();
-  /** When the newer generation started, in monotonic milliseconds. */
+  /** When `#newer` was created, in monotonic milliseconds. */
   #beganMs = -Infinity;
   readonly #memberClock: LamportClock;
   readonly #memberCount: () => number;

@@ -20,8 +20,9 @@ const LEAVE_MESSAGE: StatusReason = { kind: "leaveMessage" };
 const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
 
 /**
- * Applies intents about other members (see transitions.ts), buffers intents about unknown nodes, and refutes leave
- * intents about the local node. A member that is erased while still alive rejoins by sending a newer join message.
+ * Handles join and leave messages ("intents"). A message about another member updates that member's status (see
+ * transitions.ts). A message about an unknown node is buffered. A message wrongly claiming that the local node is
+ * leaving is refuted. If a running member was erased, it can rejoin by sending a newer join message.
  */
 export class Intents {
   readonly #engine: SerfEngine;
@@ -63,8 +64,8 @@ export class Intents {
     const member = table.get(node);
     if (member === undefined) return this.#remember(lTime, node);
     if (node === localName && state === "alive") {
-      // Refute the leave even if its Lamport time equals that of the latest join, because some members may have
-      // received the leave first.
+      // This node is not leaving, so refute the message unless it is older than this node's latest join message. Equal
+      // Lamport times also need a refutation, because each member keeps whichever message it received first.
       if (!memberClock.isLater(member.statusTime, lTime)) this.#refute();
       return false;
     }
@@ -81,17 +82,17 @@ export class Intents {
   }
 
   /**
-   * Handles a push/pull that lists `node` as left. If the member is marked failed locally, a partition probably kept
-   * the leave message from reaching this side of the cluster, so the message is gossiped again.
+   * Handles a push/pull that reports that `node` left. If this node considers the member failed, the leave message was
+   * probably lost in a partition. Other nodes may have missed it too, so it is gossiped again.
    *
-   * HashiCorp's agents can report an old leave with a Lamport time later than the member's rejoin (protocol.md D.8). If
-   * the cluster contains such agents, the leave is not gossiped. It is also ignored if the member has rejoined and is
-   * not known to have left again.
+   * HashiCorp's agents can make an old leave look newer than the member's rejoin (protocol.md D.8). In a cluster with
+   * such agents, the report is therefore never gossiped, and is ignored if the member was last known to have rejoined.
    */
   onListedLeft(lTime: LamportTime, node: string): void {
     const { table } = this.#engine;
     const member = table.get(node);
-    // Count failed members too: just after a partition heals, the sender may still be marked failed.
+    // The report is reliable only if the cluster has no older agents. Check failed members too, because just after a
+    // partition heals, the peer that sent the report may still be marked as failed.
     const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;
     if (member === undefined || member.returnIncarnation > 0 && !isExact) return;
     const isMissed = member.status === MemberStatus.failed && isExact;
@@ -110,9 +111,9 @@ export class Intents {
   }
 
   /**
-   * Handles a push/pull that lists the local node as alive with status time `lTime`. If `lTime` is newer than any
-   * intent this node has sent since startup, the node refutes it, because that is how HashiCorp's agents list a leaving
-   * member.
+   * Handles the Lamport time that a push/pull reports for the local node. If `lTime` is newer than any join or leave
+   * message this node has sent since startup, the peer may believe that this node is leaving: HashiCorp's agents report
+   * a leaving member that way. This node then sends a new join message to correct the peer.
    */
   onOwnStatusTime(lTime: LamportTime): void {
     const { memberClock, table, localName, state } = this.#engine;
@@ -137,11 +138,12 @@ export class Intents {
    */
   announceLeave(node: string, prune: boolean, timeoutMs: number, done: (sent: boolean) => void): void {
     const { memberClock, broadcasts, localName } = this.#engine;
-    // Check for receivers first, because onLeave() marks `node` as leaving, and leaving members do not count. Even if
-    // `node` is the only other member, it must receive the message so that it can refute the leave.
+    // Check for receivers before onLeave() marks `node` as leaving, so that `node` still counts as a receiver. It needs
+    // the message even if it is the only other member, since it may have to refute the leave.
     const hasReceivers = this.#hasReceivers();
-    // Skip one Lamport time when the local node leaves. A push/pull between two peers can increase the time they store
-    // for this node by 1. They would then ignore a leave message with that time, and report a failure instead.
+    // A push/pull between two peers can add 1 to the Lamport time that they store for this node. They would ignore a
+    // leave message with that same time, and later report this node as failed. To avoid this, advance the clock by one
+    // extra step when the local node leaves.
     const lTime = node === localName && hasReceivers ? memberClock.increment() : memberClock.time;
     // onLeave() returns false if the local node refuted the leave, in which case there is nothing to send.
     if (!this.onLeave(lTime, node, prune, { kind: "requested", by: localName }) || !hasReceivers) {
@@ -163,8 +165,9 @@ export class Intents {
   }
 
   /**
-   * Refutes a leave message about the local node, sent either by an operator or by this node before it restarted.
-   * Otherwise, other members would report this node's next failure as a leave.
+   * Tells the cluster that the local node is not leaving, despite a leave message that says so. That message came from
+   * an operator, or from this node before it restarted. Without this correction, a later failure of this node would be
+   * reported as a graceful leave.
    */
   #refute(): void {
     this.#limiter.log(LogLevel.debug, "serf: Refuting an older leave intent");

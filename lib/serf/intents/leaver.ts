@@ -7,11 +7,12 @@ import type { NameConflicts } from "../members/name_conflict.ts";
 import type { Intents } from "./intents.ts";
 
 /**
- * Sends Serf's leave message, followed by memberlist's. A HashiCorp agent that receives only the latter reports this
- * node as failed. After waiting for the messages to propagate, the node hands over any user events that its peers may
- * be missing. If a step times out, the next one starts anyway.
+ * Sends Serf's leave message, followed by memberlist's. Both are needed: without Serf's message, HashiCorp's agents
+ * would report this node as failed. After waiting for the messages to propagate, the node hands over any user events
+ * that its peers may be missing. If a step times out, the next one starts anyway.
  *
- * Both messages identify the node only by name, so neither is sent if another node, such as a clone, may own that name.
+ * Both messages identify the node only by name. If another node (such as a clone) may be using the same name, neither
+ * message is sent, because peers would think that the other node had left.
  */
 export class Leaver {
   readonly #engine: SerfEngine;
@@ -54,7 +55,7 @@ export class Leaver {
     });
   }
 
-  /** Call this on shutdown. Only the timer needs cancelling, because the lower layers stop calling back. */
+  /** Call this on shutdown. Only the timer needs cancelling, because lower layers run no callbacks after shutdown. */
   stop(): void {
     this.#engine.clock.disarm(this.#timer);
   }

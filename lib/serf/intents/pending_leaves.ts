@@ -1,18 +1,22 @@
 /**
- * Gives a failed member time to refute a leave message, since the member may in fact be running. Just after a partition
- * heals, a node still lists the other side as failed, and may hear about an old leave before it hears about the rejoin.
+ * Waits before applying a leave message to a member marked as failed, so that the member can refute the message if it
+ * is actually running. For example, a member may leave and rejoin during a partition. When the partition heals, this
+ * node may hear about the leave before it hears about the rejoin.
  */
 import type { StatusReason } from "../../base/status_reason.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
 import { applyNews } from "../members/transitions.ts";
 
-/** Time allowed for a refutation, in probe intervals. An isolated node pings one failed member per interval. */
+/**
+ * How long a member has to refute a leave message, in probe intervals. A node that was cut off needs time to reconnect,
+ * because it pings only one failed member per interval.
+ */
 const REFUTE_INTERVALS = 3;
 
 export class PendingLeaves {
   readonly #engine: SerfEngine;
-  /** Keyed by member name, so its size is bounded by the number of members known during the refutation period. */
+  /** One timer for each member that still has time to refute a leave message, keyed by member name. */
   readonly #timers = new Map<string, Timer>();
 
   constructor(engine: SerfEngine) {

@@ -71,8 +71,9 @@ export class KeyManager {
   }
 
   /**
-   * Makes an installed key the primary key on all nodes. Changes nothing if any other node reports that it lacks the
-   * key, because that node would be unable to decrypt this request or any later one.
+   * Makes an installed key the primary key on all nodes. A node without the key could not decrypt this request or any
+   * later one. The keyrings are therefore checked first, and nothing changes if another node reports that it lacks the
+   * key.
    */
   use(key: Uint8Array, done: (result: KeyResult) => void): void {
     const { keyring, memberlist } = this.#engine;
@@ -90,15 +91,16 @@ export class KeyManager {
       try {
         change();
       } catch (error) {
-        // The node may have left since use() returned, and it is too late to throw to the caller.
+        // change() can throw, for example if this node has left in the meantime. use() has already returned, so report
+        // the error through `done`.
         fail(errorText(error));
       }
     }, onList);
   }
 
   /**
-   * @param ask called after this node removes a key. The key bytes are valid only during the call. The response is held
-   *   until `ask` supplies a warning, or "" for no warning.
+   * @param ask called after this node removes a key. The key bytes are valid only during the call. This node responds
+   *   to the removal request only after `ask` supplies a warning ("" for none).
    */
   set warningOnRemoval(ask: NonNullable<SerfEngine["warningOnRemoval"]>) {
     this.#engine.warningOnRemoval = ask;

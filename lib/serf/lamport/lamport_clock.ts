@@ -53,8 +53,8 @@ export class LamportClock {
   /**
    * Advances the clock past a message's Lamport time. Jumps of up to {@linkcode DISTANCE_MAX} are accepted, because if
    * this clock fell behind, peers would drop this node's messages as too old.
-   * @returns true if the clock is now past `time`. Returns false if `time` predates a wraparound from 2^64-1 to 0, in
-   *   which case the caller must drop the message.
+   * @returns true if the clock is now past `time`. Returns false if the clock has wrapped around to 0 and `time` is
+   *   from before the wraparound. The caller must then drop the message.
    */
   witness(time: LamportTime): boolean {
     if (this.isUnused(time)) {

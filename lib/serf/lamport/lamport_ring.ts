@@ -25,7 +25,7 @@ export type RingRefusal = "old" | "ignored" | "refused";
  * range never collide.
  */
 export class LamportRing<Entry> {
-  // Always `size` slots.
+  // The array's length is fixed at `size`.
   readonly #slots: (RingSlot<Entry> | undefined)[];
   readonly #clock: LamportClock;
   readonly #size: bigint;

@@ -5,7 +5,7 @@ import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { bytes, int, map, nullable, record, text, uint16, uint8 } from "../../wire/record.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 
-/** The member in a response to `_serf_conflict`. */
+/** The member details returned by a `_serf_conflict` query. */
 export interface ConflictMember {
   readonly name: string;
   /** The IP address. May be any length if the response is malformed. */

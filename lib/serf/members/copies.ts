@@ -1,13 +1,14 @@
 /**
- * Encodes and decodes a member's service copies (a copy is one instance of a service). They follow the extension level
- * in the member's metadata, as a flat array with three values per copy. See protocol.md D.9.
+ * Encodes and decodes the service instances ("copies") that a member advertises in its metadata. They are stored after
+ * the byte that holds the protocol extension level, as a flat array with three values per copy. See protocol.md D.9.
  * ```
  * service   its name, or the index of its tag among the member's tags
  * value     a string, or nil for the value of that tag
  * number    state + 8 * weight; the default weight is 0
  * ```
- * An optional second array lists the indexes of the copies that are being deployed, followed by the names of the
- * retained deployments whose last run failed. It is omitted when empty, and versions before 1.5.0 ignore it.
+ * An optional second array lists the indexes of the copies that are being deployed, followed by the names of retained
+ * deployments (those saved for hosts that missed them) whose last run failed on this member. The array is omitted when
+ * empty, and versions before 1.5.0 ignore it.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
@@ -30,8 +31,9 @@ const INDEX_LIMIT = 0x80;
 const reader = new MsgpackReader();
 
 /**
- * Encodes service state in at most `bytesMax` bytes. To make it fit, drops the names of failed runs first, then the
- * whole second array, and finally everything.
+ * Encodes service instances and their deployment status in at most `bytesMax` bytes. If they do not fit, the names of
+ * failed deployments are omitted first, then the rest of the deployment status. If the instances alone do not fit, the
+ * result is empty.
  * @param tags the member's tags, in encoding order.
  */
 export function encodeNews({ copies, failedRuns }: ServiceNews, tags: TagList, bytesMax: number): Uint8Array {
@@ -45,13 +47,14 @@ export function encodeNews({ copies, failedRuns }: ServiceNews, tags: TagList, b
   return second === undefined ? NO_BYTES : Uint8Array.of(...first, ...second);
 }
 
-/** @returns undefined if the copies are missing or malformed. Never throws. */
+/** @returns undefined if the encoded service instances are missing or malformed. Never throws. */
 export function decodeNews(bytes: Uint8Array, tags: TagList): ServiceNews | undefined {
   reader.reset(bytes, 0);
   const all = bytes.length === 0 ? undefined : unlessMalformed(() => readCopies(bytes, tags));
   if (all === undefined) return undefined;
   const runs = reader.position < bytes.length ? unlessMalformed(() => readRuns(bytes)) ?? [] : [];
-  // Remove duplicates, since it takes only three bytes of input to repeat a long tag value.
+  // Remove duplicate instances. A three-byte entry can refer to a long tag value, so duplicates could turn a small
+  // input into a very large result.
   const copies = all.map((copy, i) => runs.includes(i) ? { ...copy, isAtWork: true } : copy).filter((
     copy,
     i,

@@ -9,7 +9,7 @@ export type MemberStatus = typeof MemberStatus[keyof typeof MemberStatus];
 /** Status names, indexed by {@linkcode MemberStatus}. */
 export const MEMBER_STATUS_NAMES = ["none", "alive", "leaving", "left", "failed"] as const;
 
-/** One member of the cluster. Only the member table writes to it. */
+/** One member of the cluster. Only `MemberTable` may modify these objects. */
 export interface ListedMember {
   readonly name: string;
   /** The IP address that the member announced: 4 or 16 bytes. */
@@ -21,7 +21,7 @@ export interface ListedMember {
   /** The reason for the last status change, as observed by this node. */
   readonly reason?: StatusReason;
   versions: Readonly<NodeVersions>;
-  /** Increases with every change visible to RPC clients. A cached encoding stays valid until the revision changes. */
+  /** Increases with every change that RPC clients can see. Use it to tell whether a cached encoding is stale. */
   revision: number;
 }
 

@@ -23,8 +23,8 @@ const SEPARATOR = ", ";
 /** Length of a suffix like ` (1000 times)`. */
 const COUNT_CHARS = 13;
 /**
- * Rate limit for grouped log lines, in units of 256 characters (a 1,000-character line counts as 4). The burst
- * allowance covers 10,000 joins and 10,000 failures.
+ * Rate limit for grouped log lines, in units of 256 characters (a 1,000-character line counts as 4). The burst size is
+ * large enough to log 10,000 joins and 10,000 failures.
  */
 const GROUP_BURST = 6_000;
 const GROUP_PER_SECOND = 2;
@@ -59,7 +59,8 @@ export class MemberLog {
    */
   log(kind: string, name: string, host?: string): void {
     if (!this.#logger.enabled(LogLevel.info)) return;
-    // Once grouping has started, group this event too, so that the log stays roughly in order.
+    // If earlier events are waiting to be logged as a group, this event must wait too, to keep the log roughly in
+    // order.
     if (this.#groups.size > 0 || !this.#singles.has(this.#clock.nowMs())) return this.#group(kind, name);
     const line = `serf: ${kind}: ${name}${host === undefined ? "" : ` ${host}`}`;
     this.#singles.take(tokensOf(line));

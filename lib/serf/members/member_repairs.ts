@@ -1,5 +1,7 @@
 /**
- * Submits repair requests for failed and leaving members to the repair scheduler. See protocol.md D.3 and D.11.
+ * Periodically checks whether failed or leaving members are in fact still running. Each check is submitted to
+ * memberlist as a repair request, which pings the member and can then exchange state with it. See protocol.md D.3 and
+ * D.11.
  *
  * Each timer picks one member at random, so a node's workload stays constant no matter how many members fail or leave.
  * The timers run only while there are members to pick.
@@ -12,27 +14,28 @@ import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
 /**
- * The cluster as a whole pings each failed member about once per probe interval, the same rate as for live members. If
- * more than this many have failed, each is pinged less often. A single reply is enough to heal a partition.
+ * Limits the pings that the whole cluster sends to failed members per probe interval. Below this limit, each failed
+ * member is pinged about once per interval, like a live member. Above it, each is pinged less often. That is
+ * sufficient, because a single reply can heal a partition.
  */
 const PINGED_PER_INTERVAL_MAX = 10;
 /**
- * If an agent from another cluster has taken over a failed member's address, send only 1 in this many pings, because
- * that agent logs every misaddressed ping. Pings don't stop entirely, because a proxy that closes connections looks
- * just like such an agent.
+ * An agent from another cluster may take over a failed member's address. That agent logs every ping meant for the old
+ * member, so the ping rate is divided by this factor. Pings don't stop entirely, because the diagnosis can be wrong: a
+ * proxy that closes connections looks the same.
  */
 const REPLACED_ONE_IN = 10;
 /**
- * Initial delay before checking on a leaving member. A normal leave finishes sooner, once the leave message reaches its
- * transmit limit.
+ * How long to wait before first checking on a member that is leaving. A normal leave finishes within this time, since
+ * it only waits for the leave message to be gossiped.
  */
 const LEAVING_MS = 2_000;
 /**
- * Maximum delay between repair requests for leaving members. The requests use exponential backoff, because some members
- * cannot refute a leave.
+ * Maximum delay between checks on members that are leaving. Some members cannot refute a mistaken leave message and
+ * stay in that state, so the checks use exponential backoff.
  */
 const LEAVING_PAUSE_MS_MAX = 60_000;
-/** Target cluster-wide rate of repair requests for a leaving member. */
+/** Roughly how many checks per second a leaving member should receive from the whole cluster. */
 const LEAVING_REQUESTS_PER_SECOND = 50;
 
 export class MemberRepairs {
@@ -51,7 +54,10 @@ export class MemberRepairs {
     this.#engine = engine;
   }
 
-  /** Call this when a member fails. The first reconnect is delayed by a random amount to stagger the nodes. */
+  /**
+   * Call this when a member fails. The first reconnect attempt has a random delay, so that nodes do not all try at the
+   * same time.
+   */
   onFailed(): void {
     const { clock, random, options, state, table } = this.#engine;
     if (state !== "alive" || table.failed.length === 0) return;
@@ -107,7 +113,10 @@ export class MemberRepairs {
     memberlist.repair({ reason: "failed", about, persists: () => this.#isStill(about), onPinged });
   }
 
-  /** As with HashiCorp's agents, the whole cluster tries each failed member about once per reconnect interval. */
+  /**
+   * Occasionally tries to reconnect to a failed member. The probability is chosen so that each failed member gets about
+   * one attempt per reconnect interval from the whole cluster, as with HashiCorp's agents.
+   */
   #reconnect(): void {
     const { clock, random, logger, memberlist, options, table: { failed } } = this.#engine;
     if (failed.length === 0) return;
@@ -148,9 +157,10 @@ export class MemberRepairs {
   }
 
   /**
-   * Checks on a random leaving member. If it is still running, the push/pull lets it refute the leave, so that its next
-   * failure is not misreported as a leave. If its process has exited, it is marked suspect so that the leave completes
-   * soon.
+   * Checks on a random member whose status is `leaving`. If the member is not really leaving, a push/pull lets it see
+   * and refute the leave message. Without that, a later failure would be misreported as a leave.
+   *
+   * If the member's process has already exited, the member is marked as suspect, so that it reaches `left` sooner.
    */
   #repairLeaving(): void {
     const { memberlist, random, table } = this.#engine;

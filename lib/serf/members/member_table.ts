@@ -25,7 +25,7 @@ export class MemberRecord implements ListedMember {
   readonly meta: Uint8Array;
   /**
    * True if the member supports the protocol extensions, such as direct queries. Members that don't will log an error
-   * for every unknown message type. After the member restarts, this value is stale until its alive message arrives.
+   * for every unknown message type. After the member restarts, this value is stale until its `alive` message arrives.
    */
   readonly isModern: boolean = false;
   readonly status: MemberStatus = MemberStatus.alive;
@@ -33,11 +33,11 @@ export class MemberRecord implements ListedMember {
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
   readonly statusTime: LamportTime = 0n;
   /**
-   * Whether the member's newest intent was a join or a leave. A member that comes back counts as joined, even before
-   * its join message arrives.
+   * Whether the member most recently announced a join or a leave. Resets to "join" as soon as the member is alive
+   * again, even if its join message has not arrived yet.
    */
   readonly lastIntent: Intent = "join";
-  /** The member's incarnation when it rejoined after its last leave, or 0 if it has not rejoined. */
+  /** If the member left and then rejoined, the incarnation number it rejoined with. Otherwise 0. */
   readonly returnIncarnation: number = 0;
   /**
    * When the member last left or failed, in monotonic milliseconds, or 0 if it never has. Not reset when it rejoins.
@@ -72,8 +72,8 @@ export class MemberRecord implements ListedMember {
   }
 
   /**
-   * The member's service instances, and the names of retained deployments whose last run failed on that member. Decoded
-   * on every access.
+   * The member's service instances, and the names of deployments whose last run failed on that member. Only retained
+   * deployments (those saved for hosts that missed them) are listed. Decoded on every access.
    */
   get news(): ServiceNews | undefined {
     return readNews(this.meta);
@@ -109,7 +109,7 @@ export class MemberTable {
     this.#observer = observer;
   }
 
-  /** Increases when a member is added, changed or erased. {@linkcode note} does not affect it. */
+  /** Increases when a member is added, changed or erased. Calls to {@linkcode note} do not count as changes. */
   get revision(): number {
     return this.#revision;
   }

@@ -35,9 +35,9 @@ const VOTE_PAUSE_MS = 30_000;
  *   +------no majority--> asking the other node --no answer----> quiet
  *                               +-----------------answer-------> onVoteLost
  * ```
- * If the other node exits during the vote, it is assumed to be this member's previous process at an old address. If no
- * member responds, this node keeps running, because an attacker can trigger a vote with a forged message. A response
- * counts only if it comes from another live member and contains an address.
+ * If the other node exits during the vote, it is assumed to have been an earlier run of this agent at an old address.
+ * If no member responds, this node keeps running. Otherwise, an attacker could shut it down by forging a conflict. A
+ * response counts only if it comes from another live member and contains an address.
  */
 export class NameConflicts {
   readonly #engine: SerfEngine;
@@ -51,7 +51,7 @@ export class NameConflicts {
   #nextVoteMs = 0;
   /** The address of the node that has the same name as this node. */
   #other: Address | undefined;
-  /** True if most of the responses received so far in the latest vote name this node's address. */
+  /** True if this node is winning the latest vote: most of the responses so far contain its address. */
   #hasMajority = false;
 
   /** @param onVoteLost called if this node loses the vote and must shut down. */
@@ -79,7 +79,7 @@ export class NameConflicts {
   }
 
   /**
-   * Checks whether another running node may own this node's name.
+   * Checks whether another running node has this node's name and might be its rightful owner.
    * @param done called once, but never after shutdown. Called immediately if there has been no conflict.
    */
   findRival(done: (rival: Address | undefined) => void): void {

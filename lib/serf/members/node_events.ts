@@ -39,8 +39,9 @@ export class NodeEvents {
   }
 
   /**
-   * Handles a push/pull that lists a node as left. If `incarnation` is at least the one the member rejoined with, the
-   * member has left again.
+   * Handles a push/pull that reports that a node left. If the member has rejoined, the report may refer to the earlier
+   * leave. It counts as a new leave only if `incarnation` is at least the incarnation number that the member rejoined
+   * with.
    */
   onListedLeft(name: string, incarnation: number): void {
     const { table } = this.#engine;
@@ -55,22 +56,26 @@ export class NodeEvents {
     const member = table.get(node.name);
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
-    // Emit no event for an upgrade, a rollback or a service state change, since the event would show no difference.
+    // The metadata also changes when an agent is upgraded or downgraded, or when a service changes state. Member events
+    // do not include those details, so emit no event if nothing else changed.
     const hasChangedRest = updated.isModern !== member.isModern || !bytesEqual(member.meta, updated.meta);
     const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&
       member.address.equals(updated.address);
     if (!isHidden) memberEvents.updated(updated);
   }
 
-  /** Erases a member that never answered and was evicted when memberlist's node table filled up. */
+  /**
+   * Erases a member that memberlist evicted. When the node table is full, memberlist evicts nodes that never answered a
+   * ping.
+   */
   onEvicted(node: NodeState): void {
     const member = this.#engine.table.get(node.name);
     if (member !== undefined) eraseMember(this.#engine, member, false);
   }
 
   /**
-   * Makes room for a new member by erasing one that recently failed or left. If an attacker has flooded the table with
-   * fake members, the older entries are more likely to be real.
+   * Makes room for a new member by erasing one that recently failed or left. Older entries are kept because they are
+   * more likely to be real if an attacker is flooding the table with fake members.
    */
   #eraseGone(): void {
     const { failed, left } = this.#engine.table;

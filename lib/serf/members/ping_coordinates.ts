@@ -39,7 +39,9 @@ const before = emptyCoordinate();
 const OPTIONS = resolveCoordinateOptions();
 const ORIGIN = freshCoordinate(OPTIONS);
 
-/** Extra bytes that follow the coordinate in an ack and summarize the user event log. Older agents ignore them. */
+/**
+ * Writes and reads the event log summary that follows the coordinate in a ping ack. Older agents ignore the summary.
+ */
 export interface AckTrailer {
   summary(): Uint8Array;
   onSummary(node: string, bytes: Uint8Array): void;
@@ -97,7 +99,8 @@ export class PingCoordinates {
   /** Updates the coordinates when a node answers a ping. @param payload the ack payload, which may be empty. */
   onPing(node: string, rttMs: number, payload: Uint8Array): void {
     if (payload.length === 0) return;
-    // A node with a known coordinate is always a member, because forget() is called when a member is erased.
+    // Ignore nodes that are not members. If a coordinate is already stored, the member lookup can be skipped, because
+    // erasing a member also deletes its coordinate.
     if (!this.#client.knows(node) && !this.#isMember(node)) return;
     const version = payload[0]!;
     if (version !== COORDINATE_PAYLOAD_VERSION) {

@@ -5,7 +5,7 @@ import type { SerfOptions } from "../options.ts";
 import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
-/** Erases expired members. The timer runs only while there are members that can expire. */
+/** Erases failed and departed members after a timeout. The timer runs only while there are such members. */
 export class Reaper {
   readonly #engine: SerfEngine;
   readonly #timer = new Timer(() => this.onTimer());
@@ -54,8 +54,8 @@ export class Reaper {
   }
 
   /**
-   * Sets the timer to `atMs`, but not earlier than `reapIntervalMs` from now. Does nothing if the timer is already set
-   * to an earlier time.
+   * Schedules the next scan for `atMs`, or for `reapIntervalMs` from now if that is later. Does nothing if an earlier
+   * scan is already scheduled.
    */
   #armBy(atMs: number): void {
     if (!this.#running) return;

@@ -22,8 +22,8 @@ const TAGS_MAGIC = 0xff;
 const TAGS_PROTOCOL_MIN = 3;
 
 /**
- * Protocol extension levels. Each level includes all lower levels. Agents without the extensions stop reading after the
- * tag map, but still forward the remaining bytes.
+ * The extension level is a byte after the tags that says which protocol extensions a member supports. Each level
+ * includes all lower levels. Agents without the extensions ignore everything after the tags, but still forward it.
  */
 export const ExtensionLevel = { eventLog: 1, services: 2 } as const;
 
@@ -57,7 +57,7 @@ export function encodeMeta(
   return Uint8Array.of(...meta, ExtensionLevel.services, ...news);
 }
 
-/** The extension level in the metadata; 0 for none. */
+/** Returns the {@linkcode ExtensionLevel} that the metadata advertises, or 0 if there is none. */
 export function extensionLevelOf(meta: Uint8Array): number {
   return meta[tagsEnd(meta)] ?? 0;
 }
@@ -67,7 +67,10 @@ export function readCopies(meta: Uint8Array): readonly ServiceCopy[] | undefined
   return readNews(meta)?.copies;
 }
 
-/** Returns the member's service instances and failed runs, or undefined if it cannot report them. Never throws. */
+/**
+ * Returns the member's service instances and the names of its failed deployments, or undefined if the member cannot
+ * report them. Never throws.
+ */
 export function readNews(meta: Uint8Array): ServiceNews | undefined {
   const end = tagsEnd(meta);
   return (meta[end] ?? 0) < ExtensionLevel.services
@@ -76,8 +79,8 @@ export function readNews(meta: Uint8Array): ServiceNews | undefined {
 }
 
 /**
- * True if the node advertises support for the protocol extensions. It normally does so with the extension level, but
- * uses its protocol versions instead if the tags fill the metadata.
+ * True if the node advertises support for the protocol extensions. Support is normally indicated by a byte after the
+ * tags. If the tags leave no room for that byte, the node announces a special minimum protocol version instead.
  */
 export function announcesExtensions({ meta, versions }: Pick<NodeState, "meta" | "versions">): boolean {
   if (meta[0] !== TAGS_MAGIC) return false;

@@ -9,9 +9,9 @@
  * live     alive                leaving
  * gone     failed               left
  * ```
- * A member that is gone does not switch columns immediately, because it may be about to come back. After a join
- * message, it stays `left` until it is live or another member lists it as failed. After a leave message, it stays
- * `failed` until the leave is final (`leaveStands`).
+ * A member that is gone does not switch between `failed` and `left` immediately, because it may be about to come back.
+ * After a join message, it stays `left` until it is live or another member lists it as failed. After a leave message,
+ * it stays `failed` until the leave is final (`leaveStands`).
  */
 import type { StatusReason } from "../../base/status_reason.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -32,7 +32,7 @@ const TRANSITIONS = {
   //             last intent  was alive  was leaving  was left  was failed
   nodeAlive:    ["join",      alive,     alive,       alive,    alive ],
   nodeDead:     [undefined,   failed,    left,        left,     failed],
-  // The node declared itself dead. This implies a leave, even if the leave message was lost.
+  // The node sent a `dead` message about itself. That means it left, even if Serf's leave message was lost.
   nodeLeft:     ["leave",     left,      left,        left,     left  ],
   joinIntent:   ["join",      alive,     alive,       left,     failed],
   leaveIntent:  ["leave",     leaving,   leaving,     left,     failed],
@@ -52,7 +52,7 @@ const FLAP_MS = 60_000;
  * Applies an update to a member and emits the resulting event, if any.
  * @param reason recorded if the status changes.
  * @param lTime the update's Lamport time, which the clock must have witnessed. Omitted for updates from memberlist.
- * @returns false if the update was ignored because it is no newer than the member's last intent.
+ * @returns false if the update was ignored because it is no newer than the member's last join or leave.
  */
 export function applyNews(
   engine: SerfEngine,
@@ -63,11 +63,13 @@ export function applyNews(
 ): boolean {
   const { memberClock, table } = engine;
   if (lTime !== undefined && !memberClock.isLater(lTime, member.statusTime)) {
-    // A peer that saw the member come back but missed its join message still reports the Lamport time of the leave.
+    // Ignore stale updates, with one exception. A member may leave, rejoin and then fail. A peer that missed the join
+    // message reports that failure with the Lamport time of the leave, so an equal time is accepted.
     if (news !== "listedFailed" || lTime !== member.statusTime) return false;
   }
   const [lastIntent = member.lastIntent] = TRANSITIONS[news];
-  // If the leave message was lost, assume the earliest possible Lamport time, so that push/pulls propagate the leave.
+  // If memberlist reports a leave but Serf's leave message was lost, the Lamport time of the leave is unknown.
+  // Push/pulls need a time to propagate the leave, so assume the earliest possible one.
   const isAssumed = lastIntent === "leave" && member.lastIntent === "join";
   const statusTime = lTime ?? (isAssumed ? nextTime(member.statusTime) : member.statusTime);
   if (isAssumed) memberClock.witness(statusTime);

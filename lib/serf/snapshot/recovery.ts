@@ -14,9 +14,9 @@ const LEFT_BEFORE_TEXT =
   "serf: The snapshot records that this node left the cluster: it does not rejoin. To rejoin also after a leave, " +
   "use -rejoin (rejoin_after_leave)";
 
-/** How the previous run ended, according to the snapshot. */
+/** How the agent's previous run ended, according to the snapshot. */
 export interface SnapshotEnd {
-  /** `none` if the snapshot is new or came from another host's image. */
+  /** `none` if the snapshot is new, or was copied from another host as part of a machine image. */
   readonly ending: "none" | "left" | "stopped";
   readonly eventTime: LamportTime;
 }
@@ -60,7 +60,7 @@ export class Recovery {
     if (!isTrying && this.#snapshot.earlierRunLeft) this.#engine.logger.log(LogLevel.info, LEFT_BEFORE_TEXT);
   }
 
-  /** The peers known from the previous run. */
+  /** The peers that this node knew before it restarted. */
   get remembered(): readonly PingTarget[] {
     return this.#rejoiner.remembered;
   }
@@ -72,7 +72,7 @@ export class Recovery {
     return { ending: earlierRunLeft ? "left" : alive.size > 0 ? "stopped" : "none", eventTime: eventClock };
   }
 
-  /** False if the file is not a snapshot, in which case the node runs without one. */
+  /** False if the configured file is not a valid snapshot. The node then runs without a snapshot. */
   get isUsable(): boolean {
     return this.#snapshot.isUsable;
   }
@@ -87,7 +87,7 @@ export class Recovery {
     if (event.type !== "user" && event.type !== "query") this.#snapshot.onMemberEvent(event);
   }
 
-  /** Records that the next run must not deliver user events up to this Lamport time. */
+  /** Saves this Lamport time, so that user events at or before it are not delivered after a restart. */
   onEventTime(lTime: LamportTime): void {
     this.#snapshot.onUserEvent(lTime);
   }

@@ -24,11 +24,11 @@ export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void)
  * idle --start--> trying --(one answers)--> merging --(no attempt left, or all members known)--> done
  *                 trying --(no more members)--> done                                     any --stop--> done
  * ```
- * The order is random, so that nodes restarting together do not all contact the same member. One member per host is
- * tried first, so that hundreds of forged members on a single host cannot delay attempts to reach other hosts.
+ * The order is random, so that nodes restarting together do not all contact the same member. Every host is tried once
+ * before any host is tried again. Otherwise, hundreds of forged members on one host could delay the rejoin.
  *
  * If the whole cluster restarts simultaneously, the first joins can form several separate clusters. To merge them, the
- * node goes on to contact a few snapshot members that it has not yet rediscovered.
+ * node goes on to contact a few members that are in the snapshot but not yet in its member list.
  */
 export class Rejoiner {
   readonly #engine: SerfEngine;
@@ -71,7 +71,7 @@ export class Rejoiner {
     this.#onSettled = onSettled;
     const { localName, table } = this.#engine;
     const self = table.get(localName);
-    // If the local node was renamed, the snapshot also lists it under its old name.
+    // Compare addresses too: if the local node was renamed, the snapshot lists it under its old name.
     const isSelf = ([name, { ip, port }]: Previous) =>
       name === localName || self !== undefined && port === self.port && sameIp(ip, self.ip);
     this.#previous = latestOfEachAddress(this.#previous.filter((previous) => !isSelf(previous)));
@@ -95,7 +95,7 @@ export class Rejoiner {
     const next = this.#attemptsLeft > 0 ? this.#takeUnknown() : undefined;
     if (next === undefined) {
       clock.disarm(this.#timer);
-      // This node is not alone if another member has contacted it in the meantime.
+      // Even if every attempt failed, another member may have contacted this node. Don't log a warning in that case.
       const isAlone = table.count(MemberStatus.alive) <= 1;
       if (!this.#hasJoined && this.#running === 0 && isAlone) {
         logger.log(LogLevel.warn, "serf: Failed to re-join any previously known node");
@@ -129,12 +129,15 @@ export class Rejoiner {
   }
 }
 
-/** If several members have the same host and port, only the one that joined last can still answer there. */
+/** Keeps one member per address: the one that joined last, since the earlier ones can no longer be there. */
 function latestOfEachAddress(members: readonly Previous[]): Previous[] {
   return [...new Map(members.map((member) => [`${member[1]}`, member])).values()];
 }
 
-/** Moves one member per host to the end of the list. Members are contacted in reverse order, so these go first. */
+/**
+ * Moves one member per host to the end of the list. The caller takes members from the end, so every host is tried once
+ * before any host is tried again.
+ */
 function oneOfEachHostLast(members: readonly Previous[]): Previous[] {
   const byHost = new Map(members.map((member) => [member[1].host, member]));
   const first = new Set(byHost.values());

@@ -55,8 +55,8 @@ export function isUsableSnapshot(storage: Storage, content: Uint8Array): boolean
  * ```
  * recording --leave--> left        any --stop--> stopped
  * ```
- * After a leave, it records only the Lamport times of the leave itself and of user events, which keep arriving until
- * shutdown.
+ * Once the node has left, only two things are still recorded: the Lamport time of the leave, and the Lamport times of
+ * user events, which keep arriving until shutdown.
  *
  * A failed compaction is retried after 30 seconds, or sooner if the node leaves or stops.
  *
@@ -69,7 +69,9 @@ export class Snapshot {
   readonly #file: StateFile;
   // The content of the file. `alive` has at most one entry for each node.
   readonly #state: SnapshotState;
-  /** Fires after the member clock advances, which can happen without a member event. */
+  /**
+   * Saves the member clock after it advances. Saving on member events is not enough, since it can advance without one.
+   */
   readonly #clockTimer = new Timer(() => this.#onClockTimer());
   #hasLeft = false;
   readonly #earlierRunLeft: boolean;
@@ -102,14 +104,14 @@ export class Snapshot {
     if (!this.isUsable) this.#refuse(storage);
   }
 
-  /** The recorded state. It is loaded from the previous run, then updated in place with each new record. */
+  /** The state stored in the snapshot. It is loaded at startup, then updated in place as changes are recorded. */
   get state(): Readonly<SnapshotState> {
     return this.#state;
   }
 
   /**
-   * True if this node left the cluster in an earlier run and has not rejoined, meaning that it has not seen another
-   * member since. Always false if `rejoinAfterLeave` is set.
+   * True if the snapshot shows that this node left the cluster and has not seen another member since. Always false if
+   * `rejoinAfterLeave` is set.
    */
   get earlierRunLeft(): boolean {
     return this.#earlierRunLeft;

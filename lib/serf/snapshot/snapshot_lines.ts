@@ -128,7 +128,8 @@ export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): Repla
     if (end < 0) break;
     const line = lineAt(bytes, start, end);
     replayLine(line, state, options);
-    // After `leave`, the first new member is the node itself. A second one shows that the node has joined again.
+    // A `leave` line clears the member list. On restart, the node adds itself to the list again, so it has rejoined the
+    // cluster only if there is more than one member.
     if (line === "leave") hasLeft = !options.rejoinAfterLeave;
     else if (state.alive.size > 1) hasLeft = false;
     start = end + 1;
