@@ -10,13 +10,13 @@ import type { Peers } from "./peers.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { RECENT_BYTES, type Spreader } from "./spreader.ts";
 
-/** Callers have to wait once the unconfirmed events exceed this size. */
+/** If more than this many bytes of events are awaiting confirmation, callers that send new events have to wait. */
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
-/** The maximum number of pushes in flight. */
+/** The maximum number of pushes (TCP requests that carry events) in flight. */
 const RUNNING_MAX = 16;
 /** After pushing several events, wait this long for the next batch to build up. A full batch is sent sooner. */
 const PUSH_GAP_MS = 10;
-/** The maximum number of datagrams for the events of one event loop turn, when TCP is unavailable. */
+/** When events cannot be sent over TCP, they are sent as datagrams instead, at most this many at a time. */
 const DATAGRAMS_MAX = 32;
 /** The size of an event log message, excluding the events and the sender and receiver names. */
 const HEADER_BYTES = 80;
@@ -28,13 +28,13 @@ interface Parcel {
   readonly log: SenderLog;
   readonly event: LoggedEvent;
   readonly isGossiped: boolean;
-  /** This event's end offset: the total size of all events added since startup, including this one. */
+  /** The running total, in bytes, of all events added since startup, up to and including this one. */
   readonly end: number;
 }
 
 /**
- * A caller waiting for its event to be sent. Stored separately because a parcel lives much longer and would keep the
- * caller's whole request in memory.
+ * A caller waiting for its event to be sent. The callback is not stored in `Parcel`, because a parcel lives much longer
+ * and would keep the caller's whole request in memory.
  */
 interface Waiter {
   readonly end: number;
@@ -42,12 +42,12 @@ interface Waiter {
 }
 
 /**
- * Batches the events of one event loop turn, and sends them in a datagram if they fit or pushes them over TCP if not.
- * Only pushes are confirmed, so events sent by datagram are also pushed later, once they fill a batch or when this node
- * shuts down.
+ * Batches the events from each event loop turn and sends them to the keeper, the member that holds a backup of them. A
+ * small batch goes in a datagram, and a larger one is pushed over TCP. The keeper confirms only TCP pushes. Events sent
+ * by datagram are therefore pushed later too, once they fill a batch or when this node shuts down.
  *
- * If the keeper does not reply promptly, the courier is "stuck" and tries other members one at a time. In that state,
- * callers do not have to wait unless the backlog reaches {@linkcode UNCONFIRMED_BYTES_MAX}.
+ * If the keeper does not reply promptly, the courier is "stuck" and tries other members one at a time. Meanwhile,
+ * callers are not kept waiting unless the backlog reaches {@linkcode UNCONFIRMED_BYTES_MAX}.
  */
 export class Courier {
   readonly #engine: SerfEngine;
@@ -64,11 +64,11 @@ export class Courier {
   readonly #unanswered: Waiter[] = [];
   /** The callbacks of pending {@linkcode handOver} calls. */
   readonly #handOvers: (() => void)[] = [];
-  /** The names of the members with a push in flight. At most RUNNING_MAX entries. */
+  /** The names of the members that events are currently being pushed to. At most RUNNING_MAX entries. */
   readonly #running = new Set<string>();
   #keeper: string | undefined = undefined;
   #isStuck = false;
-  // Byte offsets, comparable to Parcel.end.
+  // Running totals of the event bytes added, sent and confirmed. They can be compared with Parcel.end.
   #added = 0;
   #sent = 0;
   #confirmed = 0;
@@ -81,7 +81,7 @@ export class Courier {
     this.#spreader = spreader;
   }
 
-  /** True if the courier is stuck and has acknowledged events to callers that it still needs to push. */
+  /** True if sending over TCP has stalled, and events already reported to callers as sent are still unconfirmed. */
   get isBehind(): boolean {
     return this.#isStuck && this.#keeper !== undefined && this.#confirmed < this.#urgent;
   }
@@ -97,7 +97,7 @@ export class Courier {
   }
 
   /**
-   * Pushes all unconfirmed events. There is no timeout.
+   * Sends all unconfirmed events to another member over TCP. There is no timeout.
    * @param done called when the events are confirmed, or when no member is available to receive them.
    */
   handOver(done: () => void): void {
@@ -148,7 +148,8 @@ export class Courier {
 
   #sendDatagrams(parcels: readonly Parcel[]): void {
     const keeper = this.#chooseKeeper();
-    // Send a lone gossiped event as ordinary gossip. Otherwise the keeper would announce it needlessly.
+    // If there is only one event and it is already being gossiped, send it in the gossip format. An event log message
+    // would make the receiver notify other members, which gossip will reach anyway.
     if (keeper === undefined || parcels.length === 1 && parcels[0]!.isGossiped) {
       return this.#sendAsGossip(parcels);
     }
@@ -161,7 +162,7 @@ export class Courier {
     }
   }
 
-  /** Sends events to a random member, whatever its version, without waiting for the next gossip round. */
+  /** Sends events to one random member immediately, in the gossip format that every agent version understands. */
   #sendAsGossip(parcels: readonly Parcel[]): void {
     const { broadcasts, memberlist } = this.#engine;
     const [member] = parcels.length === 0 ? [] : this.#peers.sample(1, () => true);
@@ -172,7 +173,10 @@ export class Courier {
     }
   }
 
-  /** Builds a batch starting at index `first`, adding events for as long as `fits` accepts the total size. */
+  /**
+   * Builds the largest possible batch, starting at index `first`.
+   * @param fits returns true if a batch of the given size is small enough to send.
+   */
   #batchOf(parcels: readonly Parcel[], first: number, fits: (bytes: number) => boolean): BatchedEvent[] {
     const nowMs = this.#engine.clock.nowMs();
     const events: BatchedEvent[] = [];
@@ -186,7 +190,7 @@ export class Courier {
     return events;
   }
 
-  /** Starts a push if one is due, and releases the callers that no longer need to wait. */
+  /** Sends the next batch over TCP if it is due, and calls back any callers that no longer need to wait. */
   #continue(): void {
     const keeper = this.#chooseKeeper();
     // Don't push events that predate a cluster merge or are older than KEEP_MS: no member needs them.
@@ -198,8 +202,8 @@ export class Courier {
     const isDue = this.#confirmed < this.#urgent && !this.#gap.armed ||
       this.#added - this.#confirmed >= BATCH_BYTES_MAX;
     if (keeper === undefined) {
-      // These events stay in the log, so members can fetch them when they come back.
-      // Remove parcels in batches, because each removal shifts the rest of the array.
+      // No member is available, so trim the backlog. The events stay in the log, where members can fetch them later.
+      // Trim many entries at a time, because each removal shifts the rest of the array.
       const end = this.#added - UNCONFIRMED_BYTES_MAX / 2;
       if (end - this.#confirmed >= BATCH_BYTES_MAX) this.#confirm(end);
       this.#sent = this.#added;

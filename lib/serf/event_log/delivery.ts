@@ -1,4 +1,7 @@
-/** Delivers user events locally. Each sender's events stay in order, and senders are interleaved by Lamport time. */
+/**
+ * Delivers user events locally. Events from the same sender stay in order, and events from different senders are
+ * interleaved by Lamport time.
+ */
 import { Timer } from "../../base/timer_heap.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import { hashText } from "../../base/seeded_random.ts";
@@ -10,24 +13,24 @@ import { decodeUserEvent } from "../events/event_messages.ts";
 import type { NewestEvents } from "./newest_events.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
-/** The delivery rate limit. It protects the RPC stream and library queues, which hold only 512 to 1024 events. */
+/** Delivery is rate-limited, because the queues for RPC streams and library users hold only 512 to 1024 events. */
 const BURST = 128;
 const PER_SECOND = 20_000;
 const PAUSE_MS = 5;
 /** The maximum number of logs compared when picking the earliest event. Any other logs wait their turn. */
 const COMPARED_MAX = 256;
-/** The maximum number of queued unnumbered events. A full queue is flushed regardless of the rate limit. */
+/** The capacity of the queue for events with no sequence number. A full queue is flushed, ignoring the rate limit. */
 const PLAIN_MAX = 4096;
 /** The maximum number of entries in {@linkcode Delivery.copies}. */
 export const COPIES_MAX = 8192;
 
 export class Delivery {
   /**
-   * Events that were delivered as unnumbered copies from a push/pull. To avoid duplicates, each entry suppresses one
-   * numbered event with the same content. At most COPIES_MAX entries.
+   * The events that arrived in a push/pull and were delivered. The same event may arrive again through its sender's
+   * log, so each entry suppresses one later event with the same content. At most COPIES_MAX entries.
    */
   readonly copies = new Map<string, true>();
-  /** Called when a numbered event is marked done, just before it is delivered. */
+  /** Called when an event is taken from its log, just before it is delivered. */
   onTaken: (log: SenderLog, number: number) => void = () => {};
   /** Called after an entry is added to or removed from {@linkcode copies}. */
   onCopy: (key: string) => void = () => {};
@@ -37,7 +40,7 @@ export class Delivery {
   readonly #timer = new Timer(() => this.#run());
   /** Logs that may have an event ready for delivery. */
   readonly #logs = new Set<SenderLog>();
-  /** Queued unnumbered events, with the earliest last. At most PLAIN_MAX entries. */
+  /** Queued events that have no sequence number, sorted newest first. At most PLAIN_MAX entries. */
   readonly #plain: { event: UserEvent; isCopy: boolean; order: number }[] = [];
   #arrivals = 0;
   #isSorted = true;
@@ -49,13 +52,16 @@ export class Delivery {
     this.#pace = new TokenBucket(BURST, PER_SECOND, engine.clock.nowMs());
   }
 
-  /** Schedules delivery of a log's ready events for the end of this event loop turn, or later if rate-limited. */
+  /** Schedules a log's pending events to be delivered after this event loop turn, or later if rate-limited. */
   addLog(log: SenderLog): void {
     this.#logs.add(log);
     this.#wake();
   }
 
-  /** Schedules delivery of an unnumbered event. @param isCopy true if the event came from a push/pull. */
+  /**
+   * Schedules delivery of an event that is not stored in a log.
+   * @param isCopy true if the event came from a push/pull.
+   */
   addPlain(event: UserEvent, isCopy: boolean): void {
     this.#plain.push({ event, isCopy, order: this.#arrivals++ });
     this.#isSorted = false;
@@ -88,7 +94,7 @@ export class Delivery {
 
   /** Delivers all events that are ready. */
   flush(): void {
-    while (this.#deliverNext()) { /* #deliverNext() delivers */ }
+    while (this.#deliverNext()) { /* the loop condition does the work */ }
     this.#engine.clock.disarm(this.#timer);
   }
 

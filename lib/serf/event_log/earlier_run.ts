@@ -1,6 +1,7 @@
 /**
- * Restores the event log state of the previous run from the snapshot and the position file. These two files determine
- * whether the node resumes its membership, and where its floor is (see floor.ts).
+ * Restores the event log after a restart, using the snapshot and the position file (the record of delivered events).
+ * These two files determine whether the node resumes its membership. They also determine its floor: the point in time
+ * from which it should receive events (see floor.ts).
  *
  * ```
  * snapshot        position file            membership
@@ -22,10 +23,10 @@ import type { LogParts } from "./log_parts.ts";
 import { parsePositions, type PositionLine } from "./position_lines.ts";
 
 export interface EarlierRun {
-  /** The journal records. They are in `records` if the position file was accepted, and in `discarded` if not. */
+  /** The records that the agent saved in the position file. If the file was rejected, they go in `discarded`. */
   readonly records: readonly unknown[];
   readonly discarded: readonly unknown[];
-  /** The offset to add to a monotonic time to get a position file timestamp. */
+  /** Add this offset to a monotonic clock reading to convert it to a timestamp for the position file. */
   readonly offsetMs: number;
 }
 
@@ -77,8 +78,8 @@ function belongsTo(
 }
 
 /**
- * Returns the highest saved Lamport time. In files written by version 1.2.0 (which have no `node` field), `clock` does
- * not account for the floor.
+ * Returns the highest saved Lamport time, which is normally the `clock` field. In files from version 1.2.0, the time in
+ * `joined` may be higher. Those files can be recognized by their missing `node` field.
  */
 function timeOf(lines: readonly PositionLine[]): LamportTime {
   const { node, joined } = lines[0]!;
@@ -110,7 +111,8 @@ function restoreLogs(
       const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
       const log = Object.assign(store.open(id, last), { last, mergePoint });
       log.restore(done, reportedOf.get(id) ?? 0, nowMs);
-      // Events missing before the first accepted one will be checked against the floor again.
+      // Restore the number of the first accepted event. If an earlier event arrives, it may predate this node's join,
+      // so it has to be checked again.
       log.first = Math.min(log.first, (firstOf.get(id) ?? done[0]) || Infinity);
       store.update(log, nowMs);
     }

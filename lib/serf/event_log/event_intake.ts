@@ -1,6 +1,6 @@
 /**
- * Processes the user events and log heads that arrive by gossip, push/pull or event log message. verdict.ts decides
- * which events to deliver.
+ * Processes incoming user events and announcements of new events. They arrive by gossip, in a push/pull, or in an event
+ * log message. verdict.ts decides which events to deliver.
  */
 import { WireError } from "../../base/errors.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -16,9 +16,9 @@ import { ACTIVE_MS } from "./log_store.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { judge, type Moment, VERDICTS } from "./verdict.ts";
 
-/** Larger events are treated as unnumbered, because they might not fit in a batch. Senders allow at most 9 KiB. */
+/** An event larger than this might not fit in a batch, so it is not stored in a log. Senders allow at most 9 KiB. */
 const EVENT_BYTES_MAX = 16 * 1024;
-/** Once the gossip queue holds this many events, new events are announced instead of gossiped. */
+/** Once the gossip queue holds this many events, stop rebroadcasting new ones and tell members to fetch them. */
 const QUEUE_DEPTH_MAX = 32;
 /**
  * The margin of error in the age of a relayed event. Only the original sender knows the exact age. Other members
@@ -31,9 +31,9 @@ export class EventIntake {
   onSkipped: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
-  /** The most recently skipped log. Cleared once its sender has been asked for copies of the skipped events. */
+  /** The last log in which events were skipped. Cleared once a push/pull has been requested from the log's sender. */
   #skipped: SenderLog | undefined = undefined;
-  /** Set when events are skipped, and cleared when a reply provides an upper bound for their stamps. */
+  /** True if events were skipped and this node does not yet know how high their timestamps may be. */
   #lacksStamp = false;
 
   constructor(engine: SerfEngine, parts: LogParts) {
@@ -48,7 +48,8 @@ export class EventIntake {
 
   /**
    * Handles a gossiped event, and rebroadcasts it if it is new.
-   * @returns the ring buffer's verdict, if the event is unnumbered and this node should receive it.
+   * @returns the result of adding the event to the ring buffer of recent events. Undefined if the event was skipped or
+   *   belongs in a sender's log.
    */
   onGossip(event: UserEventMessage, message: Uint8Array): EventVerdict | undefined {
     const { broadcasts, table, clock } = this.#engine;
@@ -58,7 +59,7 @@ export class EventIntake {
       return result;
     }
     this.#onNumbered(event, message, clock.nowMs(), Infinity);
-    // Rebroadcast the event even if this node already fetched it, because older members depend on gossip.
+    // Rebroadcast the event even if this node already fetched it, because older agents cannot fetch and rely on gossip.
     const log = this.#parts.store.get(event.id.log)!;
     const logged = log.find(event.id.number);
     if (logged === undefined || logged.isGossiped) return undefined;
@@ -71,7 +72,8 @@ export class EventIntake {
   }
 
   /**
-   * Handles an event from the ring buffer sent in a push/pull. As in HashiCorp's Serf, these events are not coalesced.
+   * Handles one of the recent events that another member included in a push/pull. As in HashiCorp's Serf, these events
+   * are not coalesced.
    * @param isLevel true if there is nothing to fetch from the other member's logs.
    */
   onCopy(lTime: LamportTime, copy: BufferedEvent, isLevel: boolean): void {
@@ -94,8 +96,9 @@ export class EventIntake {
   }
 
   /**
-   * Handles the heads and events in an event log message.
-   * @param tookMs the round-trip time, if the message is a fetch reply. Infinity if its event ages may be stale.
+   * Handles an event log message, which contains events and log heads (the highest known event number in each log).
+   * @param tookMs the round-trip time, if the message is a reply to a fetch. Pass Infinity if the event ages in the
+   *   message may be stale.
    * @returns true if the message contained new events.
    * @throws {WireError} when an event is malformed. The preceding events are still stored.
    */
@@ -104,14 +107,16 @@ export class EventIntake {
     const { fetcher, spreader, newest, floor } = this.#parts;
     const grown: SenderLog[] = [];
     const skippedBefore = this.#skipped;
-    // Prefer `own` to the name: a restarted member has only secondhand copies of the events it sent earlier.
+    // Only the process that wrote a log knows the exact ages of its events. A member's name also matches the logs it
+    // wrote before a restart, so use the ID of its current log (`own`) if it sent one.
     const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
       const log = this.#onHead(head, tookMs < Infinity);
       if (log === undefined || log.gaps.length === 0) continue;
-      // A member that announces new events probably has them.
+      // This member told us about the missing events, so ask it for them first.
       log.source = from;
-      // A head piggybacked on other events can overtake the datagram it refers to, so wait briefly in that case.
+      // Fetch the missing events. If the message only mentioned them alongside other events, they may still be on their
+      // way from their sender, so wait briefly first.
       if (tookMs === Infinity) fetcher.hurry(events.length === 0);
     }
     if (tookMs === Infinity && events.length > 0) spreader.onSpread(heads);
@@ -137,10 +142,10 @@ export class EventIntake {
   }
 
   /**
-   * Requests a push/pull from the sender of a skipped log as soon as that sender is in the member list. After a cluster
-   * merge, the next periodic push/pull could be too late: by then, new events may have evicted the skipped ones from
-   * every ring buffer.
-   * @param substitute the member to ask while the sender is unknown. It may have skipped the same events.
+   * Recovers recent events that were skipped during a cluster merge, by requesting a push/pull from their sender. The
+   * next periodic push/pull could be too late, because it carries only the most recent events.
+   * @param substitute the member to ask if the sender is not in the member list yet. This member may have skipped the
+   *   same events, so the sender is still asked once it is known.
    */
   #askForCopies(log: SenderLog, substitute: string | undefined): void {
     const { floor, peers } = this.#parts;
@@ -188,8 +193,10 @@ export class EventIntake {
   }
 
   /**
-   * @param isStartTrue false if `start` is unreliable because the peer may have placed this node's floor too late.
-   * @returns the log if its head advanced.
+   * Handles another member's report of the highest event number in a log.
+   * @param isStartTrue false if `start` cannot be trusted. If a request is delayed, the other member assumes that this
+   *   node joined later than it really did.
+   * @returns the log, if the report revealed new events.
    */
   #onHead(
     { log: id, number, mergePoint, start, ageMs, lTime }: Head,
@@ -203,8 +210,9 @@ export class EventIntake {
     log.mergePoint = Math.max(log.mergePoint, Math.min(mergePoint, number));
     if (number <= head && log.gaps.length === 0) return undefined;
     this.#raise(log, number, last);
-    // Try to skip three ranges: the events that the peer says predate the floor, the events up to the merge point, and
-    // the whole log. Judge each range by its last event, assuming the latest time that event could have been sent.
+    // Check whether any of the missing events can be skipped. There are three candidate ranges: events from before this
+    // node joined, events from before a cluster merge, and the whole log. Only the last event of each range is checked,
+    // using its latest possible send time.
     const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };
     if (isStartTrue) this.#admit(log, Math.min(start, number, log.first - 1), beforeFloor, Infinity);
     this.#admit(log, Math.min(log.mergePoint, log.first - 1), last, Infinity);
@@ -251,7 +259,7 @@ export class EventIntake {
     this.#parts.fetcher.hurry(false);
   }
 
-  /** @returns undefined if the log rejected the event because it has too many gaps. */
+  /** @returns undefined if the event was not stored because the log has too many gaps. */
   #store(log: SenderLog, event: UserEventMessage, bytes: Uint8Array, atMs: number): LoggedEvent | undefined {
     const { eventBuffer, clock } = this.#engine;
     const { store, gaps, newest, delivery } = this.#parts;

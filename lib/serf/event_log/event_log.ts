@@ -68,7 +68,7 @@ export class EventLog {
   /** Called when this node rejoins and skips earlier events. The number of skipped events is unknown. */
   onSkipped: (cause: SkipCause) => void = () => {};
   #skipCause: SkipCause | undefined = undefined;
-  /** Saves a Lamport time up to which events may have been delivered. */
+  /** Saves the highest Lamport time of any event that may have been delivered. */
   #saveTime: (lTime: LamportTime) => void = () => {};
   /** Undefined if there is no snapshot. */
   #file: PositionFile | undefined = undefined;
@@ -119,7 +119,7 @@ export class EventLog {
     this.#remembered = once(() => new Set(recovery.remembered.map(({ name }) => name)));
   }
 
-  /** Treats this node as a member since startup. Used by simulations that fill in the member lists directly. */
+  /** Acts as if this node had joined at startup. Used by simulations that fill in the member lists directly. */
   assumeMembership(): void {
     this.#parts.floor.resume(1);
   }
@@ -129,17 +129,17 @@ export class EventLog {
     return this.#parts.floor.isSet;
   }
 
-  /** True while this node needs copies of numbered events from other members' ring buffers. */
+  /** True while this node may need push/pulls to supply recent events that it will not fetch from the logs. */
   get takesCopies(): boolean {
     return this.#parts.floor.takesCopies;
   }
 
-  /** The cluster number, or 0 if unknown. */
+  /** The number that identifies this node's cluster, or 0 if unknown. */
   get cluster(): number {
     return this.#parts.floor.cluster;
   }
 
-  /** Returns a revision that sorts after every known coalescing event with this name. */
+  /** Returns a new revision: a sort key higher than that of every known coalescing event with this name. */
   nextRevision(name: string): EventNumber {
     const { clock, localName, random } = this.#engine;
     const stamp = this.#parts.newest.nextStamp(name, clock.wallMs());
@@ -174,7 +174,7 @@ export class EventLog {
     return { logs: size, bytes, lacking: lacking.size };
   }
 
-  /** True if some acknowledged events may not have reached any other member, and so need to be handed over. */
+  /** True if events that were acknowledged to clients may not have reached any other member yet. */
   get isBehind(): boolean {
     return this.#parts.courier.isBehind;
   }
@@ -191,7 +191,7 @@ export class EventLog {
   }
 
   /**
-   * Encodes the log summary for an ack. The result is valid until the next call.
+   * Encodes a summary of this node's logs, to be attached to a ping ack. The result is valid until the next call.
    * @param isWhole true to get the longer form used in a push/pull.
    */
   summary(isWhole = false): Uint8Array {
@@ -201,7 +201,7 @@ export class EventLog {
       : NO_BYTES;
   }
 
-  /** Compares log heads with a member if its summary differs from the local one. */
+  /** Handles a member's summary of its logs. If it differs from this node's, asks the member which logs differ. */
   onSummary(name: string, bytes: Uint8Array): void {
     const { floor, store, fetcher, spreader } = this.#parts;
     const theirs = readSummary(bytes);
@@ -212,7 +212,7 @@ export class EventLog {
     if (differs || floor.isYoungerThan(theirs.cluster)) fetcher.compare(name);
   }
 
-  /** Handles a push/pull. The Lamport clocks must already have witnessed its times. */
+  /** Handles a push/pull. Call this after updating the local Lamport clocks from the message. */
   onPushPull({ eventLTime, log, events }: PushPullState, listsThisNode: boolean, join: JoinKind): void {
     const { floor, store, fetcher } = this.#parts;
     const { isSet } = floor;
@@ -227,11 +227,11 @@ export class EventLog {
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isModern) return;
     this.onSummary(log.name, log.summary);
-    // This request prompts the other member to choose a cluster number.
+    // If the cluster has no identifying number yet, send a request. The member that receives it will choose one.
     if (floor.cluster === 0 && join !== "none") fetcher.compare(log.name);
   }
 
-  /** True if the push/pull partner knows the same log heads, and there are no more events that this node can fetch. */
+  /** True if the other side of a push/pull knows about the same events, and this node has nothing left to fetch. */
   isLevelWith(state: LogState | undefined): boolean {
     const { store, fetcher } = this.#parts;
     const theirs = state && readSummary(state.summary);
@@ -255,7 +255,8 @@ export class EventLog {
     }
     this.intake.onMessage(message, Infinity);
     floor.found();
-    // Send no events to a member of a younger cluster. It must raise its floor first, and will then ask again.
+    // A higher cluster number means that the requester's cluster is merging into this one. Send no events yet: the
+    // requester must first work out which events to skip, and will then ask again.
     const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);
     return peers.encode(message.from, {
       ...answer,
@@ -264,7 +265,10 @@ export class EventLog {
     });
   }
 
-  /** Stops the log, after delivering all ready events and sending as many unsent ones as possible by datagram. */
+  /**
+   * Shuts down the event log. Events that are ready for local delivery are delivered first. Outgoing events that are
+   * still queued are sent by datagram where possible.
+   */
   stop(): void {
     const { delivery, store, gaps, spreader, fetcher } = this.#parts;
     delivery.flush();

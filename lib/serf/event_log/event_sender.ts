@@ -9,13 +9,16 @@ import type { EventIntake } from "./event_intake.ts";
 import { createLogId } from "./log_id.ts";
 import type { LogParts } from "./log_parts.ts";
 
-/** A burst starts when the gossip queue holds this many events. New events are then announced instead of gossiped. */
+/** Once the gossip queue holds this many events, enter burst mode, in which members are told to fetch new events. */
 const QUEUE_DEPTH_MAX = 16;
-/** A burst ends when no event has been sent for this long. */
+/** Burst mode ends when no event has been sent for this long. */
 const BURST_GAP_MS = 50;
 /** The timeout for handing events over to other members. */
 const HAND_OVER_MS = 2_000;
-/** A handover contacts at most this many older members. The rest get the events from their periodic push/pulls. */
+/**
+ * Before this node exits, it sends its pending events to at most this many older agents. The others get the events from
+ * their periodic push/pulls.
+ */
 const OLDER_MEMBERS_MAX = 16;
 
 export class EventSender {
@@ -23,7 +26,7 @@ export class EventSender {
   readonly #parts: LogParts;
   readonly #intake: EventIntake;
   readonly #writer = new MsgpackWriter(1024);
-  /** The timeout timers for the handovers in progress. */
+  /** One timeout timer for each {@linkcode handOver} call in progress. */
   readonly #handOvers = new Set<Timer>();
   /** The sequence number of the last event sent. */
   #number = 0;
@@ -59,7 +62,7 @@ export class EventSender {
   }
 
   /**
-   * Sends other members any events that may exist only on this node.
+   * Ensures that other members receive any events that may exist only on this node.
    * @param done called once: on completion, after {@linkcode HAND_OVER_MS}, or when {@linkcode stop} is called.
    */
   handOver(done: () => void): void {
@@ -71,7 +74,7 @@ export class EventSender {
     });
     this.#handOvers.add(limit);
     clock.arm(limit, HAND_OVER_MS);
-    // Older members cannot fetch events, so send them the ring buffer (the last 512 Lamport times) in a push/pull.
+    // Older agents cannot fetch events. Start a push/pull instead, which carries events for the last 512 Lamport times.
     const isOlder = !this.#intake.isModern;
     const older = this.#queued > 0
       ? peers.sample(OLDER_MEMBERS_MAX, ({ isModern }) => isOlder || !isModern)
@@ -88,7 +91,7 @@ export class EventSender {
   }
 
   /**
-   * Creates an unnumbered event and leaves its encoded form in the writer.
+   * Creates an event, without a sequence number yet, and encodes it into `#writer`.
    * @throws {SizeLimitError} when the event is too large.
    */
   create(name: string, payload: Uint8Array | null, coalesce: boolean): UserEventMessage {
@@ -98,8 +101,8 @@ export class EventSender {
     if (!isTextWithin(name, bytesMax - (payload?.length ?? 0))) {
       throw new SizeLimitError(`user event exceeds configured limit of ${bytesMax} bytes before encoding`);
     }
-    // The clock wraps to 0 after 2^64-1, so Lamport times can repeat. Skip any time at which the buffer already holds
-    // an identical event, or older members would drop the new one as a duplicate.
+    // The Lamport clock wraps to 0 after 2^64-1, so an identical event may already exist with the same Lamport time.
+    // Older agents would drop the new event as a duplicate, so advance the clock until the event is unique.
     while (eventBuffer.has(eventClock.time, name, payload)) eventClock.increment();
     const event = { lTime: eventClock.time, name, payload, coalesce };
     encodeUserEvent(this.#writer.reset(), event);
@@ -135,7 +138,7 @@ export class EventSender {
     const nowMs = clock.nowMs();
     const isBurst = nowMs < this.#burstEndMs || broadcasts.depth("event") >= QUEUE_DEPTH_MAX;
     const isGossiped = !isBurst || !table.isAllModern;
-    // Gossiping a large event needs a connection to each member, so a single one is enough to start a burst.
+    // Gossiping a large event requires a connection to each member, so even one large event triggers burst mode.
     if (isBurst || broadcasts.isLong(logged.message.length)) this.#burstEndMs = nowMs + BURST_GAP_MS;
     if (isGossiped) this.#gossip(logged.message);
     if (isBurst) spreader.announce(log, "own");
@@ -143,14 +146,15 @@ export class EventSender {
   }
 
   /**
-   * Falls back to gossip if this node's datagrams cannot reach some member, such as one behind a hub. Only the first
-   * events in a burst are gossiped. The members that receive them then announce the rest (see spreader.ts).
+   * Also gossips the event if some member cannot be reached directly, for example because it is behind a hub. During a
+   * burst, only the first few events are gossiped. Members that receive those events then tell others to fetch the rest
+   * (see spreader.ts).
    */
   #gossipIfCutOff(message: Uint8Array): void {
     const { broadcasts, clock, memberlist } = this.#engine;
     if (!memberlist.missesLiveNode || broadcasts.depth("event") >= QUEUE_DEPTH_MAX) return;
     if (!broadcasts.isLong(message.length)) return this.#gossip(message);
-    // Gossiping a large event needs a connection to each member, so send at most one per round.
+    // Gossiping a large event requires a connection to each member, so allow only one large event per gossip round.
     if (clock.nowMs() < this.#burstEndMs) return;
     this.#burstEndMs = clock.nowMs() + this.#engine.options.memberlist.gossipIntervalMs;
     this.#gossip(message);
@@ -159,8 +163,8 @@ export class EventSender {
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {
     const { clock, localName, random } = this.#engine;
     const { newest, fetcher: { ownLog } } = this.#parts;
-    // Start a new log if the current one is inactive (version 1.2.0 forgets inactive logs), or if someone has corrupted
-    // it by forging a higher event number.
+    // Start a new log in two cases: the current log has been idle so long that version 1.2.0 would have forgotten it,
+    // or someone has corrupted it by forging a higher event number.
     const isUsable = ownLog !== undefined && ownLog.isActive && ownLog.head === this.#number;
     this.#number = isUsable ? this.#number + 1 : 1;
     const log = isUsable ? ownLog.id : createLogId(localName, random);

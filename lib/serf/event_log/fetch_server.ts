@@ -1,4 +1,4 @@
-/** Serves other members' requests for missing user events and log heads. */
+/** Answers requests from other members that want to fetch missing user events or compare logs. */
 import { TimeShare } from "../../base/time_share.ts";
 import type { SerfEngine } from "../engine.ts";
 import { headOf } from "./spreader.ts";
@@ -37,7 +37,10 @@ export class FetchServer {
     this.#time = new TimeShare(engine.clock, TIME_SHARE, BURST_MS);
   }
 
-  /** @returns the requested events, plus the heads of the requested logs and of the logs in mismatched buckets. */
+  /**
+   * Builds a reply with the requested events. The reply also gives the highest event number of each log that was
+   * requested or that may differ between the two members.
+   */
   answer(request: LogMessage): Partial<LogMessage> {
     return this.#time.waitMs > 0 ? {} : this.#time.spend(() => this.#answer(request));
   }
@@ -52,7 +55,7 @@ export class FetchServer {
       const log = this.#store.get(id);
       if (log === undefined) continue;
       logs.add(log);
-      // A member that asks for event 1 does not yet know how much of the log it should skip.
+      // A member that asks for event 1 is new to this log. Leave out events from before its join or a cluster merge.
       if (from === 1) starts.set(log, Math.max(log.mergePoint, log.lastBefore(joined)));
       const index = log.indexOf(Math.max(from, (starts.get(log) ?? 0) + 1));
       const end = log.indexOf(to + 1);

@@ -1,4 +1,4 @@
-/** Fetches missing user events over TCP, and compares log heads with members that report a different digest. */
+/** Fetches missing user events over TCP. Also compares logs with other members to find out which events are missing. */
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
 import { NUMBER_MAX } from "../events/event_messages.ts";
@@ -10,11 +10,14 @@ import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
 import type { Floor } from "./floor.ts";
 
-/** The minimum interval between fetches. Also how long to wait for in-flight gossip to fill a new gap. */
+/** The minimum interval between fetches. A missing event also gets this long to arrive by gossip before a fetch. */
 const GAP_MS = 20;
 /** The maximum backoff between fetch attempts, in probe intervals. */
 const PAUSE_INTERVALS_MAX = 8;
-/** After this long without progress, assume that no member has the events. They are reported as missed before then. */
+/**
+ * If fetching makes no progress for this long, assume that no member has the missing events. By that point, they have
+ * already been reported as missed.
+ */
 const IN_VAIN_MS = 20_000;
 /** The maximum number of fetches in flight. A fetch from an unreachable member holds its slot until the TCP timeout. */
 const RUNNING_MAX = 16;
@@ -28,9 +31,9 @@ interface Parts {
 }
 
 /**
- * A single fetch covers the gaps in all logs. It goes to the member that announced the events, if there is one.
- * Otherwise, attempts alternate between the next member in the list and the original sender. The fetcher backs off
- * while nothing arrives, and moves on if a member is slow to reply.
+ * Requests the missing events from all logs in a single fetch. If a member is known to have the events, it is asked
+ * first. Otherwise, attempts alternate between the next member in the list and the original sender. The fetcher backs
+ * off while nothing arrives, and moves on if a member is slow to reply.
  */
 export class Fetcher {
   /**
@@ -39,19 +42,22 @@ export class Fetcher {
    * @returns true if the reply contained new events, or if the fetch must be repeated.
    */
   onReply: (reply: LogMessage, tookMs: number) => boolean = () => false;
-  /** This node's log. Comparison requests include its head, in case the other member is the one that is behind. */
+  /**
+   * The log of the events that this node sent. Requests to compare logs include its highest event number, in case the
+   * other member is the one that is behind.
+   */
   ownLog: SenderLog | undefined = undefined;
   readonly #engine: SerfEngine;
   readonly #parts: Parts;
   readonly #timer = new Timer(() => this.#fetch());
-  /** The names of the members with a fetch in flight. At most RUNNING_MAX entries. */
+  /** The names of the members that this node is currently fetching from. At most RUNNING_MAX entries. */
   readonly #running = new Set<string>();
   /** The member that the latest fetch was sent to. Cleared when that fetch finishes. */
   #awaited: string | undefined = undefined;
-  /** The member to compare log heads with in the next fetch. */
+  /** The member to compare logs with in the next fetch. */
   #differing: string | undefined = undefined;
   #lastMs = -Infinity;
-  /** The last time there was a sign that a fetch might return events. */
+  /** When a fetch last made progress, or {@linkcode hurry} was last called. The backoff grows from this time. */
   #newsMs = -Infinity;
   #attempts = 0;
 
@@ -73,7 +79,7 @@ export class Fetcher {
     else this.#armAt((isAnnounced ? this.#lastMs : nowMs) + GAP_MS);
   }
 
-  /** Schedules a comparison of log heads with the named member. */
+  /** Schedules a request to the named member, to find out how its logs differ from this node's. */
   compare(name: string): void {
     this.#differing = name;
     this.#armAt(this.#lastMs + (this.#awaited === undefined ? GAP_MS : this.#patienceMs));
@@ -87,7 +93,7 @@ export class Fetcher {
     return this.#engine.options.memberlist.probeTimeoutMs / 2;
   }
 
-  /** Requests backdate the floor by this much, to allow for their time in transit. */
+  /** A request says how long ago this node joined. This margin is added to allow for the request's time in transit. */
   get #marginMs(): number {
     return this.#engine.options.memberlist.probeIntervalMs;
   }
@@ -162,7 +168,7 @@ export class Fetcher {
     lacking.delete(log);
     lacking.add(log);
     const source = this.#idle(log.source);
-    // Clear the source. It is set again if the member replies with new events.
+    // Stop preferring this member for later fetches. It becomes the source again if it replies with new events.
     for (const other of lacking) if (other.source === source?.name) other.source = undefined;
     if (source !== undefined) return source;
     const attempt = this.#attempts++;
@@ -173,8 +179,8 @@ export class Fetcher {
   }
 
   /**
-   * Lists the gaps to request. Logs whose gaps are blocking delivery come first. Within each group, the most recently
-   * chosen log comes first.
+   * Lists the ranges of missing events to request. Logs whose delivery is blocked come first. Ties go to the log that
+   * `#choose` picked most recently.
    */
   #wants(): Want[] {
     const logs = [...this.#parts.store.lacking].reverse();
@@ -182,7 +188,7 @@ export class Fetcher {
     const wants: Want[] = [];
     for (const { id, gaps, head } of [...logs.filter(isUrgent), ...logs.filter((log) => !isUrgent(log))]) {
       if (wants.length + gaps.length > WANTS_MAX) break;
-      // Leave a trailing gap open-ended, because the member may have newer events than it announced.
+      // If the gap is at the end of the log, request all later events too, because the member may have more by now.
       for (const { from, to } of gaps) wants.push({ log: id, from, to: to === head ? NUMBER_MAX : to });
     }
     return wants;

@@ -1,10 +1,12 @@
 /**
- * Tracks this node's floor: the point in time from which it should receive user events. verdict.ts checks events
- * against the floor. Changing the floor never makes an old event deliverable. See protocol.md D.14.
+ * Tracks this node's floor: the point in time from which it should receive user events. This is normally the time when
+ * it joined. verdict.ts checks events against the floor. Changing the floor never makes an old event deliverable. See
+ * protocol.md D.14.
  *
- * Join times are not enough when two clusters merge, because the members on both sides joined long ago. Each cluster
- * therefore has a number. Members of the younger cluster adopt the older cluster's number and raise their floor to the
- * time of the merge. They also set a merge point in each log, which tells the other side what to skip.
+ * When two clusters merge, the members on both sides joined long ago, so they would receive each other's old events. To
+ * detect a merge, each cluster has an identifying number. Members of the younger cluster adopt the older cluster's
+ * number and raise their floor to the time of the merge. They also set a merge point in each log: the last event that
+ * the other side should skip.
  */
 import type { SerfEngine } from "../engine.ts";
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
@@ -23,7 +25,7 @@ const MERGE_MS = 30_000;
 export interface Partner {
   /** The latest Lamport time that the partner has seen. */
   readonly lTime: LamportTime;
-  /** The partner's cluster number: 0 if it does not know the number yet, or undefined if it is an older agent. */
+  /** The number that identifies the partner's cluster. It is 0 if not known yet, and undefined for older agents. */
   readonly cluster: number | undefined;
   /** True if this node was already in the partner's member list. */
   readonly listsThisNode: boolean;
@@ -47,18 +49,18 @@ export class Floor implements FloorState {
   lTime: LamportTime = 0n;
   earlierTime: LamportTime = 0n;
   replays = false;
-  /** The cluster number, or 0 if unknown. It is based on the wall-clock creation time, so smaller means older. */
+  /** Identifies the cluster, or is 0 if unknown. It is derived from the creation time, so smaller means older. */
   cluster = 0;
-  /** Called after the floor or the cluster number changes. */
+  /** Called after the floor (the cutoff for old events) or the cluster number changes. */
   onChanged: () => void = () => {};
   readonly #engine: SerfEngine;
   readonly #store: LogStore;
   #ringTime: LamportTime | undefined = undefined;
-  /** The highest Lamport time skipped in any log. After a cluster merge, this can be above the floor. */
+  /** The highest Lamport time of any skipped event. After a cluster merge, this can be higher than `lTime`. */
   #lastSkipped: LamportTime | undefined = undefined;
-  /** When this node last discovered a new member. Any cluster merge happened no later than this. */
+  /** When this node last discovered a new member. Used as the latest possible time of a cluster merge. */
   #metMs = -Infinity;
-  /** The initial floor, if this node became a member during the current run. */
+  /** When this node's membership began, on both clocks. Not set if it began before the last restart. */
   #began = { atMs: -Infinity, wallMs: -Infinity };
   /** The time of the push/pull that made this node a member. */
   #joinedMs = -Infinity;
@@ -69,8 +71,9 @@ export class Floor implements FloorState {
   }
 
   /**
-   * The floor for unnumbered events. It is cleared once the ring buffer would reject such old events anyway, because
-   * Lamport times wrap around and can be reused.
+   * Events from older agents or push/pulls are skipped up to this Lamport time. Lamport times wrap around, so a
+   * permanent cutoff would eventually block new events. It is therefore cleared once the ring buffer would reject such
+   * old events anyway.
    */
   get ringTime(): LamportTime | undefined {
     const { eventClock, options } = this.#engine;
@@ -80,8 +83,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * True while other members' ring buffers may hold events that this node skipped in the logs but should still receive
-   * as copies.
+   * True while this node may need push/pulls to supply recent events. After `-replay` or a cluster merge, it does not
+   * fetch earlier events from the logs, but should still receive those that remain in other members' ring buffers.
    */
   get takesCopies(): boolean {
     const { eventClock, options } = this.#engine;
@@ -101,7 +104,10 @@ export class Floor implements FloorState {
     return later(this.ringTime, this.lTime);
   }
 
-  /** Initializes the floor at startup. @param earlierTime the highest Lamport time that this node saved to disk. */
+  /**
+   * Sets the initial cutoff for old events at startup.
+   * @param earlierTime the highest Lamport time that this node saved to disk.
+   */
   start(earlierTime: LamportTime): void {
     this.#engine.eventClock.witness(earlierTime);
     this.earliestMs = this.#engine.clock.nowMs();
@@ -111,14 +117,14 @@ export class Floor implements FloorState {
     this.earlierTime = earlierTime;
   }
 
-  /** Resumes an earlier membership. If there is no position file, the floor defaults to the startup time. */
+  /** Resumes the membership from before a restart. If no join time was saved, the startup time is used. */
   resume(cluster = 0, { atMs, earliestMs, lTime }: Moment & { earliestMs: number } = this): void {
     Object.assign(this, { isSet: true, cluster, atMs, earliestMs, lTime });
   }
 
   /**
-   * The first push/pull makes this node a member, whichever side initiated it. A later push/pull affects the floor only
-   * if it is part of a join without `-replay`.
+   * The first push/pull makes this node a member, whichever side initiated it. After that, only a join without
+   * `-replay` can move the cutoff for old events.
    */
   onPushPull(partner: Partner): void {
     this.replays ||= partner.join === "replays";
@@ -127,9 +133,10 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Raises the floor to an event's Lamport time if the event predates this node's join. This is needed because the
-   * first push/pull partner may have been behind. Log heads are not used for this, since their ages depend on a wall
-   * clock after a restart.
+   * Corrects the Lamport time recorded for this node's join. That time came from the first member contacted, which may
+   * have been behind. If an event from before the join has a higher Lamport time, the higher time is used instead.
+   *
+   * Pass only actual events. The age in a `Head` is unreliable, because it depends on the wall clock after a restart.
    */
   onDated({ atMs, lTime }: Moment): void {
     const { clock, eventClock } = this.#engine;
@@ -152,7 +159,10 @@ export class Floor implements FloorState {
     this.#metMs = this.#engine.clock.nowMs();
   }
 
-  /** @returns true if the sender's cluster is older, in which case this node has now switched to it. */
+  /**
+   * Detects a cluster merge. If the message comes from an older cluster, this node becomes part of that cluster.
+   * @returns true if this node switched clusters.
+   */
   onMessage({ from, cluster, members, time }: LogMessage): boolean {
     const { table, eventClock } = this.#engine;
     if (!this.isYoungerThan(cluster)) {
@@ -162,18 +172,22 @@ export class Floor implements FloorState {
     // This node may hear about a merge before it hears about the other cluster's members.
     if (members > table.size || table.get(from) === undefined) this.onNewMember();
     const merge = { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : this.lTime };
-    // Hosts that boot together may find each other before they find the main cluster. Treat them as newcomers if they
-    // have no events yet. A restarted member is never a newcomer, even if it formed a new cluster after an outage.
+    // Hosts that boot together may form their own cluster before they find the main one. If they have no events yet,
+    // treat this merge as their first join. This never applies to a member that resumed after a restart, even if it
+    // formed a new cluster after an outage.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
-    // A merge may be noticed several seconds late. Events from older agents carry no age, so skipping the ring buffer
-    // in a mixed cluster would also drop events sent since the merge.
+    // A newcomer skips the other cluster's recent events, unless older agents are present. Their events carry no age,
+    // and a merge may be noticed several seconds late, so events sent after the merge would be skipped too.
     if (isNewcomer && table.isAllModern) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
   }
 
-  /** Raises the floor past the last event of an evicted log, because other members may still offer its events. */
+  /**
+   * Called when a log is evicted. Other members may still offer its events, so move the cutoff for old events past them
+   * to avoid delivering them twice.
+   */
   onForgotten(last: Moment): void {
     const { clock, eventClock } = this.#engine;
     const lTime = eventClock.isUnused(last.lTime) ? this.lTime : last.lTime;
@@ -181,8 +195,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Chooses a cluster number if there is none yet. Only the node that receives a request does this, so that all the
-   * nodes joining it get the same number.
+   * Chooses a number to identify the cluster, if it has none yet. The receiver of a request makes the choice, so that
+   * all nodes that join through it get the same number.
    */
   found(): void {
     const { clock, random } = this.#engine;
@@ -191,7 +205,10 @@ export class Floor implements FloorState {
     }
   }
 
-  /** Adopts a cluster number if it is older, or if this node has none yet. The floor does not change. */
+  /**
+   * Adopts the given cluster number if it belongs to an older cluster, or if this node has none yet. This does not
+   * affect which events are skipped.
+   */
   adopt(cluster: number): void {
     const isFirst = this.cluster === 0 && cluster !== 0 && this.isSet;
     if (!isFirst && !this.isYoungerThan(cluster)) return;
@@ -206,18 +223,21 @@ export class Floor implements FloorState {
   #begin({ lTime, cluster, listsThisNode, hasEvents, join }: Partner): void {
     const { broadcasts, clock, localName, options, table } = this.#engine;
     const nowMs = clock.nowMs();
-    // If a lone node joins this one, this node is the founder and counts as a member since startup.
+    // If both nodes were alone and the other one connected, this node founded the cluster. A founder's membership dates
+    // from its startup.
     const isFounder = join === "none" && !listsThisNode && table.size <= 2;
     const atMs = isFounder ? this.atMs : nowMs;
     this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
     this.#joinedMs = nowMs;
     this.replays ||= join !== "skips" && options.replayOnReturn;
-    // An older agent does not report event ages, so the founder accepts all of its events.
+    // Skip the partner's existing events, unless this node is the founder and the partner is an older agent. Older
+    // agents do not say when their events were sent, so the founder accepts them all.
     if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
     // Share the latest events that this node sent while it was alone, up to the capacity of the ring buffer.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {
       raiseMergePoint(log, log.head - options.eventBuffer);
-      // Don't gossip events from before the merge point: a member that accepted one would expect all later ones too.
+      // Other members should skip the events up to `mergePoint`, so stop gossiping them. A member that accepted one
+      // would expect all later events too.
       if (log.find(log.mergePoint) !== undefined) broadcasts.clear("event");
     }
     this.isSet = true;
@@ -225,11 +245,15 @@ export class Floor implements FloorState {
     this.#raise({ atMs, lTime });
   }
 
-  /** Handles a later join. Rejoining the same cluster, for example after a partition, must not skip missed events. */
+  /**
+   * Handles a join when this node is already a member. If it is rejoining the same cluster, for example after a
+   * partition, it must still receive the events it missed.
+   */
   #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
     const { clock, options } = this.#engine;
     const nowMs = clock.nowMs();
-    // The first join may still be in progress, and the first node it reached may not have been in the cluster.
+    // A join can contact several nodes, and the first to answer may not be in the cluster yet. A push/pull that follows
+    // soon afterwards therefore counts as part of the first join.
     const isFirstJoin = nowMs - this.#joinedMs < options.memberlist.tcpTimeoutMs;
     const isOwn = cluster !== 0 && cluster === this.cluster;
     if (isOwn && !isFirstJoin || lTime === 0n) return;
@@ -239,7 +263,10 @@ export class Floor implements FloorState {
     else this.onChanged();
   }
 
-  /** Merges into another cluster. Its members can fetch the events in this node's ring buffer, but skip older ones. */
+  /**
+   * Moves this node into another cluster. That cluster's members will fetch only the recent events in this node's ring
+   * buffer, and skip anything older.
+   */
   #move(cluster: number, moment: Moment): void {
     const logs = this.#anchored();
     const top = logs.reduce((top, { last }) => later(top, last.lTime), 0n);
@@ -265,7 +292,7 @@ export class Floor implements FloorState {
   }
 }
 
-/** Raises the merge point to `number`, or further if needed to cover the events that this node no longer stores. */
+/** Marks the events up to `number` for other members to skip, along with any that this node no longer stores. */
 function raiseMergePoint(log: SenderLog, number: number): void {
   log.mergePoint = Math.max(log.mergePoint, number, (log.events[0]?.number ?? log.head + 1) - 1);
 }

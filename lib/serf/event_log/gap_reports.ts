@@ -1,5 +1,6 @@
 /**
- * Reports user events as missed if they do not arrive within 5 s, unblocks later events, and counts misses by sender.
+ * Handles user events that are still missing after 5 s. Reports them as missed, counts them by sender, and lets later
+ * events be delivered.
  */
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { setNewest } from "../../base/newest_entries.ts";
@@ -68,14 +69,14 @@ export class GapReports {
     if (!this.#timer.armed) this.#engine.clock.arm(this.#timer, GAP_WAIT_MS);
   }
 
-  /** Reports the log's gaps that are due by `untilMs`, and unblocks the events behind them. */
+  /** Reports every gap whose deadline is at or before `untilMs`, so that later events can be delivered. */
   report(log: SenderLog, untilMs: number): void {
     const { floor, delivery } = this.#parts;
     let count = 0;
     for (const gap of log.gaps) {
       if (gap.isReported || gap.dueMs > untilMs) continue;
       gap.isReported = true;
-      // If this node has not joined a cluster yet, a gap at the start of a log does not count as missed events.
+      // Until this node has joined a cluster, events missing from the start of a log are not counted as missed.
       if (gap.from > 1 || floor.isSet) count += gap.to - gap.from + 1;
     }
     delivery.addLog(log);

@@ -12,7 +12,7 @@ export function createLogId(sender: string, random: Random): number {
   return hashText(sender) % NAME_HASHES * RANDOM_IDS + random.below(RANDOM_IDS);
 }
 
-/** True if the log ID matches this sender name. About one in two million other names also matches. */
+/** True if the log ID contains the hash of this name. The chance of a false match is about one in two million. */
 export function isWrittenBy(log: number, name: string): boolean {
   return hashText(name) % NAME_HASHES === Math.floor(log / RANDOM_IDS);
 }

@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes the message that modern members use to exchange log heads and user events. See protocol.md D.14.
+ * Encodes and decodes the event log message. Members use it to exchange user events and log heads (the highest known
+ * event number in each log). See protocol.md D.14.
  *
  * ```
  * as a datagram      Heads (a notice) or Events
@@ -23,15 +24,15 @@ export const HEADS_MAX = 768;
 export const WANTS_MAX = 256;
 export const EVENTS_MAX = 1024;
 export const BUCKETS_MAX = 256;
-/** The maximum total size of a message's heads and events. The 64 KiB stream limit must also cover the node names. */
+/** The size limit for a message's `heads` and `events`. It leaves room for node names in a 64 KiB TCP message. */
 export const BATCH_BYTES_MAX = 60_000;
-/** The maximum size of an encoded head, and the maximum framing overhead per event in a batch. */
+/** The maximum size of an encoded {@linkcode Head}, and the maximum framing overhead per event in a batch. */
 export const HEAD_BYTES = 51;
 export const EVENT_FRAME_BYTES = 9;
 /** Ages are sent in milliseconds, up to 49 days. */
 const AGE_MS_MAX = 0xffffffff;
 
-/** The `Own` value sent by a member that has no log. It cannot be 0, because zero fields are omitted. */
+/** Sent in the `Own` field by a member that has no log. It cannot be 0, because fields set to 0 are omitted. */
 export const NO_LOG = 1;
 
 /** What a member knows about a log. */
@@ -130,17 +131,17 @@ export interface LogMessage {
   from: string;
   /** The name of the receiver. Any other node ignores the message. */
   to: string;
-  // The sender's cluster number, member count, Lamport time and floor. See floor.ts.
+  // The sender's cluster number, member count and Lamport time, and when it joined. See floor.ts.
   cluster: number;
   members: number;
   time: LamportTime;
   joinedAgeMs: number;
   joinedTime: LamportTime;
-  /** The highest stamp that the sender has seen on any coalescing event. Set only in replies. */
+  /** The highest timestamp that the sender has seen on any coalescing event. Set only in replies. */
   stamp: number;
   /** The sender's current log, or {@linkcode NO_LOG}. Set only in replies. Version 1.2.0 does not send it. */
   own: number;
-  /** A four-byte digest of the log heads in each bucket. */
+  /** Used to compare logs. The sender splits its logs into buckets, and sends a four-byte hash of each bucket. */
   buckets: Uint8Array;
   heads: readonly Head[];
   wants: readonly Want[];
@@ -229,12 +230,18 @@ export function createLogMessage(): LogMessage {
   };
 }
 
-/** A summary of a member's logs, sent in acks and push/pulls. Members with equal summaries know the same log heads. */
+/**
+ * A summary of a member's logs, sent in ping acks and push/pulls. Members with equal summaries know about the same
+ * events.
+ */
 export interface Summary {
   readonly cluster: number;
-  /** A hash of the heads of all active logs, or 0 if there are none. */
+  /** A hash of the highest event number in each recently active log, or 0 if there are no such logs. */
   readonly digest: number;
-  /** Like `digest`, but for all listed logs (see log_store.ts). Sent only in push/pulls, and not by version 1.2.0. */
+  /**
+   * Like `digest`, but also covers logs that have been idle longer (see LISTED_MS in log_store.ts). Sent only in
+   * push/pulls. Version 1.2.0 does not send it.
+   */
   readonly listedDigest?: number;
 }
 

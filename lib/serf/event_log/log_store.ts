@@ -1,4 +1,7 @@
-/** Stores all the event logs that a node knows of, maintains their digests, and enforces size limits and expiry. */
+/**
+ * Stores all the event logs that a node knows of, and enforces size limits and expiry. Also maintains the digests
+ * (hashes) that members use to compare their logs.
+ */
 import { readU32, writeU32 } from "../../base/bytes.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -7,13 +10,16 @@ import { countWhile, type LoggedEvent, SenderLog, weightOf } from "./sender_log.
 import type { Moment } from "./verdict.ts";
 
 const HOUR_MS = 60 * 60 * 1_000;
-/** How long to store events and to keep requesting missed ones. Events still in the ring buffer never expire. */
+/**
+ * How long events are stored, and how long missing events are requested. An event is stored longer if it is still in
+ * the ring buffer of recent events.
+ */
 export const KEEP_MS: number = HOUR_MS;
-/** A log stays "active" for this long after its last event. Acks carry a digest of the active logs. */
+/** A log stays "active" for this long after its last event. Ping acks carry a hash of the active logs. */
 export const ACTIVE_MS: number = 24 * HOUR_MS;
 /**
- * A log stays "listed" (included when members compare logs) for this long after its last event, or longer if that event
- * is still in the ring buffer.
+ * Members compare only "listed" logs. A log stays listed for this long after its last event, or longer if that event is
+ * still in the ring buffer of recent events.
  */
 const LISTED_MS = 72 * HOUR_MS;
 /** The memory limit for all stored events. */
@@ -23,7 +29,7 @@ const BYTES_MAX = 16 * 1024 * 1024;
  * alone, so an incorrect clock cannot erase the record of what was delivered.
  */
 export const LOGS_MAX = 16_384;
-/** The fraction of a limit to free when it is exceeded, so that eviction runs only rarely. */
+/** When a limit is exceeded, free this fraction of the capacity in one go, so that eviction runs only rarely. */
 const FREED_PART = 1 / 32;
 /** The minimum and maximum interval between expiry sweeps. */
 const SWEEP_MS_MIN = 1_000;
@@ -31,7 +37,7 @@ const SWEEP_MS_MAX = 60_000;
 const LOGS_PER_BUCKET = 4;
 
 export class LogStore {
-  /** The logs with gaps. */
+  /** The logs with missing events. */
   readonly lacking = new Set<SenderLog>();
   /** Called before undelivered events are evicted. The callback must deliver them. */
   onCrowded: (log: SenderLog) => void = () => {};
@@ -40,7 +46,7 @@ export class LogStore {
   readonly #engine: SerfEngine;
   // At most LOGS_MAX entries.
   readonly #logs = new Map<number, SenderLog>();
-  /** Maps each listed log to the hash that it contributes to the digests. */
+  /** The logs that are included in comparisons with other members, and the hash of each. */
   readonly #listed = new Map<SenderLog, number>();
   readonly #timer = new Timer(() => this.#sweep());
   #digest = 0;
@@ -51,7 +57,7 @@ export class LogStore {
     this.#engine = engine;
   }
 
-  /** An unsigned hash of the heads of all active logs. */
+  /** An unsigned hash of the highest event number in each active log. */
   get digest(): number {
     return this.#digest >>> 0;
   }
@@ -76,7 +82,7 @@ export class LogStore {
     return this.#logs.get(id);
   }
 
-  /** True if another member's summary shows that it knows the same log heads. */
+  /** True if another member's summary shows that it knows about the same events as this node. */
   isLevelWith({ digest, listedDigest }: Summary): boolean {
     return listedDigest === undefined ? digest === this.digest : listedDigest === this.listedDigest;
   }
@@ -124,7 +130,10 @@ export class LogStore {
     return buckets;
   }
 
-  /** Returns up to `countMax` listed logs, bucket by bucket, from the buckets whose digests differ from `theirs`. */
+  /**
+   * Compares this node's bucket hashes with another member's, and returns the logs in the buckets that differ. Returns
+   * at most `countMax` logs, keeping each bucket's logs together where possible.
+   */
   differing(theirs: Uint8Array, countMax: number): SenderLog[] {
     const count = Math.min(BUCKETS_MAX, theirs.length >>> 2);
     if (count === 0) return [];
@@ -195,8 +204,8 @@ export class LogStore {
     for (const log of this.#logs.values()) {
       const idleMs = nowMs - log.last.atMs;
       this.#expire(log, nowMs);
-      // Sweep as soon as a log becomes inactive. Until every member has removed it from its digest, the mismatch causes
-      // needless comparisons.
+      // Schedule the next sweep for the moment the log becomes inactive, so that all members remove it from their
+      // digests together. Otherwise the digests would differ for a while and trigger needless comparisons.
       if (idleMs < ACTIVE_MS) delayMs = Math.min(delayMs, ACTIVE_MS - idleMs);
     }
     if (this.#logs.size > 0) clock.arm(this.#timer, Math.max(SWEEP_MS_MIN, delayMs));

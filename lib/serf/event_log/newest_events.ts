@@ -7,23 +7,23 @@ import { type EventNumber, NUMBER_MAX } from "../events/event_messages.ts";
 export const NAMES_MAX = 4096;
 /** Longer names are stored as a hash. */
 const KEY_LENGTH_MAX = 64;
-/** Stamps wrap around to 0, so that a forged stamp cannot outrank all future events. */
+/** Timestamps wrap around to 0, so that an event with a forged timestamp cannot outrank all future events. */
 const STAMPS = NUMBER_MAX + 1;
 
-/** Orders events by stamp, then log ID, then event number. The highest is the newest. */
+/** Orders events by timestamp (`stamp`), then log ID, then event number. The highest is the newest. */
 export class NewestEvents {
   /** The newest delivered event for each name. At most NAMES_MAX entries. */
   readonly delivered = new Map<string, EventNumber>();
-  /** The highest stamp seen for each name, including undelivered events. At most NAMES_MAX entries. */
+  /** The highest timestamp seen for each name, even on undelivered events. At most NAMES_MAX entries. */
   readonly #heard = new Map<string, number>();
-  /** The highest stamp across all names. */
+  /** The highest timestamp across all event names. */
   highest: number | undefined = undefined;
-  /** The highest stamp from before this node joined. Used as the default for names that it has not seen. */
+  /** The highest timestamp from before this node joined. Used as the default for event names it has not seen. */
   skippedStamp: number | undefined = undefined;
   /** Called after an entry in {@linkcode delivered} changes. */
   onChanged: (key: string) => void = () => {};
 
-  /** Returns the stamp for a new event: the wall-clock time or the name's last stamp plus 1, whichever is later. */
+  /** Returns a new event's timestamp: the wall-clock time, but at least 1 more than the last one for this name. */
   nextStamp(name: string, wallMs: number): number {
     const last = this.#heard.get(keyOf(name)) ?? this.skippedStamp;
     const now = Math.floor(Math.abs(wallMs)) % STAMPS;
@@ -36,7 +36,10 @@ export class NewestEvents {
     this.highest = latest(this.highest, stamp);
   }
 
-  /** Records that this node skipped events. @param stamp the highest stamp seen by a member that has those events. */
+  /**
+   * Records that this node skipped events.
+   * @param stamp the highest timestamp seen by a member that has those events.
+   */
   onSkipped(stamp: number): void {
     this.skippedStamp = latest(this.skippedStamp, stamp);
     this.highest = latest(this.highest, stamp);

@@ -34,7 +34,10 @@ export class Peers {
     return member?.isModern ? member : undefined;
   }
 
-  /** Picks up to `count` live peers at random. @param accept a filter, which by default accepts modern members. */
+  /**
+   * Picks up to `count` live peers at random.
+   * @param accept a filter. By default, only members that support the event log are picked.
+   */
   sample(count: number, accept = (member: MemberRecord) => member.isModern): MemberRecord[] {
     const { table, memberlist: { nodes }, localName, random } = this.#engine;
     const chosen: MemberRecord[] = [];

@@ -24,7 +24,10 @@ const BYTES_MAX = 256 * 1024;
 /** If the wall clock jumps by more than this, the file is rewritten to keep its timestamps consistent. */
 const STEP_MS = 60_000;
 
-/** Lets the agent store records in the position file, so that an event and its log position reach the disk together. */
+/**
+ * Lets the agent store its own records in the file that tracks delivered events. A record about an event then reaches
+ * the disk in the same write that marks the event as delivered.
+ */
 export interface EventJournal {
   /** The previous run's records, in order. They come from disk, so validate them. Empty until Serf starts. */
   readonly restored: readonly unknown[];
@@ -32,10 +35,10 @@ export interface EventJournal {
   readonly discarded: readonly unknown[];
   /** Supplies the full set of records to keep when the file is rewritten. Returns `restored` by default. */
   records: () => readonly unknown[];
-  /** Appends a JSON value. It is written on the same line as the log positions from this event loop turn. */
+  /** Appends a JSON value. It is written on the same line as the other changes from this event loop turn. */
   append(record: unknown): void;
   /**
-   * Flushes all deliveries and records so far to disk. There is no timeout.
+   * Flushes all pending changes to disk. There is no timeout.
    * @param done called once, when the flush succeeds or fails.
    */
   sync(done: (error?: StorageError) => void): void;
@@ -54,8 +57,8 @@ export class PositionFile implements EventJournal {
   readonly #syncPause = new Timer(() => this.#syncChanges());
   #clock: LamportTime;
   /**
-   * Offsets from monotonic time to wall-clock time and to file timestamps. Unlike the wall clock, file timestamps never
-   * go backwards across a restart.
+   * These two offsets convert monotonic time to wall-clock time and to file timestamps, respectively. They can differ
+   * because file timestamps never go backwards across a restart, even if the wall clock does.
    */
   #wallOffsetMs: number;
   #fileOffsetMs: number;
@@ -72,8 +75,8 @@ export class PositionFile implements EventJournal {
   #isOutdated = true;
 
   /**
-   * @param onSaved passes this file's Lamport time to the snapshot, but only once that time is on disk. A snapshot that
-   *   is ahead of this file must therefore have been written by an older version.
+   * @param onSaved called with this file's Lamport time once it is on disk, so that the snapshot can record it too.
+   *   This order keeps the snapshot from getting ahead of this file. If it is ahead anyway, an older version wrote it.
    */
   constructor(
     engine: SerfEngine,
@@ -115,7 +118,7 @@ export class PositionFile implements EventJournal {
     this.#changed();
   }
 
-  /** Saves a log's position after some of its events were skipped or reported as missed. */
+  /** Saves a log's delivery progress after some of its events were skipped or reported as missed. */
   onLog(log: SenderLog): void {
     this.#logs.set(log, log.doneRanges());
     this.#changed();
@@ -245,7 +248,8 @@ export class PositionFile implements EventJournal {
 
   #onWritten(error: StorageError | undefined): void {
     const { logger } = this.#engine;
-    // Force another rewrite: a failed one may have consumed journal records that were never appended as lines.
+    // After an error, rewrite the whole file. A failed rewrite may have already removed records from the queue, so
+    // appending would never save them.
     if (error !== undefined) this.#file.outdate();
     if (this.#hasFailed === (error !== undefined)) return;
     this.#hasFailed = error !== undefined;

@@ -20,34 +20,34 @@ export type LogPosition = readonly [
 
 /** Times are in milliseconds since the Unix epoch. Lamport times are decimal strings, because they need 64 bits. */
 export interface PositionLine {
-  /** The Lamport time of the latest delivered event or of the floor, whichever is higher. */
+  /** The Lamport time up to which events may have been delivered or skipped. */
   readonly clock: string;
   /** When the line was written. */
   readonly atMs?: number | undefined;
   /** The node name. Present only in the first line. */
   readonly node?: string | undefined;
-  /** The cluster number and this node's floor (see floor.ts). Present only in the first line. */
+  /** The cluster number, and the time from which this node should receive events. Present only in the first line. */
   readonly joined?: readonly [cluster: number, atMs: number, lTime: string] | undefined;
-  /** The latest possible time of the floor. It is calculated without counting the node's downtime. */
+  /** An upper bound on the time in `joined`. It is calculated as if no time had passed while the node was down. */
   readonly joinedByMs?: number | undefined;
-  /** The highest stamp of the skipped events. */
+  /** The highest timestamp of any skipped event. */
   readonly floor?: number | undefined;
   readonly logs?: readonly LogPosition[] | undefined;
   /** For each entry in `logs`, the event number up to which gaps have been reported. */
   readonly reported?: readonly (readonly [id: number, number: number])[] | undefined;
-  /** For each entry in `logs` that has skipped events, the first accepted event number, or 0 if there is none. */
+  /** The number of the first event accepted from each log, or 0 if none was. Only logs with skipped events appear. */
   readonly firsts?: readonly (readonly [id: number, number: number])[] | undefined;
   /** The newest coalescing event for each name. */
   readonly names?:
     | readonly (readonly [key: string, log: number, number: number, stamp: number])[]
     | undefined;
-  /** Events delivered as push/pull copies. `waits` is true until the matching numbered event arrives. */
+  /** Events that were delivered from a push/pull. `waits` is true until the same event arrives through its log. */
   readonly copies?: readonly (readonly [key: string, waits: boolean])[] | undefined;
   /** Records added through `EventJournal`. */
   readonly records?: readonly unknown[] | undefined;
 }
 
-/** Parses the lines before the first corrupt one. Returns an empty list if the file type or version is wrong. */
+/** Parses the file, stopping at the first corrupt line. Returns no lines if the file type or version is wrong. */
 export function parsePositions(text: string): PositionLine[] {
   const lines: PositionLine[] = [];
   if (!text.startsWith(POSITIONS_HEADER)) return lines;

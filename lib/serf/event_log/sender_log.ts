@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import { Slab } from "../../base/slab.ts";
 import { isBefore, type Moment, type Numbered } from "./verdict.ts";
 
-/** The longest that a gap can block delivery of later events. */
+/** The maximum time that missing events can delay the delivery of later ones. */
 export const GAP_WAIT_MS = 5_000;
 /** The maximum number of gaps in a log. An event that would create another gap is rejected and fetched later. */
 const GAPS_MAX = 64;
@@ -43,27 +43,27 @@ export interface Gap {
 export class SenderLog {
   /** The highest event number that this node knows of. */
   head = 0;
-  /** Events up to this number predate a cluster merge. Members that have not already received them skip them. */
+  /** Events up to this number predate a cluster merge, and are skipped by members that are new to this log. */
   mergePoint = 0;
   /** The lowest event number that this node has accepted. All later events must be delivered too. */
   first = Infinity;
-  /** True if the log is included in the digest that acks carry. */
+  /** True if the log has recent events. Only active logs are included in the hash that is sent with ping acks. */
   isActive = false;
   /** The estimated memory used by the stored events. */
   bytes = 0;
-  /** A member that announced some of the missing events. */
+  /** A member that probably has some of the missing events, and should be asked first. */
   source: string | undefined = undefined;
   /** The sender's name, cached after the first successful lookup. */
   sender: string | undefined = undefined;
   /** The sender name used in the most recent gap report. */
   reportedAs: string | undefined = undefined;
-  /** In ascending order. At most {@linkcode GAPS_MAX}. */
+  /** The ranges of missing events, in ascending order. At most {@linkcode GAPS_MAX} entries. */
   readonly gaps: Gap[] = [];
   /** The stored events, sorted by number. `LogStore` limits their total size. */
   readonly events: LoggedEvent[] = [];
   /** The index of the first undelivered event in {@linkcode events}, or `events.length` if there is none. */
   firstWaiting = 0;
-  /** Events up to this number were sent no later than `#baseMoment`. This bound is kept even if the events are not. */
+  /** Events up to this number were sent no later than `#baseMoment`. Used to date events that are not stored. */
   #base = 0;
   #baseMoment: Moment;
   #slab: Slab | undefined = undefined;
@@ -73,12 +73,12 @@ export class SenderLog {
     this.#baseMoment = last;
   }
 
-  /** True once this node knows whether the log's first events were sent before it joined. */
+  /** True once event 1 has been received or skipped, which means that this node knows where delivery starts. */
   get isAnchored(): boolean {
     return this.head > 0 && this.gaps[0]?.from !== 1;
   }
 
-  /** The end of the last reported gap, or 0 if there is none. */
+  /** The last event number in the last gap that was reported as missed, or 0 if there is no such gap. */
   get reported(): number {
     return this.gaps.findLast(({ isReported }) => isReported)?.to ?? 0;
   }
@@ -122,7 +122,10 @@ export class SenderLog {
     return isNewest ? events.length : countWhile(events, (event) => event.number < number);
   }
 
-  /** Advances the head to `number` and records the new range as a gap. @param sent when that event was sent. */
+  /**
+   * Records that events up to `number` exist, and marks the newly discovered ones as missing.
+   * @param sent when the event with that number was sent.
+   */
   raise(number: number, sent: Moment, nowMs: number): void {
     if (number <= this.head) return;
     const last = this.gaps.at(-1);
@@ -202,8 +205,8 @@ export class SenderLog {
   }
 
   /**
-   * Restores the {@linkcode doneRanges} saved by a previous run. Gaps before or between those ranges, and gaps up to
-   * `reported`, are treated as already reported.
+   * Restores the {@linkcode doneRanges} saved by a previous run. Events missing before or between those ranges are not
+   * reported again. Neither are missing events with numbers up to `reported`.
    */
   restore(ranges: readonly number[], reported: number, nowMs: number): void {
     for (let i = 0; i < ranges.length; i += 2) this.#restore(ranges[i]!, ranges[i + 1]!, nowMs);
@@ -240,7 +243,7 @@ export class SenderLog {
     if (gap === undefined) return false;
     const isInside = gap.from < number && number < gap.to;
     if (isInside && !(this.#hasRoomForGap() && this.gaps.includes(gap))) return false;
-    // Restart the wait, because a gap at the end of the log was not blocking any events until now.
+    // A gap at the end of the log blocks nothing. It may now block the event that just arrived, so reset its deadline.
     if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + GAP_WAIT_MS;
     const index = this.gaps.indexOf(gap);
     if (isInside) this.gaps.splice(index + 1, 0, { ...gap, from: number + 1 });
@@ -251,8 +254,8 @@ export class SenderLog {
   }
 
   /**
-   * True if another gap fits. If the list is full and half of the gaps have been reported, this drops the oldest gap,
-   * so that stale gaps cannot block the log.
+   * True if there is room for another gap. To keep stale gaps from blocking the log, a full list loses its oldest gap
+   * once half of its gaps have been reported as missed.
    */
   #hasRoomForGap(): boolean {
     const { gaps } = this;
@@ -265,7 +268,7 @@ export function weightOf({ message }: LoggedEvent): number {
   return EVENT_OVERHEAD_BYTES + message.length;
 }
 
-/** The number of events for which `matches` is true, by binary search. These events must come first. */
+/** Counts the matching events by binary search. All matching events must be at the start of the array. */
 export function countWhile(events: readonly LoggedEvent[], matches: (event: LoggedEvent) => boolean): number {
   let low = 0;
   let high = events.length;

@@ -19,20 +19,23 @@ import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
 
 /**
- * The minimum interval between notices about this node's events. Each notice triggers fetches, so this is a tradeoff
- * between latency and CPU time. Notices about other members' events are sent at most once per gossip interval.
+ * The minimum interval between notices that tell members to fetch this node's events. A shorter interval lowers latency
+ * but costs more CPU time. Notices about other members' events are sent at most once per gossip interval.
  */
 const OWN_GAP_MS = 30;
-/** The maximum number of heads in a notice, chosen so that the notice fits in a packet. */
+/** The maximum number of logs to announce in one datagram, chosen so that it fits in a packet. */
 const HEADS_MAX = 32;
 /**
- * In a small cluster, events received secondhand are announced to only this many members. Otherwise, one forged event
- * would make every member send a notice to every other member.
+ * In a small cluster, the number of members to notify when this node relays an event. If each member notified all the
+ * others, a single forged event could trigger a message between every pair of members.
  */
 const RELAY_MEMBERS = 2;
-/** The minimum time between head comparisons while events are flowing, in probe intervals. */
+/** While events are being sent, wait at least this many probe intervals between log comparisons. */
 const BUSY_INTERVALS = 5;
-/** Space reserved in each broadcast datagram for two recent log heads, which let receivers detect lost datagrams. */
+/**
+ * Space reserved in each datagram for the latest event numbers of two other senders. Receivers use these numbers to
+ * detect that they missed a datagram.
+ */
 export const RECENT_BYTES: number = 2 * HEAD_BYTES;
 
 export class Spreader {
@@ -40,17 +43,21 @@ export class Spreader {
   readonly #peers: Peers;
   readonly #timer = new Timer(() => this.#sendNotice());
   /**
-   * Resends the heads after the last datagram, because losing that datagram would otherwise go unnoticed for a while.
+   * Sends the latest event numbers to all members once this node stops sending events. A lost datagram is normally
+   * revealed by the next one, so the loss of the last one would otherwise go unnoticed for a while.
    */
   readonly #tail = new Timer(() => this.#sendToAll({ heads: this.#headsOf(this.#own, ...this.#recent) }));
   /** Logs with new events, in the order they will be announced. */
   #logs = new Set<SenderLog>();
   #own: SenderLog | undefined = undefined;
-  /** The two remote logs that most recently received events, newest first. */
+  /** The logs of the last two members that sent events to this node, most recent first. */
   #recent: (SenderLog | undefined)[] = [];
-  /** True if the next notice covers events that this node sent itself or fetched directly from their sender. */
+  /** True if some of the events waiting to be announced were sent by this node or fetched from their sender. */
   #isFirstHand = false;
-  /** For each log, when to stop announcing the events received from its sender. See {@linkcode onGossiped}. */
+  /**
+   * If a log's sender cannot reach every member, this node tells the others about its events for a while. This map
+   * holds the time to stop doing so for each log. See {@linkcode onGossiped}.
+   */
   readonly #relayUntilMs = new WeakMap<SenderLog, number>();
   #lastMs = -Infinity;
   #comparedMs = -Infinity;
@@ -79,14 +86,17 @@ export class Spreader {
     if (this.isDirect && this.#recent[0] !== log) this.#recent = [log, this.#recent[0]];
   }
 
-  /** Call this when an event arrives by gossip. In a small cluster, that means its sender cannot reach every member. */
+  /**
+   * Call this when an event arrives by gossip. In a small cluster, a sender only gossips if it cannot reach every
+   * member directly, so this node helps to spread that sender's events for a while.
+   */
   onGossiped(log: SenderLog): void {
     const { clock, options } = this.#engine;
     if (this.isDirect) this.#relayUntilMs.set(log, clock.nowMs() + options.memberlist.probeIntervalMs);
   }
 
   /**
-   * Schedules a notice telling other members about events that they may not have received.
+   * Schedules a datagram that tells other members about events they may not have received.
    * @param source where this node got the events.
    */
   announce(log: SenderLog, source: "own" | "sender" | "other"): void {
@@ -101,8 +111,8 @@ export class Spreader {
   }
 
   /**
-   * Handles heads that another sender broadcast to all members. If they include this node's current head, that sender
-   * will repeat it, so this node does not need to.
+   * Handles the event numbers that another sender attached to its broadcast. If they include this node's latest event,
+   * that sender is already telling every member about it, so this node cancels its own reminder.
    */
   onSpread(heads: readonly Head[]): void {
     const own = this.#own;
@@ -112,9 +122,10 @@ export class Spreader {
   }
 
   /**
-   * Limits head comparisons while events are in flight. At such times, digests differ even if nothing was lost, and the
-   * heads included in datagrams reveal nearly all real losses.
-   * @returns false if a digest mismatch can be ignored for now.
+   * Decides whether to compare logs with a member whose digest differs. While events are in flight, digests differ even
+   * if nothing was lost, so comparisons are rate-limited. The event numbers in datagrams still reveal nearly all
+   * losses.
+   * @returns false if the mismatch can be ignored for now.
    */
   isWorthComparing(): boolean {
     const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine;
@@ -162,7 +173,10 @@ export class Spreader {
     this.#peers.sendDatagram(this.#peers.sample(this.#engine.options.directMembersMax), fields);
   }
 
-  /** Builds heads that advertise only locally stored events, because receivers will fetch them from this node. */
+  /**
+   * Describes each log for an announcement. Receivers will fetch the events from this node, so this reports the last
+   * event that it stores, even if it knows that later ones exist.
+   */
   #headsOf(...logs: (SenderLog | undefined)[]): Head[] {
     const nowMs = this.#engine.clock.nowMs();
     return logs.flatMap((log) =>

@@ -1,6 +1,6 @@
 /**
- * The single place that decides which user events this node should deliver. Every log head and every event from another
- * member goes through {@linkcode judge}, no matter how it arrived.
+ * The single place that decides which user events this node should deliver. Every event that this node receives or
+ * hears about from another member goes through {@linkcode judge}.
  */
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
 
@@ -10,18 +10,23 @@ export interface Moment {
   readonly lTime: LamportTime;
 }
 
-/** The floor: when this node became a member, or the process start time if it has not joined yet. Set by floor.ts. */
+/**
+ * The floor is the point in time from which this node should receive events. It is normally the time of the join, or
+ * the startup time if the node has not joined yet. Set by floor.ts.
+ */
 export interface FloorState extends Moment {
   /** False until this node becomes a member by completing its first push/pull. */
   readonly isSet: boolean;
   /**
-   * The floor according to the wall clock. After a restart, `atMs` is too late because the monotonic clock does not
-   * count downtime. This value only decides whether a skipped event is reported; it never causes a delivery.
+   * The join time according to the wall clock. After a restart, `atMs` is later than the real join time, because the
+   * monotonic clock does not count downtime. This value never causes a delivery. It only decides whether a skipped
+   * event is reported as missed.
    */
   readonly earliestMs: number;
   /**
-   * The floor for unnumbered events. It is lower than `lTime` after `-replay` or a cluster merge. Events between the
-   * two floors are skipped in the logs, and delivered as copies from a ring buffer instead.
+   * Events from older agents or push/pulls are skipped up to this Lamport time. After `-replay` or a cluster merge, it
+   * is lower than `lTime`. Events between the two times are not fetched, but are delivered if a push/pull contains
+   * them.
    */
   readonly ringTime: LamportTime | undefined;
   /** True if this node asked to replay earlier events when it joined. */
@@ -30,31 +35,34 @@ export interface FloorState extends Moment {
   readonly earlierTime: LamportTime;
 }
 
-/** A numbered event. It was sent at `atMs`, or up to `slackMs` earlier. */
+/** An event with a sequence number. It was sent at `atMs`, or up to `slackMs` earlier. */
 export interface Numbered extends Moment {
   readonly way: "log";
   /** Infinity if the event's age is unknown, as it is for gossiped events. */
   readonly slackMs: number;
   /**
-   * Where the event falls in its log. `follows` means that this node has accepted an earlier event from the log.
-   * `beforeMerge` means that the event is at or before the log's merge point.
+   * Where the event falls in its log:
+   * - `done`: it was already received or skipped
+   * - `follows`: this node has accepted an earlier event from the log
+   * - `beforeMerge`: it predates a cluster merge
+   * - `first`: it would be the earliest event accepted from the log
    */
   readonly place: "done" | "follows" | "beforeMerge" | "first";
 }
 
-/** An event from an older agent, or a copy from the ring buffer sent in a push/pull. */
+/** An event that is not stored in a log, because it was gossiped by an older agent or included in a push/pull. */
 export interface Unnumbered {
   readonly way: "gossip" | "ring";
   readonly lTime: LamportTime;
   /** True if the event is already in this node's ring buffer. */
   readonly isInRing: boolean;
-  /** True if this is a copy of a numbered event that this node can still fetch. */
+  /** True if this node can still fetch the same event from its sender's log. */
   readonly isInLog: boolean;
-  /** True if the copy carries the numbered event's ID. Copies from version 1.2.0 do not. */
+  /** True if the event includes its log ID and sequence number. Version 1.2.0 omits them in push/pulls. */
   readonly hasId: boolean;
 }
 
-/** Maps each reason to an action. `wait` means that the event will come later, in a fetch or the next push/pull. */
+/** The action for each result of `judge`. `wait` means that a later fetch or push/pull will supply the event. */
 export const VERDICTS = {
   seen: "skip",
   continuesLog: "deliver",
@@ -101,6 +109,7 @@ function judgeUnnumbered({ way, lTime, isInRing, isInLog, hasId }: Unnumbered, f
   if (floor.ringTime !== undefined && !isAfter(lTime, floor.ringTime)) return "beforeFloor";
   if (way === "ring" && !floor.isSet) return "noMembership";
   if (isAfter(lTime, floor.lTime)) return isInLog ? "comesFromLog" : "afterFloor";
-  // A low Lamport time can also be that of a new host, so the log must have skipped the event.
+  // A low Lamport time does not prove that the event is old, because new hosts use low times too. If the event can
+  // still be fetched from its log, wait for that, unless this node asked for a replay.
   return isInLog && hasId && !floor.replays ? "comesFromLog" : "replayed";
 }
