@@ -3,7 +3,8 @@
  * has its own limits, but many connections together could still use too much.
  *
  * There is a soft limit and a hard limit. When either is exceeded, the server disconnects clients until the total is
- * back within that limit. Guests go first. Within each group, the client using the most memory goes first.
+ * back within that limit. Guests (clients without a token) are disconnected before other clients. Within each of these
+ * two groups, the client using the most memory goes first.
  *
  * ```
  * limit   clients that can be disconnected
@@ -21,7 +22,7 @@ export interface BudgetLimits {
   readonly hardBytesMax: number;
 }
 
-/** The default limits. The soft limit is enough for about 240 unread replies with a thousand members each. */
+/** The default limits. The soft limit is enough to buffer about 240 replies that each list a thousand members. */
 export const BUDGET_LIMITS: BudgetLimits = Object.freeze({ softBytesMax: 32 << 20, hardBytesMax: 64 << 20 });
 
 /** A client that transfers no data for this long is considered stalled. */
@@ -73,7 +74,7 @@ export class ClientBudget {
 
   /**
    * Adds `bytes` to {@linkcode totalBytes}. Only {@linkcode ClientAccount} calls this. If the hard limit is exceeded,
-   * disconnecting clients is deferred to a microtask, so the caller can finish using its client.
+   * clients are disconnected in a microtask, so that a connection is not closed while the caller is still using it.
    */
   add(bytes: number): void {
     this.#totalBytes += bytes;

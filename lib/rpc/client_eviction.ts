@@ -2,15 +2,16 @@
  * Chooses which client to evict when a new one connects to a full RPC server, so that an operator can always connect.
  *
  * Authentication takes time, so some connections are reserved for unauthenticated clients. If those clients outnumber
- * the reserved connections, one of them is evicted. Otherwise, an authenticated client is evicted. Guests count as
- * unauthenticated, so that they cannot abort a rollout by getting its client evicted.
+ * the reserved connections, one of them is evicted. Otherwise, an authenticated client is evicted. Guests (clients
+ * without a token) count as unauthenticated. If they did not, a flood of guests could evict a client that is running a
+ * rollout, and so abort the rollout.
  *
  * Idle clients are evicted before busy ones. In a tie, the client whose last request is oldest is evicted.
  */
 
 /** The properties of a client that determine whether it is disconnected when the server is full. */
 export interface EvictableClient {
-  /** True if the client has not finished logging in, is a guest, or has a session that is closing. */
+  /** True if the client has not finished logging in, has only the `guest` role, or is being disconnected. */
   readonly isUnauthenticated: boolean;
   /** True if the client has a stream, a monitor, an unfinished request or query, or unread data. */
   readonly isBusy: boolean;

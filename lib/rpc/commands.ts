@@ -30,8 +30,8 @@ import {
 import { OPTION_FIELDS } from "../deploy/model/options.ts";
 
 /**
- * Describes a deployment's payload and user for the audit log. The server passes this function in, so that clients do
- * not have to load the hashing code.
+ * Formats a deployment's payload and user name for the audit log. Formatting may hash the payload, so the server
+ * supplies this function and clients do not have to load the hashing code.
  */
 type Describe = (request: AuditedRequest) => string;
 
@@ -46,7 +46,7 @@ export interface CommandSpec {
   readonly since?: string;
   /** Omitted if the request has no body. */
   readonly request?: Codec<unknown>;
-  /** Omitted if the reply has no body. Most error replies include the body too: see `isBodiless` in rpc_error.ts. */
+  /** The codec for the reply body, if there is one. Most error replies have a body too (see `isBodiless`). */
   readonly reply?: Codec<unknown>;
   /** The schema of a JSON reply. It is loaded lazily, so that `serf members` can start without it. */
   readonly result?: () => Promise<Schema>;
@@ -97,7 +97,7 @@ export const RPC_COMMANDS = {
     reply: record({ coordinate: ["Coord", coordinate], isKnown: ["Ok", flag] }),
   },
   "stream": { role: "guest", request: STREAM },
-  /** Takes a case-insensitive log level. Guests are excluded because the log contains handler commands and output. */
+  /** Takes a case-insensitive log level. Requires `read`, because the log shows handler commands and their output. */
   "monitor": { role: "read", request: single("LogLevel", text) },
   /** Takes the sequence number of the request that started the stream or monitor. */
   "stop": { role: "guest", request: single("Stop", uint64OrBig) },
@@ -190,7 +190,7 @@ export const RPC_COMMANDS = {
       `upload of ${files.length === 1 ? "1 file" : `${files.length} files`}`,
     ...JSON_FLAG,
   },
-  /** Appends bytes to a file. Sending a different name starts the next file. */
+  /** Appends bytes to the file being uploaded. A request with a different file name starts the next file. */
   "upload": {
     role: "write",
     since: "1.5.0",
@@ -220,8 +220,8 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
   /**
-   * Starts, follows or stops the rollout that this client planned. The ID lets the client find the rollout again after
-   * a restart, or follow an automatic rollback.
+   * Starts or stops the rollout that this client planned, and reports its progress. The `ID` field lets the client find
+   * the rollout again after a restart, or watch an automatic rollback.
    */
   "rollout-progress": {
     role: "guest",
@@ -230,7 +230,7 @@ export const RPC_COMMANDS = {
     request: record({ known: ["Known", int], stop: ["Stop", flag], id: ["ID", int] }),
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PROGRESS),
   },
-  /** Follows a rollout listed by the `deployed` command. */
+  /** Reports the progress of a rollout listed by the `deployed` command. */
   "rollout-watch": {
     role: "guest",
     since: "1.4.0",
@@ -258,7 +258,10 @@ export const RPC_COMMANDS = {
     request: record({ name: ["Name", text], member: ["Member", text] }),
     ...json(async () => (await import("../deploy/model/inventory.ts")).RUN_LOG),
   },
-  /** Used by `serf app`. Returns false if the handler identified by `Command` has not run for this deployment name. */
+  /**
+   * Makes the agent forget a deployment on this host. Used by `serf app`. Returns false if the handler given in
+   * `Command` never ran for that deployment.
+   */
   "deployed-forget": {
     role: "admin",
     since: "1.7.0",
@@ -270,7 +273,10 @@ export const RPC_COMMANDS = {
     since: "1.3.0",
     ...json(async () => (await import("../deploy/model/inventory.ts")).RETAINED),
   },
-  /** This is a separate command because older agents would silently ignore a new field in `event`. */
+  /**
+   * Sends an event and retains it for hosts that miss it. This is a separate command because older agents would
+   * silently ignore a new field in `event`.
+   */
   "retain": {
     role: "write",
     since: "1.3.0",

@@ -1,4 +1,4 @@
-/** Handles the RPC commands for rollouts and retained values. */
+/** Handles the RPC commands for rollouts and retained values (events that are kept for hosts that missed them). */
 import type { CommandUpload } from "../deploy/file_sets/command_upload.ts";
 import type { Rollout } from "../deploy/leader/rollout.ts";
 import { versionOf } from "../deploy/model/payload_version.ts";

@@ -8,10 +8,10 @@ export interface EventReply {
   error: string | undefined;
 }
 
-/** Lets requests that arrive together run concurrently, so that their events can be sent in one batch. */
+/** Tracks pending `event` requests. They run concurrently, so that their events can be sent in one batch. */
 export class EventReplies {
   readonly #send: (replies: readonly EventReply[]) => void;
-  /** Limited to one chunk's worth of requests, because the session stops reading until they are answered. */
+  /** The replies not yet sent. The list is bounded, because the session stops reading input until it is empty. */
   readonly #waiting: EventReply[] = [];
   #idle: PromiseWithResolvers<void> | undefined = undefined;
   #isFlushing = false;

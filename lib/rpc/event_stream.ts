@@ -1,6 +1,6 @@
 /**
- * Implements the `stream` RPC command, which sends clients coalesced member and user events, as well as queries that
- * they can answer.
+ * Implements the `stream` RPC command, which forwards member events, user events and queries to clients. Events are
+ * forwarded after coalescing, and clients can respond to the queries.
  */
 import { acceptsEvent, type EventFilter } from "../handlers/event_filter.ts";
 import { sourceOf } from "../handlers/event_source.ts";
@@ -17,14 +17,17 @@ import type { RecordSink, RecordSource } from "./record_queue.ts";
 import type { RpcBackend } from "./rpc_backend.ts";
 
 const GAP = encodedGap();
-/** Small user events share buffers of this size. Keep it small: one queued record keeps its entire buffer alive. */
+/**
+ * Small user events are packed into shared buffers of this size. Keep the size small, because a buffer cannot be freed
+ * while any event in it is still queued.
+ */
 const CHUNK_BYTES = 2048;
 
 /** An event subscription, created by a client's `stream` request. */
 export class EventStream implements RecordSource {
   queued = 0;
   isStopped = false;
-  /** True if the last record queued for this stream was a gap marker. */
+  /** True if the last record queued for this stream was a `gap` record, which reports lost events. */
   #endsWithGap = false;
 
   /**
@@ -53,7 +56,7 @@ export class EventStream implements RecordSource {
     return false;
   }
 
-  /** Queues a gap marker to tell the client that events were lost. One unsent marker covers consecutive losses. */
+  /** Queues a `gap` record to tell the client that events were lost, unless the queue already ends with one. */
   signalGap(): void {
     if (!this.extras.wantsGaps || this.#endsWithGap && this.queued > 0) return;
     this.#endsWithGap = true;
@@ -117,7 +120,10 @@ export class EventHub {
     if (dropped > 0) this.#backend.losses.onStreamDrop(event, dropped);
   }
 
-  /** Called when the agent misses user events. Their names are unknown, so every user event stream is notified. */
+  /**
+   * Called when the agent misses user events. Their names are unknown and cannot be matched against filters, so every
+   * stream that subscribes to any user event is notified.
+   */
   #onGap(): void {
     for (const stream of this.#streams) {
       if (stream.filters.some(({ kind }) => kind === "user" || kind === "*")) stream.signalGap();

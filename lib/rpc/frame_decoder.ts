@@ -31,8 +31,8 @@ export class FrameDecoder {
   /** The number of received bytes in `bytes`. */
   #filled = 0;
   /**
-   * The offset in `bytes` of the next value to scan. It can be past the end of the received data, because a string's
-   * header is enough to skip the whole string.
+   * The offset in `bytes` of the next value to scan. This can be past the end of the received data, because the scanner
+   * skips over a string as soon as it has read the string's length.
    */
   #measured = 0;
   /** The number of nested values left to scan before the current value is complete. */

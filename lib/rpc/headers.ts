@@ -53,7 +53,7 @@ export interface ResponseHeader {
 }
 
 const RESPONSE_HEADER = new StructFields("Seq", "Error");
-/** The first bytes of all successful responses and all records: `82 a5 Error a0 a3 Seq`. */
+/** The prefix shared by all successful responses and stream records: `82 a5 Error a0 a3 Seq`. */
 const SUCCESS = new MsgpackWriter(16, "new").mapHeader(2).string("Error").string("").string("Seq").copy();
 
 /** Appends a response header. @param error the error message, or "" on success. */

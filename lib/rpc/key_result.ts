@@ -1,4 +1,4 @@
-/** Extracts the result of an encryption key request. Unlike most RPC replies, its body is useful even on failure. */
+/** Extracts the result of an encryption key request. Unlike most replies, this one has a useful body on failure too. */
 import type { KeyReply } from "./messages.ts";
 import { RpcError } from "./rpc_error.ts";
 

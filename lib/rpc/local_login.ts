@@ -1,4 +1,4 @@
-/** Logs an RPC client in with a token from the agent's `token_dir`, when the user did not supply a token. */
+/** Authenticates an RPC client with a token from the agent's `token_dir`, if the user did not supply one. */
 import {
   comparableAddress,
   findToken,
@@ -16,8 +16,8 @@ export type { TokenHost };
  * Like {@linkcode RpcClient.connect}, but reads the token from disk. No token is sent if the current user cannot read
  * one, or if it belongs to a different agent.
  *
- * The token is read before connecting. An agent writes its token only while it is bound to its address, so a program
- * that takes over the address while the agent is down never receives a valid token.
+ * Another program could take over the agent's address while the agent is down. That program never receives a valid
+ * token, because the token is read before connecting, and an agent writes a token only while it holds the address.
  */
 export async function connectWithFoundToken(
   platform: DialPlatform,
@@ -34,13 +34,14 @@ export async function connectWithFoundToken(
   const before = findToken(host);
   const client = await connect(before);
   if (tokenDirectory(host) === undefined) return client;
-  // During startup, an agent writes its token files before it replies, so read them again after the reply.
+  // An agent that is still starting may not have written its token yet. It does so before it replies, so wait for the
+  // reply and read the token again.
   const refusal = await loginResult(client, canceled);
   const after = findToken(host);
   const isRenewed = after?.token !== before?.token;
   if (canceled?.aborted || !isRenewed && refusal !== RpcErrorText.invalidToken) return client;
   client.close();
-  // If the rejected token is still on disk, it was left behind by an agent that was killed.
+  // Retry with the new token if there is one. Otherwise the token is left over from a killed agent, so send none.
   return await connect(isRenewed ? after : undefined);
 }
 

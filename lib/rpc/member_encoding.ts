@@ -7,7 +7,10 @@ import { Slab } from "../base/slab.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, type MemberEvent } from "../serf/members/member.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 
-/** Encoded members share buffers of this size. Keep it small: one remaining member keeps its entire buffer alive. */
+/**
+ * Encoded members are packed into shared buffers of this size. Keep the size small, because a buffer cannot be freed
+ * while any member in it is still cached.
+ */
 const CHUNK_BYTES = 1024;
 
 interface KeptMember {

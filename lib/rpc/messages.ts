@@ -84,7 +84,7 @@ export const MEMBERS = single("Members", list(MEMBER));
 const keyCounts = map(int);
 const keyReply = (keys: typeof keyCounts) =>
   record({
-    /** Messages by node name: an error, a warning, or a note that the node did not respond. Most nodes have none. */
+    /** Maps node names to an error, a warning, or a note that the node did not respond. Most nodes have no entry. */
     messages: ["Messages", map(text)],
     /** Maps each base64 key to the number of nodes that have it. Only `list-keys` fills this in. */
     keys: ["Keys", keys],
@@ -130,7 +130,10 @@ export const RESPONSE = record({
   /** The identifier that the agent sent with the query. */
   id: ["ID", uint64OrBig],
   payload: ["Payload", bytes],
-  /** If present, the client declines to respond. For a request, a non-empty value tells the sender why. */
+  /**
+   * If present, the client declines to respond. If the query has the `Request` flag, a non-empty value is passed to the
+   * sender as the reason.
+   */
   decline: ["Decline", optional(text)],
 });
 
@@ -144,13 +147,13 @@ export const QUERY = record({
   name: ["Name", text],
   payload: ["Payload", payload],
   /**
-   * True to receive two extra record types: `asked`, which lists the members that the query targets, and `decline`,
-   * sent for each member that will not respond. Not supported by HashiCorp's agents.
+   * True to receive two extra record types. An `asked` record lists the members that the query was sent to. A `decline`
+   * record names a member that will not respond. Not supported by HashiCorp's agents.
    */
   progress: ["Progress", optional(flag)],
   /**
-   * True for a request to a single member. If no response arrives, the `lost` field of the `done` record gives the
-   * reason, when known.
+   * True if the query is addressed to exactly one member and expects a response. If none arrives, the `lost` field of
+   * the `done` record gives the reason, when known.
    */
   isRequest: ["Request", optional(flag)],
   /** True if the client is sending a burst of queries and pacing them itself. Not supported by HashiCorp's agents. */
@@ -193,7 +196,10 @@ export const QUERY_EVENT_RECORD = record({
   name: ["Name", text],
   payload: ["Payload", payload],
   from: ["From", optional(text)],
-  /** If this field is present, whether true or false, the agent supports `Decline` in the `respond` command. */
+  /**
+   * True if the sender expects either a response or a failure reason. The presence of this field also tells the client
+   * that the agent supports `Decline` in the `respond` command.
+   */
   isRequest: ["Request", optional(flag)],
 });
 
@@ -214,9 +220,9 @@ export const QUERY_RECORD = record({
     ...bytes,
     write: (writer, value) => writer.bytes(value.length === 0 ? null : value),
   }],
-  /** The names of the members that the query targets. Present only in `asked` records. */
+  /** The names of the members that the query was sent to. Present only in `asked` records. */
   names: ["Names", optional(list(text))],
-  /** Maps each member whose response was lost to the reason. Present only in `done` records. */
+  /** The reason for each lost response, keyed by member name. Present only in `done` records. */
   lost: ["Lost", optional(map(text))],
 });
 export type QueryRecord = Of<typeof QUERY_RECORD>;

@@ -46,8 +46,8 @@ export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
 }
 
 /**
- * Returns the agent's published address. The default cluster falls back to the default address, because older agents
- * and agents that do not run as a service do not publish one.
+ * Returns the RPC address that the cluster's agent published on this host. Older agents, and agents not run as a
+ * service, publish no address. For the default cluster, this therefore falls back to the default address.
  */
 function addressOf(cluster: string, host: TokenHost): string | undefined {
   const published = isClusterName(cluster) ? publishedAddress(cluster, host) : undefined;
@@ -76,9 +76,10 @@ export function clustersInsteadOf(address: string, host: TokenHost): string {
 }
 
 /**
- * Returns the cluster selected by the environment. Handlers in a named cluster get both `SERF_CLUSTER` and
- * `SERF_RPC_ADDR`, so if a script changes only one, there is no way to tell which agent it means. A cluster name with
- * no matching service belongs to an agent that was set up with `-dir`.
+ * Returns the cluster selected by environment variables. Handler scripts in a named cluster inherit both `SERF_CLUSTER`
+ * and `SERF_RPC_ADDR`. If a script changes only one of them, it is unclear which agent to use.
+ *
+ * An agent that was set up with `-dir` has a cluster name but no system service, so its address is used instead.
  * @returns undefined if `SERF_CLUSTER` is not set, or if the address should be used instead.
  * @throws {ClusterError} if the two variables point to different agents.
  */

@@ -80,8 +80,8 @@ export class Outbox implements RecordSink {
   }
 
   /**
-   * Calls `write` to append complete replies to {@linkcode RpcContext.replies}, and then sends them. Records are sent
-   * later. If calls are nested, the outermost call sends all the replies.
+   * Calls `write` to append complete replies to {@linkcode RpcContext.replies}, and then sends them. Any stream records
+   * queued in the meantime are sent afterwards. If calls are nested, the outermost call sends all the replies.
    */
   compose(write: () => void): void {
     if (this.#isComposing) return write();
@@ -97,8 +97,8 @@ export class Outbox implements RecordSink {
 
   /**
    * Call this after each reply inside {@linkcode compose}. It flushes the buffered replies once they reach
-   * {@linkcode WRITE_BYTES}. It also flushes records if many are queued, because every request in a chunk may produce
-   * one.
+   * {@linkcode WRITE_BYTES}. It also flushes the record queue when it gets long, because a large batch of requests
+   * could otherwise overflow it.
    */
   onReplyComposed(): void {
     const hasMany = this.#queue.length >= QUEUED_RECORDS_MAX / 2;

@@ -31,9 +31,9 @@ export const QUERY_HANDLERS = {
     if (pending === undefined) return void session.reply(seq, RpcErrorText.noSuchQuery);
     if (decline && pending.isRequest) pending.reportUnsent?.(decline.slice(0, REASON_LENGTH_MAX));
     const error = decline === undefined ? errorOf(() => pending.respond(payload)) : "";
-    // Release finished requests now, so that they cannot pile up and evict a slow request that is still pending.
+    // Remove a finished query now. The list has a size limit, so finished entries could push out an unanswered one.
     if (decline !== undefined || pending.isRequest && error === "") session.pendingQueries.release(id);
-    // HashiCorp's agents use this message for all queries, not just key queries.
+    // The text says "key query" for every kind of query, to match HashiCorp's agents.
     session.reply(seq, error === "" ? "" : `failed to respond to key query: ${error}`);
   },
 

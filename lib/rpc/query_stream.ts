@@ -9,9 +9,9 @@ import { QUERY_RECORD, type QueryRecord } from "./messages.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
 
 /**
- * The minimum delay between the last result and `done`, for clients that omit `Progress`. HashiCorp's client puts acks
- * and responses on two channels, and closes both on `done`. HashiCorp's `serf query` exits as soon as it sees a closed
- * channel, losing any results that it has not read yet.
+ * The minimum delay between the last result and the `done` record. HashiCorp's client puts acks and responses on two Go
+ * channels, and closes both on `done`. Its `serf query` command then exits immediately, losing any unread results.
+ * Clients that send the `Progress` field do not need this delay.
  */
 const DONE_GAP_MS = 50;
 

@@ -36,7 +36,8 @@ export interface QueuedRecord {
  * A FIFO queue of events, log lines and query results.
  *
  * It holds up to {@linkcode QUEUED_RECORDS_MAX} records per request and {@linkcode QUEUED_BYTES_MAX} bytes in total.
- * These limits do not apply to a query's final record, a stream's gap marker, or a record added to an empty queue.
+ * The `done` record that ends a query and the `gap` record that reports lost events are exempt from these limits. An
+ * empty queue accepts a record of any size.
  */
 export class RecordQueue {
   #records: QueuedRecord[] = [];
@@ -102,7 +103,7 @@ function costOf(body: RecordBody): number {
 export interface RecordSink {
   /** Queues a record. @returns false if the record was dropped because the queue is full. */
   offer(source: RecordSource, body: RecordBody): boolean;
-  /** Queues a query's final record or a gap marker, even if the queue is full. */
+  /** Queues a record even if the queue is full. Used to signal the end of a query or the loss of events. */
   offerLast(source: RecordSource, body: RecordBody): void;
   /** Counts a dropped record and logs a rate-limited warning. */
   reportDrop(what: DroppedKind): void;

@@ -61,7 +61,10 @@ export interface RpcBackend {
   forceLeave(node: string, prune: boolean): Promise<void>;
   /** Deletes the tags listed in `remove`, then adds or updates the tags in `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
-  /** `drain` drains or restores the target services (all if `targets` is empty), and returns messages for the user. */
+  /**
+   * `drain` takes services out of rotation or puts them back, and returns messages for the user. An empty `targets`
+   * list selects all services.
+   */
   readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
   readonly deployments: Pick<Deployments, "forget" | "plan" | "planRollback" | "rollout" | "survey"> & {
     readonly retained: Pick<RetainedValues, "list" | "send" | "delete">;
@@ -78,7 +81,7 @@ export interface RpcBackend {
   /**
    * Looks for problems in the cluster.
    * @param all true to test many links between members instead of just a few.
-   * @param options set `forGuest` to hide handler and health check output, so that findings cannot quote it.
+   * @param options set `forGuest` to keep the output of handlers and health checks out of the result.
    */
   diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis>;
   /** Returns what happened in the cluster, as this agent and others saw it. */
@@ -86,7 +89,7 @@ export interface RpcBackend {
   /** @returns the network coordinate of a node; undefined if the agent does not know the coordinate. */
   coordinateOf(node: string): Coordinate | undefined;
   /**
-   * Calls `listener` for coalesced member and user events, and for queries.
+   * Calls `listener` for each member event, user event and query. Events are coalesced first.
    * @returns a function that removes the listener.
    */
   onEvent(listener: (event: SerfEvent) => void): () => void;

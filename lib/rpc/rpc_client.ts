@@ -183,7 +183,10 @@ export class RpcClient {
     });
   }
 
-  /** Drains or restores the target services, or all services if `targets` is empty. @returns messages for the user. */
+  /**
+   * Takes services out of rotation or puts them back. An empty `targets` list selects all services.
+   * @returns messages for the user.
+   */
   drain(isOn: boolean, targets: readonly string[] = []): Promise<ReplyOf<"drain">> {
     return targets.length === 0
       ? this.#call("drain", !isOn)
@@ -194,7 +197,7 @@ export class RpcClient {
     return (await this.ask("retained", undefined)).values;
   }
 
-  /** Sends a coalescing event, and retains it. */
+  /** Sends a coalescing event, and has the cluster retain it for hosts that miss it. */
   async retain(name: string, payload: Uint8Array | null, user = ""): Promise<void> {
     await this.#call("retain", { name, payload, user });
   }
@@ -278,7 +281,8 @@ export class RpcClient {
     timeoutNs: bigint,
     onRecord: (record: QueryRecord) => void,
   ): Promise<void> {
-    // Always include `progress`, so that the agent sends `done` without a delay. HashiCorp's agents ignore the field.
+    // The agent delays the `done` record for clients that omit `progress`, so always send the field. HashiCorp's agents
+    // ignore it.
     const request = { ...query, timeoutNs, progress: query.progress ?? false };
     const seq = this.#lastSeq + 1;
     await this.#begin("query", request, (reader) => {
@@ -398,7 +402,7 @@ export class RpcClient {
   #onHeader(header: ResponseHeader): boolean {
     decodeResponseHeader(this.#body(), header);
     const pending = this.#pending.get(header.seq);
-    if (pending === undefined) return true; // a record
+    if (pending === undefined) return true; // A stream record, which always has a body.
     if (pending.spec.reply !== undefined && !isBodiless(header.error)) return true;
     this.#settle(header, pending, undefined);
     return false;

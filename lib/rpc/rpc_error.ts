@@ -28,8 +28,8 @@ export const RpcErrorText = {
 } as const;
 
 /**
- * True if a reply with this error never has a body. Any other error reply has a body whenever a successful reply to the
- * same command would have one.
+ * True if a reply with this error never has a body. For other errors, it depends on the command: the error reply has a
+ * body if a successful reply would.
  */
 export function isBodiless(error: string): boolean {
   return error === RpcErrorText.authRequired || error === RpcErrorText.handshakeRequired ||

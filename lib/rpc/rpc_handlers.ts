@@ -113,7 +113,8 @@ const HANDLERS: Handlers = {
 
   /**
    * Replies with the agent's statistics. Event handler commands can contain secrets, so only the `admin` role sees them
-   * here. Note that failed or slow commands still appear in the log, which any client with a token can read.
+   * here. However, a handler's command is logged if it fails or runs slowly, and any client with a token can read the
+   * log.
    */
   stats(session, seq) {
     const { backend, stats } = session.context;

@@ -10,8 +10,8 @@ import { SERVED_COMMANDS } from "./rpc_handlers.ts";
 import { RpcSession, type ServedCommand } from "./rpc_session.ts";
 
 /**
- * One connection in 16 is reserved for unauthenticated clients. As long as they stay within that share, a full server
- * makes room by evicting an authenticated client. See client_eviction.ts.
+ * One connection in 16 is reserved for unauthenticated clients, so that new clients have time to log in even when the
+ * server is full. See client_eviction.ts.
  */
 const CLIENTS_PER_UNAUTHENTICATED = 16;
 

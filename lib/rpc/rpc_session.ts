@@ -62,9 +62,12 @@ export interface ServedCommand extends CommandSpec {
 
 /** State that command handlers keep between the requests of one client. */
 export interface SessionAttachment {
-  /** True if the client must not be evicted as idle. */
+  /** True if the client has work in progress. A full server evicts idle clients first. */
   readonly isBusy: boolean;
-  /** Memory that counts toward the client's budget. While it is above 0, the session expects more large requests. */
+  /**
+   * The bytes buffered for this client, which count toward the server's memory limit. A nonzero value also tells the
+   * session to keep its receive buffer, because more large requests are expected.
+   */
   readonly bufferedBytes: number;
   /** Called when the session closes. */
   close(): void;
@@ -149,8 +152,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get isBusy(): boolean {
-    // Guests never count as busy. Otherwise, guests with open streams could get every new client evicted before it
-    // sends its token.
+    // Guests (clients without a token) never count as busy. A full server evicts idle clients first, so busy guests
+    // could cause every new client to be evicted before it has sent its token.
     if (this.isGuest) return false;
     return this.streams.size > 0 || this.monitor !== undefined ||
       this.queries.size > 0 || this.attachment?.isBusy === true ||
@@ -270,8 +273,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   /**
-   * False once the session starts closing or a write to the client fails. No more requests are handled after that.
-   * Otherwise, thousands of buffered requests from a disconnected client could block the agent for minutes.
+   * False once the session starts closing or a write to the client fails. Any remaining requests are then ignored. A
+   * disconnected client may have left thousands of them, and handling them could block the agent for minutes.
    */
   get isOpen(): boolean {
     return this.#state !== "closing" && this.#state !== "closed" && !this.#connection.isClosed;

@@ -1,6 +1,6 @@
 /**
- * Encodes the reply to the `stats` RPC command. Each section's encoding is cached for as long as the agent keeps
- * returning the same object for that section.
+ * Encodes the reply to the `stats` RPC command. Each section's encoding is cached until the agent returns a different
+ * object for that section.
  */
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import { map, text } from "../wire/record.ts";
