@@ -26,15 +26,18 @@ import { type AgentReport, type Refusal, REPORT } from "../../report/report.ts";
 import { REFUSAL_MS } from "../../doctor/refusals.ts";
 import { DEPLOYED } from "../../deploy/model/inventory.ts";
 
-/** Total time limit for DNS lookups and replies. The rest of the diagnosis takes at least this long anyway. */
+/**
+ * Time limit for resolving and querying the `retry_join` addresses. The rest of the diagnosis runs in parallel and
+ * takes at least as long, so this adds no delay.
+ */
 const LOOK_MS = 1_800;
 /** An agent with less uptime than this may still be joining. */
 const JOIN_MS = 5_000;
 /** Maximum number of addresses to query. */
 const ADDRESSES_MAX = 32;
 /**
- * Maximum number of member names to try when identifying an agent that doesn't report its name. In clusters larger than
- * this, unidentified agents are not reported.
+ * Some agents don't report their name, so we identify them by trying each member's name in turn. If the cluster has
+ * more live members than this, we skip those agents instead.
  */
 const GUESSES_MAX = 32;
 
@@ -83,15 +86,15 @@ function hasFailingCopy(serf: Serf): boolean {
 }
 
 /**
- * Looks for agents at `retry_join` addresses that don't belong to a running member. No cluster state is sent, so this
- * never causes a join.
+ * Looks for agents that answer at a `retry_join` address but are not members of this cluster. The requests carry no
+ * cluster state, so they never cause a join.
  */
 async function findOutsiders(
   { serf, config, reporter, transport }: AgentParts,
   platform: Platform,
 ): Promise<Outsider[]> {
   const options = { defaultPort: transport.bound.port, family: config.preferFamily };
-  // Skip hosts that this agent rejects, since joining them would not help.
+  // Skip hosts that were recently rejected by `allowed_networks`. They could not join this cluster anyway.
   const refused = new Set(
     reporter.refusals.filter(({ reason, atMs }) =>
       reason === "network" && platform.clock.wallMs() - atMs <= REFUSAL_MS
@@ -113,7 +116,10 @@ async function findOutsiders(
   return found.toSorted((a, b) => a.address < b.address ? -1 : 1);
 }
 
-/** Returns the agent at `address` if it is not a member. Compares names, as a member may have several addresses. */
+/**
+ * Returns the agent at `address`, unless it is a member of this cluster. Members are recognized by name, because one
+ * member may have several addresses.
+ */
 async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<Outsider | undefined> {
   const ask = (name: string) =>
     reportFrom((done) => serf.memberlist.ask({ name, address }, encodeRequest([]), LOOK_MS, done));
@@ -121,8 +127,8 @@ async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<O
   if (report === null || report !== undefined && isOfMember(report, serf, clock)) return undefined;
   if (report !== undefined && report.writtenAtMs - report.startedAtMs < JOIN_MS) return undefined;
   if (report === undefined) {
-    // HashiCorp's agents and library members don't send reports. However, they answer a ping only if it is addressed to
-    // them by name, so try each member's name.
+    // The peer sent no report, so it is a HashiCorp agent or a program that uses the library. Such a peer answers only
+    // pings that carry its own name. To find out whether it is a member, ping it with each member's name.
     const live = serf.members().filter(({ name }) => serf.memberlist.liveNode(name) !== undefined);
     if (live.length > GUESSES_MAX) return undefined;
     for (const { name } of live) if (await ask(name) !== null) return undefined;

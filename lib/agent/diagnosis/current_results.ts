@@ -7,11 +7,12 @@ const UNDERWAY_MS = 3_000;
 
 /**
  * Removes data that is irrelevant to this diagnosis: old link tests, old pings, and tests of members not in `names`.
- * Old pings from failed members are kept, because a host that receives no traffic soon marks everyone else as failed
- * and stops pinging them.
+ *
+ * An old ping is kept if it came from a member that was already marked as failed. That member may be able to send but
+ * not receive. If so, it soon considers all its peers failed and stops pinging them, so there will be no newer ping.
  * @param names the members covered by this diagnosis.
  * @param elapsedMs the time since the diagnosis started.
- * @param graceMs successful tests from up to this long before the diagnosis are also kept.
+ * @param graceMs how long before the diagnosis a successful test may have run and still be kept.
  */
 export function newPartOf(
   report: AgentReport,
@@ -20,7 +21,7 @@ export function newPartOf(
   graceMs: number,
 ): AgentReport {
   const isNew = (atMs: number) => report.writtenAtMs - atMs <= elapsedMs;
-  // Agents don't repeat a test within one second, so accept successful tests from just before the diagnosis.
+  // An agent won't retest a link that it tested in the last second, so accept a success from just before the diagnosis.
   const isValid = (test: LinkTest) => isNew(isFaulty(test) ? test.atMs : test.atMs + graceMs);
   const isHeard = ({ status, statusAtMs, heardAtMs }: MemberReport) =>
     isNew(heardAtMs) || status === "failed" && heardAtMs - statusAtMs > UNDERWAY_MS;
@@ -32,8 +33,8 @@ export function newPartOf(
 }
 
 /**
- * Merges the two rounds of tests, keeping the better result for each link. A link that passed once is not blocked,
- * since a single failure may just be a lost packet.
+ * Merges the two rounds of tests, keeping the better result for each link. One success proves that a link works,
+ * whereas one failure may just be a lost packet.
  * @param earlier the reports from the first round.
  * @param elapsedMs how far into the diagnosis those reports arrived. Tests that predate the diagnosis are ignored.
  */

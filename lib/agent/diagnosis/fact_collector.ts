@@ -27,18 +27,19 @@ import { ReportRequests } from "./report_requests.ts";
 import { REPEAT_MS } from "./requested_tests.ts";
 import { type Assignment, type RoundResult, TestRound } from "./test_round.ts";
 
-/** Maximum number of members to use as link test targets. */
+/** Maximum number of members whose reachability is tested in one diagnosis. */
 const TARGETS_MAX = 32;
 /** The maximum number of members that are asked to test links. */
 const HELPERS_MAX = 16;
 /**
  * How many links each agent tests in the first round, unless the caller asks for all links. This covers every link in a
- * cluster of up to 11 members. More simultaneous pings would fill a paused process's socket buffer.
+ * cluster of up to 11 members. With a higher limit, the pings could fill the socket buffer of a member whose process is
+ * paused.
  */
 const LINKS_PER_HELPER = 10;
 /**
- * Maximum number of suspect members that every agent tests in the second round. Also limits how many unreachable
- * members are checked for a different agent answering at their address.
+ * In the second round, every agent tests the members with the most failed links, up to this many. The same limit
+ * applies when checking whether other agents have taken over the addresses of unreachable members.
  */
 const SUSPECTS_MAX = 8;
 /** How long to wait for link test results, excluding {@linkcode Peers.slackMs}. A test takes at most 1.5 s. */
@@ -72,10 +73,10 @@ export class FactCollector {
   readonly #beginMs: number;
   readonly #testMs: number;
   readonly #self: string;
-  /** The link test targets, keyed by member name. */
+  /** The members whose reachability is tested, keyed by name. */
   readonly #targets: ReadonlyMap<string, MemberReport>;
   readonly #newest = new Map<string, AgentReport>();
-  /** See {@linkcode newPartOf}. */
+  /** How long before this diagnosis a successful link test may have run and still count. See {@linkcode newPartOf}. */
   #graceMs = REPEAT_MS;
 
   /** @param all whether each participating agent should test its links to all targets. */
@@ -136,7 +137,8 @@ export class FactCollector {
     const reachable = own!.checks.filter(({ to, tcpMs }) => tcpMs !== undefined && !asked.has(to))
       .map(({ to }) => to).sort((a, b) => Number(suspects.includes(b)) - Number(suspects.includes(a)));
     const again = (name: string) => [this.#self, ...failed.get(name) ?? [], ...suspects];
-    // Don't waste time retrying a member that answers neither requests nor pings. The link tests will show why.
+    // Retry a failed request only if the member answered a TCP ping promptly. Otherwise a retry would waste time, and
+    // the link tests will reveal the problem anyway.
     const isPrompt = (name: string) =>
       own!.checks.some(({ to, tcpMs = Infinity }) => to === name && tcpMs < PROMPT_MS);
     const helpers = [...asked, ...reachable.slice(0, SUSPECTS_MAX)].map((name) => {
@@ -150,7 +152,7 @@ export class FactCollector {
     ]);
   }
 
-  /** Runs one round. Always waits at least one test period, so that this agent's self-tests have time to finish. */
+  /** Runs one round of tests. Always takes at least `#testMs`, so that the local agent can finish its self-tests. */
   async #runRound(helpers: readonly Assignment[], endsAfterMs: number): Promise<RoundResult> {
     const { clock } = this.#ports;
     const onReport = (report: AgentReport) => {
@@ -165,7 +167,8 @@ export class FactCollector {
   }
 
   #assign(name: string, links: readonly string[], isRetried: boolean): Assignment {
-    // Use the median as a lower bound: a member that doesn't answer over UDP has a missing or stale round-trip time.
+    // If a member doesn't answer over UDP, its round-trip time is missing or stale. To be safe, assume that no member
+    // is faster than the median.
     const typicalMs = median([...this.#targets.values()].flatMap(({ roundTripMs }) => roundTripMs ?? []));
     const roundTripMs = Math.max(this.#targets.get(name)?.roundTripMs ?? 0, typicalMs);
     return { name, links: [...new Set(links)], roundTripMs, isRetried };
@@ -193,8 +196,8 @@ export class FactCollector {
 }
 
 /**
- * Picks a random mix of healthy and unhealthy members. If possible, at least half are healthy, because testing only
- * failed members would not show which end of a link has the problem. Members that left are never chosen.
+ * Picks the members to test at random, skipping any that left the cluster. If possible, at least half are healthy.
+ * Without healthy members to compare against, we could not tell which end of a broken link is at fault.
  */
 function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Random): MemberReport[] {
   const others = members.filter((member) => member.name !== name && member.status !== "left");

@@ -1,6 +1,6 @@
 /**
- * Lists the cluster's services. When a single service is requested, also asks members why their copies (instances) of
- * it are failing.
+ * Lists the cluster's services. If the caller asks about one service, this also fetches the reason for each failing
+ * instance from the member that runs it.
  */
 import type { AgentReport } from "../../report/report.ts";
 import { clusterServices, type ListedCopy, type Services } from "../../report/services.ts";

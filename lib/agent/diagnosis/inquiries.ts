@@ -35,12 +35,12 @@ export type { NextStart, StartFault } from "../../report/next_start.ts";
 export { type ConfigWarning, MISTAKE_LENGTH_MAX } from "../../report/setup_report.ts";
 
 /**
- * How long to wait for other members' software versions before building a report. Late replies are included in the next
- * report.
+ * How long to wait for other members to send their software versions before building a report. Late replies are
+ * included in the next report.
  */
 const VERSIONS_MS = 300;
 
-/** The parts of the agent needed to answer these requests. */
+/** The parts of the agent that {@linkcode Inquiries} needs. */
 interface AskedAgent extends AgentParts {
   readonly disk: DiskWatch;
   readonly handlers: EventHandlers;
@@ -57,10 +57,13 @@ export class Inquiries {
   tryStart = (): Promise<NextStart | undefined> => Promise.resolve(undefined);
   /** Returns any configuration warnings. Set by the code that loaded the configuration. */
   findWarnings = (): Promise<ConfigWarning[]> => Promise.resolve([]);
-  /** The code that starts the DNS server sets these two functions. */
+  /**
+   * Set when the DNS server starts. `unknownNames` lists nonexistent names that clients keep looking up, and
+   * `silentNames` lists names that clients recently stopped looking up.
+   */
   unknownNames = (): UnknownName[] => [];
   silentNames = (): SilentName[] => [];
-  /** The startup dry run. Its result is undefined if the configuration cannot be reread. */
+  /** Tests whether the agent could start again. The result is undefined if the configuration cannot be reread. */
   readonly nextStart: PacedTrial<NextStart | undefined>;
   readonly reporter: Reporter;
   readonly #agent: AskedAgent;
@@ -100,8 +103,8 @@ export class Inquiries {
   }
 
   /**
-   * Returns what this agent knows about itself and the cluster, after requesting the version of any member it has not
-   * asked before. Reports for concurrent callers are built one at a time.
+   * Returns what this agent knows about itself and the cluster. First asks any new members for their software versions.
+   * If there are several callers, their reports are built one at a time.
    */
   async report(): Promise<AgentReport> {
     await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);
@@ -110,7 +113,7 @@ export class Inquiries {
 
   /**
    * Lists the cluster's services.
-   * @param name a single service to list along with its failure reasons, or "" for all services.
+   * @param name the service to list, or "" for all services. Failure reasons are fetched only for a named service.
    */
   async services(name: string): Promise<Services> {
     const { findServices } = await import("./find_services.ts");
@@ -119,9 +122,9 @@ export class Inquiries {
   }
 
   /**
-   * Looks for problems in the cluster by selecting some members and asking several of them to test their links to the
-   * rest. Usually takes 2 to 6 s. Concurrent calls with the same arguments share one result.
-   * @param all whether to test the links to all selected members, rather than a sample.
+   * Looks for problems in the cluster. Selects a sample of members and tests the network links between them. Usually
+   * takes 2 to 6 s. Concurrent calls with the same arguments share one result.
+   * @param all whether each participating agent tests its links to all selected members, or only to some.
    * @param forGuest true if the caller is not allowed to see handler and health check output.
    */
   diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
@@ -136,7 +139,7 @@ export class Inquiries {
   async findHistory(period: HistoryPeriod): Promise<ClusterHistory> {
     const { findClusterHistory } = await import("../history/cluster_history.ts");
     const { history, serf } = this.#agent;
-    // Merging long histories takes 0.1 s, so run it through the pacer.
+    // Merging long histories blocks the agent for 0.1 s, so run one merge at a time, with pauses in between.
     const paced = <T>(work: () => T) => this.#pacer.run(work);
     return await findClusterHistory(history, serf, this.#platform, period, paced);
   }
@@ -207,7 +210,10 @@ export class Inquiries {
       : attempt(() => bridgeWith(local.address.ip, this.#platform.interfaces()));
   }
 
-  /** Reports the last reboot and reload. Like a deployment, either could explain a failing health check. */
+  /**
+   * Reports when the host last booted and when the configuration was last reloaded. Either event could explain why a
+   * health check started failing.
+   */
   #lastChanges(): HostReport {
     const { history: { lastReload }, hostServices } = this.#agent;
     const hasFailure = hostServices.copies.some(({ state }) => state === "failing");

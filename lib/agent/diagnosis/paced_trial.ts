@@ -1,11 +1,20 @@
-/** Runs an agent self-test on request. Runs are rate-limited, because any member can request one. */
+/**
+ * Runs one of the agent's self-tests, such as a dry run of startup. Any member can trigger these tests, so they are
+ * rate-limited.
+ */
 import { faultText } from "../../base/error_text.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 
-/** Minimum time from the start of one run to the next. A diagnosis collects the result 1.8 s after requesting it. */
+/**
+ * Minimum time from the start of one run to the start of the next. This must stay below 1.8 s, which is how long a
+ * diagnosis waits before it collects the result.
+ */
 const PAUSE_MS = 1_000;
-/** How long `runBriefly` waits on top of PAUSE_MS. The total is below the `local` profile's 1.6 s query timeout. */
+/**
+ * `runBriefly` waits for at most PAUSE_MS plus this long. The total must stay below the query timeout, which is only
+ * 1.6 s with the `local` profile.
+ */
 const BRIEF_MS = 250;
 /** How long a result stays valid. This covers the longest possible diagnosis. */
 const VALID_MS = 10_000;
@@ -47,7 +56,7 @@ export class PacedTrial<Result> {
     return this.#waiting;
   }
 
-  /** Like {@linkcode run}, but never rejects, and resolves with {@linkcode recent} if the run is slow. */
+  /** Like {@linkcode run}, but never rejects. If the run is slow, this stops waiting and returns {@linkcode recent}. */
   async runBriefly(): Promise<Result | undefined> {
     this.begin();
     await waitAtMost(this.#clock, this.#idle, PAUSE_MS + BRIEF_MS);
@@ -58,7 +67,8 @@ export class PacedTrial<Result> {
     const pauseMs = this.#beganMs + PAUSE_MS - this.#clock.nowMs();
     if (pauseMs > 0) await sleep(this.#clock, pauseMs);
     this.#waiting = undefined;
-    // Drop any expired result first, or updating the start time would make it valid again.
+    // A result's age is measured from `#beganMs`. Drop an expired result now, or the next line would make it look
+    // fresh.
     this.#result = this.recent;
     this.#beganMs = this.#clock.nowMs();
     this.#result = await this.#attempt();

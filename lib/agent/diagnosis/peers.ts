@@ -9,26 +9,26 @@ import { decodeReport, encodeRequest } from "./report_exchange.ts";
 /** Maximum number of links tested per call to {@linkcode Peers.testLinks}. */
 const LINK_TESTS_MAX = 32;
 /**
- * Maximum number of stored results. This leaves room for several batches, because other agents may request tests in the
- * few seconds before a diagnosis collects its results.
+ * Maximum number of stored link test results. A diagnosis collects its results a few seconds after requesting the
+ * tests. Other agents may request more tests in the meantime, so there is room for several batches.
  */
 const RESULTS_MAX = 4 * LINK_TESTS_MAX;
 /** Maximum number of members queried per call to {@linkcode Peers.learnVersions}. */
 const VERSIONS_MAX = 64;
 /** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
-/** The round-trip time that the base timeouts assume. They allow for the two round trips that TCP needs. */
+/** The default timeouts assume that a round trip takes at most this long. A TCP request needs two round trips. */
 const ROUND_TRIP_MS = 500;
 /**
- * The longest round-trip time to allow for. Any higher, and a diagnosis could exceed the 9.5 s timeout of
- * `serf doctor`.
+ * Timeouts grow with the network's round-trip time, but only until it reaches this value. Longer timeouts could push a
+ * diagnosis past the 9.5 s limit of `serf doctor`.
  */
 const ROUND_TRIP_MS_MAX = 800;
 
 export class Peers {
   readonly #serf: Serf;
   readonly #history: MemberHistory;
-  // At most RESULTS_MAX entries; the oldest is removed first.
+  // The latest link test for each member. Beyond RESULTS_MAX entries, the oldest is removed.
   readonly #results = new Map<string, LinkTest>();
 
   constructor(serf: Serf, history: MemberHistory) {

@@ -1,9 +1,12 @@
-/** Tracks unfinished diagnostic work requested by other agents, so that they can tell whether a report is final. */
+/**
+ * Tracks tests that other agents requested and that are still running. Reports include this information, so the
+ * requesting agent knows whether to wait for more results.
+ */
 import type { Clock } from "../../base/ports.ts";
 
 /**
- * How long to track an entry. No diagnosis waits longer than this. Since an agent answers at most ten requests per
- * second, this also bounds the number of entries.
+ * Unfinished work is forgotten after this long, because no diagnosis waits any longer. An agent answers at most ten
+ * requests per second, so the expiry also keeps the list short.
  */
 const MEMORY_MS = 10_000;
 

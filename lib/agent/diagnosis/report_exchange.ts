@@ -9,8 +9,8 @@ import { ANSWER_BYTES_MAX, ASK_BYTES_MAX } from "../../memberlist/messages/messa
 import { decodeText, encodeText } from "../../wire/text.ts";
 
 /**
- * Maximum number of health checks in an encoded report. They fill less than half a message, even with the longest
- * names, tags and reasons.
+ * Maximum number of health checks in an encoded report. This many checks fill less than half a message, even with the
+ * longest names, tags and reasons.
  */
 const FAILING_MAX = 16;
 
@@ -31,7 +31,7 @@ export function decodeRequest(bytes: Uint8Array): readonly string[] {
 }
 
 /**
- * Encodes a report for another agent. To save space, it omits members' tags and service copies, as well as health
+ * Encodes a report for another agent. To save space, the members' tags and service instances are omitted. So are health
  * checks that pass consistently or are allowed to fail.
  */
 export function encodeReport(report: AgentReport): Uint8Array {
@@ -44,8 +44,8 @@ export function encodeReport(report: AgentReport): Uint8Array {
 }
 
 /**
- * Selects the health checks to report: failing or flapping checks first, then recently recovered ones. Recoveries
- * matter because a host that has only just recovered does not prove that a version works.
+ * Selects the health checks to report: first those that are failing or flapping, then those that recently recovered.
+ * Without the second group, a host that was failing moments ago would look like proof that its deployed version works.
  */
 function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceCheck[] {
   const counted = checks.filter(({ isExcused, isStarting }) => !isExcused || isStarting);
@@ -55,8 +55,9 @@ function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceChec
 }
 
 /**
- * Encodes a report, shrinking it until it fits in a message. Check explanations are dropped first, and then the long
- * lists are halved repeatedly. The second half is kept, because a diagnosis needs the newest link tests.
+ * Encodes a report, shrinking it until it fits in a message. First, the explanations of health check failures are
+ * dropped. Then the long lists are halved repeatedly. Each list keeps its second half, which is where the newest link
+ * tests are.
  * @returns an empty array if the report cannot be made to fit.
  */
 function encodeWithin(report: AgentReport): Uint8Array {

@@ -6,8 +6,8 @@ import type { Peers } from "./peers.ts";
 export class ReportRequests {
   readonly #peers: Pick<Peers, "askFor">;
   /**
-   * Each member's errors since it last replied. The map stays small: a diagnosis sends only a few requests to each of a
-   * few dozen members.
+   * The errors from requests to each member, cleared when that member replies. The map stays small, because a diagnosis
+   * contacts only a few dozen members, a few times each.
    */
   readonly #errors = new Map<string, readonly string[]>();
 
@@ -21,8 +21,8 @@ export class ReportRequests {
   }
 
   /**
-   * True if the last request to this member failed. A reply without a report, which is what HashiCorp's agent sends, is
-   * not a failure.
+   * True if the last request to this member failed. HashiCorp's agent replies without a report, but that doesn't count
+   * as a failure.
    */
   hasFailed(name: string): boolean {
     return this.#errors.has(name);
@@ -37,8 +37,8 @@ export class ReportRequests {
   }
 
   /**
-   * Retries members that refused a request but answered a TCP ping. Otherwise, an agent that started during the
-   * diagnosis would appear to have exited.
+   * Repeats the request to each member that refused the connection but answered a TCP ping. Its agent may have started
+   * during the diagnosis, and the refused connection would wrongly suggest that it had exited.
    * @param tests this agent's link tests.
    */
   async repeatRefused(tests: readonly LinkTest[]): Promise<void> {

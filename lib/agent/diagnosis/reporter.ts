@@ -34,7 +34,7 @@ import { PendingWork } from "./pending_work.ts";
 import { decodeRequest, encodeReport } from "./report_exchange.ts";
 import { RequestedTests } from "./requested_tests.ts";
 
-/** Upper bounds of the histogram buckets for process pauses, in milliseconds. */
+/** Upper bounds of the buckets in the `pauseMs` histogram, in milliseconds. */
 const PAUSE_LIMITS = [1_000, 5_000, 30_000];
 
 export type HostReport = Pick<
@@ -66,11 +66,14 @@ export interface ReportSources {
   readonly host?: () => HostReport;
   /** Called when another agent starts a diagnosis. That agent waits for results until the promise settles. */
   readonly onDiagnosis?: () => Promise<unknown>;
-  /** Information about the agent's previous runs. */
+  /** When the agent recently restarted after an unexpected exit. */
   readonly past?: { readonly restartedAtMs: number[] };
 }
 
-/** Counts a user event or query for reporting. Call this before coalescing, which would hide an event storm. */
+/**
+ * Counts a user event or query for the agent's report. Call this before events are coalesced, or a flood of events
+ * would go unnoticed.
+ */
 export function countTraffic(history: MemberHistory, event: SerfEvent): void {
   if (event.type === "user") history.events.add(event.id?.log ?? "", event.name);
   else if (event.type === "query") history.queries.add(event.sourceNode, event.name);
@@ -79,14 +82,14 @@ export function countTraffic(history: MemberHistory, event: SerfEvent): void {
 /** Creates reports about this agent and its cluster. */
 export class Reporter {
   readonly peers: Peers;
-  /** Histogram of process pause durations. */
+  /** A histogram of how long the agent's process was stalled. */
   readonly pauseMs = new Histogram(PAUSE_LIMITS);
   readonly #sources: ReportSources;
   readonly #requestedTests: RequestedTests;
   readonly #pending: PendingWork;
-  /** When the agent started. This and the `atMs` values in the fields below are monotonic times in milliseconds. */
+  /** When the agent started, in milliseconds on the monotonic clock. The `atMs` values below use the same clock. */
   readonly #startedMs: number;
-  // Process pauses, newest first. At most STANDSTILLS_MAX entries.
+  // Periods when the agent's process was stalled, newest first. At most STANDSTILLS_MAX entries.
   readonly #standstills: Standstill[] = [];
   #joinFault: JoinFault | undefined = undefined;
   #joined: Join | undefined = undefined;
@@ -121,8 +124,8 @@ export class Reporter {
     const nowMs = this.#sources.clock.nowMs();
     pauses.unshift({ atMs: nowMs, lengthMs: Math.round(lengthMs) });
     if (pauses.length <= STANDSTILLS_MAX) return;
-    // Evict the oldest pause, but keep it if it is both recent and the longest, so that a series of short pauses cannot
-    // hide a long one.
+    // Normally, drop the oldest pause. If that one is the longest and is still recent, drop the second oldest instead.
+    // This way, a series of short pauses cannot push a long one out of the list.
     const oldest = pauses.at(-1)!;
     const isKept = nowMs - oldest.atMs <= STANDSTILL_MEMORY_MS &&
       pauses.every((pause) => pause === oldest || pause.lengthMs < oldest.lengthMs);
@@ -138,8 +141,8 @@ export class Reporter {
   }
 
   /**
-   * Records a join as pending, since it can take many seconds. When a failed join is retried, the earlier error is kept
-   * instead, because it is more informative.
+   * A join can take many seconds, so record "no answer yet" as its result for now. If this is a retry of a failed join,
+   * keep the previous error instead, because it is more informative.
    */
   onJoinBegun(addresses: readonly string[]): void {
     const isRepeated = this.#joinFault?.addresses.join() === addresses.slice(0, 8).join();
@@ -158,8 +161,8 @@ export class Reporter {
   }
 
   /**
-   * Records the latest join errors if the agent has never seen another member. Call this after every join attempt, even
-   * a successful one, because the agent may have reached only itself.
+   * Records why addresses could not be joined. Does nothing once the agent has seen another member. Call this after
+   * successful joins too: a join counts as successful even if the only address that answered was the agent's own.
    */
   onAddressesFailed(failures: readonly JoinFailure[]): void {
     if (failures.length === 0 || this.#hasMet || !this.#isAlone()) return;
@@ -168,7 +171,10 @@ export class Reporter {
     this.#joinFault = { addresses, atMs: this.#sources.clock.nowMs(), error };
   }
 
-  /** Clears the join error when another member appears. If the agent is alone again later, the cause is different. */
+  /**
+   * Clears the join error when another member appears. If the agent later loses all its peers, the old error would be a
+   * misleading explanation.
+   */
   onEvent({ type }: SerfEvent): void {
     if (type !== "member-join" || this.#isAlone()) return;
     this.#hasMet = true;
@@ -189,7 +195,7 @@ export class Reporter {
     if (names.length > 0) this.#pending.add([this.#requestedTests.run(names), this.#sources.onDiagnosis?.()]);
     const pendingMs = this.#pending.oldestMs;
     // Include only members whose links were tested. In a large cluster, reporting on every member would take long
-    // enough to delay the agent's acks.
+    // enough to delay the agent's replies to pings.
     const tested = this.peers.results().map(({ to }) => serf.member(to)).filter((one) => one !== undefined);
     return encodeReport({ ...this.#reportAbout(tested), ...pendingMs !== undefined && { pendingMs } });
   }

@@ -22,9 +22,9 @@ export class RequestedTests {
   readonly #peers: Peers;
   readonly #clock: Clock;
   /**
-   * Recently tested members, keyed by name. The value is the member's IP address if it has never answered a probe from
-   * this agent, and "" otherwise. An entry is removed once its test has finished and {@linkcode REPEAT_MS} has passed.
-   * At most MEMBERS_MAX entries.
+   * Recently tested members, keyed by name. If a member has never answered a probe from this agent, the value is its IP
+   * address. Otherwise, the value is "". Each entry stays for {@linkcode REPEAT_MS} or until its test finishes,
+   * whichever is longer. At most MEMBERS_MAX entries.
    */
   readonly #recent = new Map<string, string>();
 
@@ -46,8 +46,8 @@ export class RequestedTests {
       if (member === undefined || name === self) continue;
       if (this.#recent.has(name) || this.#recent.size >= MEMBERS_MAX) continue;
       const silentIp = this.#serf.memberlist.node(name)?.hasAnswered === true ? "" : ipText(member.ip);
-      // Among members that have never answered, test only one per IP address. Otherwise, an attacker could use many
-      // fake members to flood a single host.
+      // A member that has never answered a probe may be fake. Test only one such member per IP address, or an attacker
+      // could flood a host by registering many fake members at its address.
       if (silentIp !== "" && [...this.#recent.values()].includes(silentIp)) continue;
       this.#recent.set(name, silentIp);
       tests.push(this.#test(name));

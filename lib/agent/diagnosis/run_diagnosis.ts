@@ -1,4 +1,7 @@
-/** Searches for problems in the cluster: collects facts within a time limit, and applies the doctor's rules to them. */
+/**
+ * Searches for problems in the cluster: collects facts within a time limit, and applies the `serf doctor` rules to
+ * them.
+ */
 import type { SurveyedDeployment } from "../../doctor/causes/surveyed.ts";
 import { diagnoseWithoutLinks, examine } from "../../doctor/diagnose.ts";
 import type { Diagnosis, Facts } from "../../doctor/finding.ts";
@@ -10,15 +13,14 @@ import { type DiagnosingAgent, FactCollector, type Ports } from "./fact_collecto
 
 export type { DiagnosingAgent };
 
-/** The time limit for a diagnosis. `serf doctor` waits half a second longer. */
+/** The time limit for a diagnosis. The `serf doctor` command times out half a second after this limit. */
 const LIMIT_MS = 9_000;
 
 /**
- * Looks for problems in the cluster by selecting some members and asking several of them to test their links to the
- * rest.
- * @param all whether to test the links to all selected members, rather than a sample.
- * @param view redacts anything the caller is not allowed to see from a report, so that no rule can quote it.
- * @param surveyed what each member has deployed. This survey runs in parallel with the diagnosis.
+ * Looks for problems in the cluster. Selects a sample of members and tests the network links between them.
+ * @param all whether each participating agent tests its links to all selected members, or only to some.
+ * @param view redacts a report, so that the findings can't quote anything the caller is not allowed to see.
+ * @param surveyed resolves to what each member has deployed. That data is fetched while the diagnosis runs.
  */
 export async function runDiagnosis(
   agent: DiagnosingAgent,
@@ -33,7 +35,8 @@ export async function runDiagnosis(
   const others = (facts?.others ?? collector.reports).map(view);
   const head = { writtenAtMs: ports.clock.wallMs(), version: RELEASE };
   if (facts === undefined) {
-    // The tests did not finish, and a single failure proves nothing, so skip the link analysis.
+    // Time ran out, so failed links may not have been retested. One failure could be just a lost packet, so don't draw
+    // any conclusions about links.
     const findings = diagnoseWithoutLinks(view(agent.report()), others);
     const unchecked = "The links between members were not checked, because the agents took too long. " +
       `Their hosts are probably overloaded. ${others.length} of the other agents sent a report in time.`;

@@ -1,4 +1,4 @@
-/** Converts deployment survey results to the format used by the `serf doctor` rules. */
+/** Converts the members' answers about what they have deployed into the format that the `serf doctor` rules expect. */
 import type { SurveyedDeployment } from "../../doctor/causes/surveyed.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { Deployed } from "../../deploy/model/inventory.ts";

@@ -6,7 +6,7 @@ import type { ReportRequests } from "./report_requests.ts";
 
 /** Delay before querying an agent again. Agents answer at most ten requests per second. */
 const REPEAT_MS = 400;
-/** Allows for rounding and drift when two hosts measure the same period. */
+/** Two hosts that time the same period may disagree by this much, because of rounding and clock drift. */
 const TOLERANCE_MS = 50;
 
 export interface Assignment {
@@ -67,8 +67,8 @@ export class TestRound {
     const sentMs = clock.nowMs();
     if (await this.#ask(assignment, links) === undefined) return;
     const answeredMs = clock.nowMs();
-    // The tests started when the agent replied. Subtract the two round trips that its reply and our next request spend
-    // in transit.
+    // The other agent started its tests when it sent its reply. That reply and our next request together spend two
+    // round trips in transit, so we can send the request that much earlier.
     const dueMs = Math.max(sentMs, answeredMs - 2 * roundTripMs) + testMs;
     await sleep(clock, Math.max(0, dueMs - answeredMs));
     for (;;) {
@@ -78,7 +78,7 @@ export class TestRound {
       this.#reports.set(name, report);
       // If the agent restarted in the meantime, its test results are lost.
       if (report.writtenAtMs - report.startedAtMs < elapsedMs) return;
-      // Any pending work that started after our request belongs to another diagnosis.
+      // The agent is done unless it still has work that dates back to our request. Newer work is for another diagnosis.
       if ((report.pendingMs ?? -Infinity) < elapsedMs) return void this.#finished.add(name);
       await sleep(clock, REPEAT_MS);
     }

@@ -8,7 +8,7 @@ import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
 import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
 import { type DefaultFiles, installsSameFiles } from "../../deploy/status/default_files.ts";
 
-/** A canary may run this long without a warning. */
+/** A new version may be running on only a few hosts on purpose, as a canary. Wait this long before warning about it. */
 const CANARY_MS = 600_000;
 const FINDINGS_MAX = 16;
 const EVIDENCE_MAX = 8;
@@ -16,8 +16,8 @@ const EVIDENCE_MAX = 8;
 /**
  * Returns a finding for each deployment whose version differs between hosts. Skips rollouts in progress and recent
  * canaries.
- * @param findings the findings so far. A deployment that already has one (a failed run or bad release) is skipped,
- *   because that finding explains the mismatch and suggests a fix.
+ * @param findings the findings so far. A deployment is skipped if it already has a finding, such as a failed handler or
+ *   a bad release. That finding explains the mismatch and suggests a fix.
  */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
@@ -35,7 +35,10 @@ export function versionsDiffer(
   ).slice(0, FINDINGS_MAX);
 }
 
-/** Reports a rollback that failed before reaching all hosts. The mismatch is unintended, so it is not a canary. */
+/**
+ * Reports a rollback that failed before reaching all hosts. Unlike a canary deployment, this is never intentional, so
+ * it is reported immediately.
+ */
 function unfinishedRollback(
   { name, runs, lastRelease }: Deployment,
   rollouts: Deployed["rollouts"],
@@ -59,8 +62,8 @@ function unfinishedRollback(
 }
 
 /**
- * Whether a version mismatch could be intentional. False if the last release was interrupted, or if it targeted all
- * hosts and has finished.
+ * True if the hosts might be running different versions on purpose. That is ruled out if the last rollout was
+ * interrupted. It is also ruled out if the rollout targeted all hosts and has finished.
  */
 function mayBeCanary({ lastRelease, runs }: Deployment): boolean {
   if (lastRelease === undefined || lastRelease.isTakenBack) return true;
@@ -80,11 +83,13 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
-  // Skip catch-ups if possible: a new host's run is recent, but the retained version it installed may be old.
+  // Find the most recently deployed version. Prefer hosts that didn't get theirs by catching up on a missed deployment,
+  // because a new host may have only just installed an old version that way.
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0) return [];
-  // Hosts that lack the retained version are about to catch up.
+  // Don't warn about a recent deployment if it may be a canary, or if it used `-retain`. With that flag, the remaining
+  // hosts will install the new version by themselves.
   if (newest.ageMs < CANARY_MS && (mayBeCanary(deployment) || lastRelease?.isRetained)) return [];
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;
@@ -93,7 +98,8 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   const finishText = finish === undefined
     ? "To finish, repeat the roll-out with -skip-current."
     : advise`To finish, run \`${finish}\`.`;
-  // Hosts that installed the older version in a later catch-up joined after the rollout, so don't suggest a rollback.
+  // A host that joins after a rollout installs the last version deployed with `-retain`, which may be an older one. If
+  // that explains the whole mismatch, don't suggest a rollback.
   const isNewHost = lastRelease?.isSelection === false &&
     others.every(({ way, ageMs }) => way === "catch-up" && ageMs < newest.ageMs);
   const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];

@@ -33,7 +33,10 @@ import {
 const HOUR_MS = 3_600_000;
 /** The maximum number of restarts in a report. */
 const RESTARTS_MAX = 16;
-/** Minimum process pause to record. Shorter pauses are normal on a busy host. */
+/**
+ * The history records that the process was paused only if the pause lasted at least this long. Shorter pauses are
+ * normal on a busy host.
+ */
 const PAUSE_MS_MIN = 1_000;
 
 /** A finding reported by `serf doctor`. */
@@ -45,7 +48,7 @@ export class AgentHistory {
   readonly #journal: Journal;
   readonly #members: MemberRecorder;
   readonly #tally: Tally;
-  /** Findings from the last complete diagnosis and any later ones, keyed by {@linkcode problemId}. */
+  /** Problems that a diagnosis found and that are not yet known to be resolved, keyed by {@linkcode problemId}. */
   #problems: Map<string, Problem>;
   /** The last reload that changed something. Its timestamp uses the monotonic clock. */
   #lastReload: AgentReport["lastReload"];
@@ -90,7 +93,7 @@ export class AgentHistory {
     this.#journal.flush();
   }
 
-  /** Timestamps of restarts that followed an unexpected exit in the last hour, newest first. */
+  /** The times in the last hour when the agent restarted after an unexpected exit, newest first. */
   get restartedAtMs(): number[] {
     const nowMs = this.#clock.wallMs();
     return this.#journal.between(nowMs - HOUR_MS, nowMs)
@@ -98,7 +101,11 @@ export class AgentHistory {
       .map(({ atMs }) => atMs).reverse().slice(0, RESTARTS_MAX);
   }
 
-  /** Returns the services that lost their health checks in the last hour, newest first. `way` selects the cause. */
+  /**
+   * Returns the services whose health checks were removed in the last hour, newest first.
+   * @param way `service-removed` for checks removed by a reload, or `service-vanished` for checks missing after a
+   *   restart.
+   */
   lostServices(way: "service-vanished" | "service-removed"): VanishedService[] {
     const nowMs = this.#clock.wallMs();
     return this.#journal.between(nowMs - HOUR_MS, nowMs).filter(({ kind }) => kind === way)
@@ -138,17 +145,21 @@ export class AgentHistory {
   /** Records that the process was paused for `lengthMs`. */
   onStall(lengthMs: number): void {
     if (lengthMs < PAUSE_MS_MIN) return;
-    // Merge only pauses of similar length, so that a long pause among many short ones keeps its own timestamp.
+    // Repeated pauses are merged into one history entry. Group them by length, so that a long pause among many short
+    // ones gets its own entry and timestamp.
     const magnitude = Math.floor(Math.log2(lengthMs / PAUSE_MS_MIN) / 2);
     this.#tally.count("paused", "", durationText(lengthMs), `${magnitude}`, lengthMs);
   }
 
-  /** @param command the handler's command without its arguments, which may contain secrets. */
+  /** @param command the handler's command. Leave out the arguments, because they may contain secrets. */
   onHandlerFailure(command: string, failure: string): void {
     this.#tally.count("handler-failed", command, failure);
   }
 
-  /** Records that a health check failed or recovered, a service lost its last check, or a drain started or ended. */
+  /**
+   * Records a change to this host's services. For example, a health check failed or recovered, a service's last check
+   * was removed, or a service was drained (taken out of DNS).
+   */
   onCheck(change: CheckChange, name: string, reason: string): void {
     if (change !== "check-failed" && change !== "check-passed") this.#journal.add(change, name);
     // Ignore the command's output when grouping failures, because it may differ on every run.
@@ -165,7 +176,7 @@ export class AgentHistory {
     this.#journal.add("events-skipped", "", cause);
   }
 
-  /** Records the end of a rollout led by this agent. */
+  /** Records the end of a rollout that this agent coordinated. */
   onRollout(name: string, summary: string): void {
     this.#journal.add("rollout", name, summary);
   }
@@ -181,7 +192,7 @@ export class AgentHistory {
     this.#lastReload = { atMs: this.#clock.nowMs(), keys };
   }
 
-  /** Records that a member is about to restart as part of a rollout led by this agent. */
+  /** Records that a member is about to restart as part of a rollout that this agent is coordinating. */
   onRestart(member: string, name: string): void {
     this.#journal.add("rollout-restart", member, name);
   }
@@ -225,8 +236,8 @@ export class AgentHistory {
   }
 
   /**
-   * Returns the entries for a period. Even when a single member is requested, entries about other members are included
-   * if they fit, because they show whether the cluster was partitioned.
+   * Returns the history entries for a period. A request may be about a single member, but entries about other members
+   * help to reveal network partitions. They are therefore included too, as long as they fit in the reply.
    */
   partOf({ beginAgeMs, endAgeMs, member }: HistoryPeriod): HistoryPart {
     const writtenAtMs = this.#clock.wallMs();
@@ -242,7 +253,8 @@ export class AgentHistory {
     };
     const whole = limitPart({ ...part, entries });
     if (member === "" || !whole.isCut) return whole;
-    // Keep each startup entry and the one before it. They show when this agent was up and able to observe the member.
+    // Also keep each `started` entry and the entry before it. The gap between them shows when this agent was down and
+    // could not observe the member.
     const isNeeded = (entry: Entry, i: number) =>
       isWanted(entry) || entry.kind === "started" || entries[i + 1]?.kind === "started";
     return limitPart({ ...part, entries: entries.filter(isNeeded) });

@@ -1,6 +1,6 @@
 /**
- * Reconstructs the cluster history from several members (witnesses), since any one of them may have been cut off by a
- * network partition.
+ * Reconstructs the cluster history by merging the histories of several members, called witnesses. One member's history
+ * is not enough, because a network partition may have cut that member off.
  */
 import { shuffle } from "../../base/sampling.ts";
 import type { Clock, Random } from "../../base/ports.ts";
@@ -17,13 +17,16 @@ import { encodeHistoryRequest, type HistoryPeriod, witnessOf } from "./history_e
 
 /** Maximum number of other members to query. Asking more would rarely change the majority view. */
 const WITNESSES_MAX = 15;
-/** Reply timeout. It is generous, because the slowest members tend to have the most to report. */
+/**
+ * How long to wait for a member's history. The timeout is generous, because slow members tend to have the most to
+ * report.
+ */
 const ANSWER_MS = 4_000;
 /** How much to widen the period to allow for imprecise timestamps from other hosts. */
 const CLOCK_ERROR_MS = 1_500;
 /**
- * Extra history to request at both ends of the period. Without it, we would miss an agent that started just before the
- * period, and an incident near the end would be reported only by the first member to notice it.
+ * How much extra history to request before and after the period. The earlier part reveals agents that had only just
+ * started. The later part covers members that were slow to notice something that happened near the end.
  */
 const MARGIN_MS = LEARNING_MS;
 
@@ -41,7 +44,8 @@ export async function findClusterHistory(
   const others = members.filter(({ name, status }) => name !== self && status === MemberStatus.alive)
     .map(({ name }) => name);
   shuffle(others, random);
-  // Put the requested member first: no one else knows about its pauses, handlers and restarts.
+  // If the request is about one member, be sure to ask that member. No one else records its pauses, handler failures
+  // and restarts.
   const asked = others.sort((a, b) => Number(b === member) - Number(a === member)).slice(0, WITNESSES_MAX);
   const wider = { beginAgeMs: beginAgeMs + MARGIN_MS, endAgeMs: Math.max(0, endAgeMs - MARGIN_MS), member };
   const ownPart = own.partOf(wider);

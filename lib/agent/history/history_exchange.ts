@@ -9,15 +9,15 @@ import { ANSWER_BYTES_MAX } from "../../memberlist/messages/messages.ts";
 import { encodeText } from "../../wire/text.ts";
 import { fittingCount } from "../../base/fitting_count.ts";
 
-/** Maximum size of a reply, excluding its entries. */
+/** Maximum number of bytes that a reply needs for everything other than its entries. */
 const OVERHEAD_BYTES = 160;
 /** Maximum number of entries in a reply. This bounds the time spent merging histories. */
 const ENTRIES_MAX = 1_500;
-/** Limits on how many entries and bytes user events may take up in a reply. */
+/** User events may take up at most this many entries, and this many bytes, in a reply. */
 const EVENTS_MAX = 256;
 const EVENT_BYTES_MAX = ANSWER_BYTES_MAX / 3;
 
-/** The requested period. It uses ages rather than timestamps, so clock skew between hosts doesn't matter. */
+/** The requested period. Both ends are given as "milliseconds ago", so clock skew between hosts doesn't matter. */
 export interface HistoryPeriod {
   /** Ages of the oldest and newest entries to return, in milliseconds. */
   readonly beginAgeMs: number;
@@ -30,8 +30,8 @@ export interface HistoryPeriod {
 export interface HistoryPart {
   readonly writtenAtMs: number;
   /**
-   * The entries are complete from this time on. It is later than requested if the reply was truncated or the history
-   * doesn't go back far enough.
+   * The start of the period that the entries cover. This is later than the requested start if the reply was truncated,
+   * or if the history doesn't go back far enough.
    */
   readonly beginMs: number;
   /** True if older entries were dropped to fit the size limit. */
@@ -100,7 +100,8 @@ export function witnessOf(
     return undefined;
   }
   const aheadMs = writtenAtMs - (askedMs + answeredMs) / 2;
-  // The estimate can be off by half the round-trip time. Most clocks are more accurate, so ignore smaller offsets.
+  // The estimated clock offset can be wrong by up to half the round-trip time. Most clocks are more accurate than that,
+  // so treat an offset within this margin as zero.
   const isKnown = Math.abs(aheadMs) > (answeredMs - askedMs) / 2 + 1;
   return {
     name,

@@ -9,7 +9,7 @@ const TIME_OF_DAY = /^\s*\d\d?:[\d:]+\s*$/;
 /** Matches a timestamp with a time zone, as used in the agent's JSON log. */
 const ZONED = /^\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)$/;
 const AGE = /^[0-9.]+(?:ms|s|m|h)/;
-/** Matches one component of an age. The unit may be spelled out, as in `5min` or `2 hours`. */
+/** Matches a number and a unit in a relative time. The unit may be spelled out, as in `5min` or `2 hours`. */
 const AGE_PART =
   /(\d{1,7}(?:\.\d+)?) ?(sec(?:ond)?s?|min(?:ute)?s?|hours?|hrs?|days?|weeks?|[smhdw])(?![a-z]) ?/g;
 const DAY_MS = 86_400_000;
@@ -17,7 +17,7 @@ const DAY_MS = 86_400_000;
 /**
  * Parses a time range. If one end is just a time of day, its date is inferred from the other end. For example,
  * `2026-12-23 01:30` to `06:00` ends on the same morning.
- * @param since defaults to 24 hours ago, or to 24 hours before `until` if `until` is more than a day ago.
+ * @param since defaults to 24 hours ago. If `until` is earlier than that, the default is 24 hours before `until`.
  * @param until defaults to now.
  * @returns both ends as parsed by {@linkcode pointInTime}, with the end capped at the current time.
  */
@@ -55,7 +55,10 @@ export function pointInTime(text: string, nowMs: number): number {
   );
 }
 
-/** @returns undefined if the text is not in this format, or NaN for an invalid time such as `25:00`. */
+/**
+ * Parses a local date, a time of day, or both.
+ * @returns undefined if the text is in another format, or NaN for an invalid time such as `25:00`.
+ */
 function localTime(text: string, nowMs: number): number | undefined {
   const match = text === "" ? null : LOCAL.exec(text);
   if (match === null) return undefined;
@@ -73,7 +76,7 @@ function localTime(text: string, nowMs: number): number | undefined {
   return daysAgo(word === "yesterday" || word === undefined && daysAgo(0) > nowMs ? 1 : 0);
 }
 
-/** @returns milliseconds, or NaN if the text is not an age. */
+/** Converts a relative time such as `90m` or `2 hours ago` to milliseconds. Returns NaN for any other text. */
 function ageOf(text: string): number {
   if (text === "now") return 0;
   const duration = text.replace(/ ago$/, "").replace(AGE_PART, (_, figure: string, [unit]: string) => {
