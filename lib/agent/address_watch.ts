@@ -13,19 +13,21 @@ import type { InterfaceAddress, Platform } from "../platform/platform.ts";
 /** Minimum interval between periodic scans of the network interfaces. */
 const CHECK_MS = 5_000;
 /**
- * Minimum interval between the extra scans that suspicions trigger. Other hosts can send any number of suspicions, so
- * these scans are rate-limited.
+ * When a peer suspects that this member has failed, the network interfaces get an extra scan. Peers can send any number
+ * of `suspect` messages, so the extra scans are kept at least this far apart.
  */
 const LOOK_GAP_MS = 1_000;
 /**
- * A scan takes 100 ms on a host with thousands of addresses, such as a Kubernetes node, so the two intervals above
- * scale with the scan time. These factors limit periodic scans to 0.25% of elapsed time, and extra scans to 5%.
+ * Scanning the interfaces takes 100 ms on a host with thousands of addresses, such as a Kubernetes node. The time
+ * between scans is therefore at least the scan's duration multiplied by one of these factors. As a result, periodic
+ * scans use at most 0.25% of the time, and extra scans at most 5%.
  */
 const CHECK_PER_COST = 400;
 const LOOK_GAP_PER_COST = 20;
 /**
- * How many consecutive scans (10 s in total) must fail to find the old address before the member moves. The wait gives
- * a new DHCP lease time to restore the address, and is skipped if the interface already has a new one.
+ * The member switches to a new address once this many consecutive scans (10 s in total) have failed to find the old
+ * one. The delay gives DHCP time to restore the old address. There is no delay if the interface already has a new
+ * address.
  */
 const MISSES = 3;
 
@@ -36,7 +38,7 @@ export interface AddressMoves {
     candidates: InterfaceAddress[],
     defaultInterface: string | undefined,
   ): string | undefined | Promise<string>;
-  /** Binds the sockets to the new address. Undefined if they listen on all addresses. Can throw. */
+  /** Rebinds the sockets to the new address. May throw. Omit this method if the sockets listen on all addresses. */
   listenAt?(host: string): void;
 }
 
@@ -46,8 +48,8 @@ type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platf
  * Watches the advertised address and replaces it if it disappears.
  *
  * The replacement must be in the same address family, and on either the same interface or the default route's
- * interface. Otherwise, an unplugged host would move to its container bridge and stay there forever. Addresses that
- * look like floating IPs are excluded, because another host can take them over at any time.
+ * interface. Otherwise, an unplugged host would switch to its container bridge's address and never switch back.
+ * Addresses that look like floating IPs are excluded, because another host can take them over at any time.
  */
 export class AddressWatch {
   readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
@@ -57,10 +59,10 @@ export class AddressWatch {
   readonly #timer = new Timer(() => void this.#check());
   /** The advertised address, from the last scan that found it. */
   #own: InterfaceAddress | undefined = undefined;
-  /** All addresses that were on the same interface during that scan. */
+  /** All addresses that the interface had when the advertised address was last seen on it. */
   #knownHosts: ReadonlySet<string> = new Set();
   #lookedMs = -Infinity;
-  /** Durations of the last two scans. The shorter is used, in case the process was paused during the other. */
+  /** Durations of the last two scans. Only the shorter one counts, because a process pause can inflate a duration. */
   #costsMs: readonly number[] = [];
   #isLost = false;
   #misses = 0;
@@ -152,7 +154,8 @@ export class AddressWatch {
       throw new Error(`${own.label ?? own.interfaceName} has no other address that the configuration allows`);
     }
     this.#moves.listenAt?.(host!);
-    // HashiCorp's agents compare addresses byte by byte, so use the encoding that a restart would produce.
+    // An IPv4 address can be encoded in 4 or 16 bytes, and HashiCorp's agents treat the two forms as different
+    // addresses. Keep the old address's form, which this member would also use after a restart.
     const address = Address.fromBytes(old.ip.length === 16 ? toV4Mapped(ip) : ip, old.port)!;
     this.#logger.log(
       LogLevel.warn,
@@ -173,8 +176,9 @@ export class AddressWatch {
 }
 
 /**
- * Guesses whether `other` is a floating IP. Tools such as keepalived give these a label or a single-host prefix. Either
- * sign is ignored if the lost address, `own`, had it too.
+ * Guesses whether `other` is a floating IP (one that can move between hosts). Tools such as keepalived give a floating
+ * IP a label like `eth0:1`, or a /32 or /128 prefix. A label or prefix doesn't count if the member's old address,
+ * `own`, had the same one.
  */
 function mayFloat(other: InterfaceAddress, own: InterfaceAddress): boolean {
   const isSingle = ({ host, prefixLength }: InterfaceAddress) =>

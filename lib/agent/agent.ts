@@ -53,7 +53,10 @@ import type { HostServices } from "../checks/host_services.ts";
  */
 export class Agent {
   readonly config: AgentConfig;
-  /** True if this agent shut down because it lost a name conflict vote. See protocol.md D.10. */
+  /**
+   * True if this agent shut down because another node had the same name and the cluster voted to keep that node. See
+   * protocol.md D.10.
+   */
   hasLostName = false;
   /** The result of the most recent diagnosis that this agent ran. */
   lastDiagnosis: Diagnosis | undefined = undefined;
@@ -67,12 +70,12 @@ export class Agent {
   /** Runs the configured scripts when events arrive. */
   readonly handlers: EventHandlers;
   readonly losses: Losses;
-  /** Manages rollouts and retained values. */
+  /** Manages rollouts, and the payloads that are retained for hosts that missed a deployment. */
   readonly deployments: Deployments;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;
   readonly tags: AgentTags;
-  /** This host's health checks and drains. */
+  /** Runs this host's health checks, and tracks which services are drained (taken out of DNS). */
   readonly hostServices: HostServices;
   /** Creates reports about this agent and its cluster. */
   readonly reporter: Reporter;
@@ -181,8 +184,9 @@ export class Agent {
   }
 
   /**
-   * Starts the health checks and deployments in the same event loop turn, so that any deployment holds (which keep
-   * services out of DNS) are in place before the first check results arrive.
+   * Starts the health checks and the deployment manager. A deployment may need to keep a service out of DNS even if its
+   * check passes. Both start in the same event loop turn, so no check result can arrive before that restriction is in
+   * place.
    */
   #startDeployments(
     { serf, tags, retainedStorage, recordStorage, extras, fileSupport }: StartedSerf,
@@ -236,8 +240,8 @@ export class Agent {
   }
 
   /**
-   * Waits for a join in progress, logging it and recording it in the agent's report. Returns and throws like
-   * {@linkcode tryJoin}.
+   * Waits for a join that has already started. Logs the join and records it for the agent's report. The result and
+   * errors are the same as for {@linkcode tryJoin}.
    */
   async followJoin(texts: readonly string[], replay: boolean, join: Promise<JoinResult>): Promise<number> {
     this.#log(LogLevel.info, `joining: [${texts.join(" ")}] replay: ${replay}`);
@@ -296,7 +300,7 @@ export class Agent {
   }
 
   /**
-   * Marks a failed member as left on all agents. Works even if this agent does not know the member.
+   * Changes a failed member's status to `left` on all agents. Works even if this agent does not know the member.
    * @param prune whether to also remove the member from the member list.
    * @throws {Error} `timed out broadcasting node removal`. This agent has marked the member as left, but some other
    *   agents may not have.
@@ -399,7 +403,10 @@ export class Agent {
     this.#finish();
   }
 
-  /** Called when Serf shuts itself down after losing a name conflict vote. See protocol.md D.10. */
+  /**
+   * Called when Serf shuts itself down because the cluster voted to keep another node with the same name. See
+   * protocol.md D.10.
+   */
   #onSelfShutdown(): void {
     this.#log(LogLevel.warn, "Serf shutdown detected, quitting");
     this.hasLostName = true;

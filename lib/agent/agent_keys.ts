@@ -22,8 +22,8 @@ export class AgentKeys {
   }
 
   /**
-   * Adds a warning to key removal responses if the key is still in the configuration and would come back after a
-   * restart. Used by agents that have no keyring file.
+   * An agent without a keyring file reads its key from the configuration, so a removed key can come back after a
+   * restart. After this call, the agent warns anyone who removes a key that is still in the configuration.
    */
   warnOfConfiguredKey(nextStart: PacedTrial<NextStart | undefined>): void {
     this.#keys.warningOnRemoval = (key, done) => {

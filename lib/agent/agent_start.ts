@@ -112,8 +112,8 @@ export async function startSerf(
 }
 
 /**
- * Validates the tags, health checks, keys and Serf options the same way {@linkcode startSerf} does, but without opening
- * sockets or the snapshot, or choosing an advertise address.
+ * Validates the tags, health checks, keys and Serf options the same way {@linkcode startSerf} does. Does not bind
+ * sockets, open the snapshot or choose an address to advertise.
  * @throws {Error} the same errors as `startSerf`, without the `Failed to ... the Serf agent: ` prefix.
  */
 export async function checkSerf(config: AgentConfig, platform: Platform): Promise<void> {
@@ -176,7 +176,7 @@ export function serfOptions(config: SerfConfig, tags: ReadonlyMap<string, string
 }
 
 function resolveOptions(config: SerfConfig, tags: ReadonlyMap<string, string>): SerfOptions {
-  // HashiCorp's agent stores the version in one byte, so 258 wraps around to 2.
+  // HashiCorp's agent stores the protocol version in one byte, so 258 wraps around to 2.
   const protocol = config.protocol & 0xff;
   return resolveSerfOptions({
     memberlist: {
@@ -220,7 +220,8 @@ function keySaver(
   if (path === "") return undefined;
   let newest: readonly Uint8Array[];
   return (keys, done) => {
-    // Every queued write saves the latest keys, so they reach the file even if the queue rejects this write.
+    // If the queue is full, it rejects this write. The keys still get saved, because the writes that are already in the
+    // queue read `newest` when they run.
     newest = keys;
     void disk.enqueue(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
   };

@@ -1,4 +1,6 @@
-/** Manages an agent's own tags, which are stored in the tags file, and the tags published by its health checks. */
+/**
+ * Manages an agent's tags. Some are set by the user and saved in the tags file. Others are published by health checks.
+ */
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { StateError } from "../base/errors.ts";
@@ -41,10 +43,10 @@ export class AgentTags {
   readonly #disk: DiskWatch;
   readonly #logger: Logger;
   #own: Tags;
-  /** This field and the next are set by {@linkcode start}. */
+  /** `#serf` and `#listener` are undefined until {@linkcode start} is called. */
   #serf: Serf | undefined = undefined;
   #listener: TagsListener | undefined = undefined;
-  /** The promise for the latest tag broadcast, and the service state (as JSON) that was sent with the tags. */
+  /** `#sent` settles when the latest tag broadcast ends. `#sentNews` is the service state it carried, as JSON. */
   #sent = Promise.resolve();
   #sentNews = "";
 
@@ -74,8 +76,9 @@ export class AgentTags {
   }
 
   /**
-   * Restores the saved health check results, so that Serf starts with the checks' tags. Call this before
-   * {@linkcode start}. The file is read even if no checks are configured, to detect checks that have disappeared.
+   * Restores the saved health check results, so that the tags of passing checks are published from the start. Call this
+   * before {@linkcode start}. The results are loaded even if no checks are configured, so that the agent notices checks
+   * that were removed while it was down.
    */
   async restore(specs: readonly CheckSpec[]): Promise<void> {
     const { snapshotPath } = this.#config;
@@ -114,7 +117,8 @@ export class AgentTags {
   }
 
   /**
-   * Applies reloaded tags and health checks in one step, so that a static tag can become a check's tag or vice versa.
+   * Applies the tags and health checks from a reloaded configuration. Both change in one step, so the user can move a
+   * tag from the `tags` option to a health check, or back.
    * @param tags if empty, the tags in the tags file are kept. (HashiCorp's agent removes them from the file.)
    * @throws the same errors as {@linkcode set}.
    */
@@ -128,8 +132,8 @@ export class AgentTags {
   }
 
   /**
-   * @param change computes the agent's new tags, excluding check tags. It is called after all earlier changes have been
-   *   written, so that concurrent changes don't overwrite each other.
+   * @param change computes the agent's new tags, apart from those that health checks publish. It is called after all
+   *   earlier changes have been written, so that concurrent changes don't overwrite each other.
    * @param specs the new health checks, or undefined to keep the current ones.
    */
   async #change(change: () => Tags, specs?: readonly CheckSpec[]): Promise<void> {
@@ -169,7 +173,10 @@ export class AgentTags {
     if (this.#serf?.state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
   }
 
-  /** Broadcasts an update only if the service copies or failed runs changed, or if the last broadcast failed. */
+  /**
+   * Broadcasts the state of this host's services and its failed deployments. Skips the broadcast if the same state was
+   * already sent successfully.
+   */
   #publish(): Promise<void> {
     const isSame = JSON.stringify(this.services.news) === this.#sentNews;
     return isSame ? this.#sent.catch(() => this.#gossip()) : this.#gossip();
@@ -179,7 +186,7 @@ export class AgentTags {
     const { all, services: { news } } = this;
     this.#sentNews = JSON.stringify(news);
     this.#sent = finished((done) => this.#serf!.setTags(all, done, news.copies, news.failedRuns));
-    // Defer the call: the listener may update deployment holds, which is unsafe in the middle of another change.
+    // The listener may take services out of DNS or put them back. That is unsafe during a tag change, so call it later.
     queueMicrotask(() => this.#listener?.onChanged());
     return this.#sent;
   }

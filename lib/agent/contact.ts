@@ -10,8 +10,8 @@ import type { Serf } from "../serf/serf.ts";
 import { type JoinAddressOptions, resolveJoinAddress } from "./resolver.ts";
 
 /**
- * How long to wait for other DNS lookups before contacting the addresses resolved so far. This usually batches all
- * addresses into a single join, which limits the number of connections and is announced only once.
+ * How long to wait for other DNS lookups before contacting the addresses resolved so far. The wait usually lets a
+ * single join cover all addresses. That limits the number of connections, and Serf broadcasts only one `join` message.
  */
 const GATHER_MS = 100;
 
@@ -41,15 +41,15 @@ export interface ContactOptions extends JoinAddressOptions {
   readonly onReached?: (reached: Reached) => void;
 }
 
-/** An address, and the index of the contact that it belongs to. */
+/** A resolved address, and the index of the `contacts` entry that it came from. */
 interface Found {
   readonly partner: Partner;
   readonly index: number;
 }
 
 /**
- * Resolves the strings in `contacts` and joins the resulting addresses. Addresses are contacted as they resolve,
- * because a DNS lookup can hang for 20 s.
+ * Resolves the strings in `contacts` and joins the resulting addresses. A DNS lookup can hang for 20 s, so joining
+ * starts without waiting for all lookups to finish.
  * @param ignoreOld true to ignore the user events that were sent before the join.
  * @returns the number of addresses reached, plus any failures, each with its index in `contacts`.
  * @throws {JoinError} if no address was reached. The error has one cause for each failed address or name.
@@ -73,7 +73,7 @@ export async function contact(
   };
   const joinWaiting = () => {
     const join = joinFound(serf, waiting.splice(0), ignoreOld, onContacted);
-    // Any error is rethrown below, once all lookups have finished.
+    // Prevent an unhandled rejection. The error is thrown below, once all lookups have finished.
     join.catch(() => {});
     joins.push(join);
   };

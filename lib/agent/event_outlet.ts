@@ -5,11 +5,11 @@ import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { MemberCoalescer } from "../serf/events/member_coalescer.ts";
 import { UserCoalescer } from "../serf/events/user_coalescer.ts";
 
-/** Rate limit for event log lines: the burst size and the average per second. */
+/** Limits how fast events are logged: the maximum burst of lines, and the average number of lines per second. */
 const LINES_BURST = 1_000;
 const LINES_PER_SECOND = 10;
 
-/** Receives all events of an agent. Member events and user events are already coalesced. */
+/** Receives every event that the agent delivers. Member events and user events are already coalesced. */
 export type EventListener = (event: SerfEvent) => void;
 
 /** Passes Serf's events to listeners. Coalesces member events and user events first. Never delays queries. */
@@ -19,9 +19,9 @@ export class EventOutlet {
   readonly #log: LogLimiter;
   readonly #members: MemberCoalescer;
   readonly #users: UserCoalescer;
-  // At most one listener for each part of the agent that uses events, such as the RPC server.
+  // This set stays small: each part of the agent, such as the RPC server, adds at most one listener.
   readonly #listeners = new Set<EventListener>();
-  /** Undefined until {@linkcode close}. */
+  /** Receives user events that can no longer be delivered. Set by {@linkcode close}. */
   #onUndelivered: ((event: UserEvent) => void) | undefined = undefined;
 
   constructor(clock: Clock, logger: Logger) {

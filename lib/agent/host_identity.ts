@@ -1,7 +1,7 @@
 /**
- * Detects whether an agent's files were cloned from another host's disk image, by comparing the node name and machine
- * ID with those saved at the last startup. Both must differ, because a renamed host keeps its ID, and a new container
- * that reuses a volume keeps its name.
+ * Detects whether an agent's files were cloned from another host's disk image. A host counts as a clone if both its
+ * node name and its machine ID have changed since the last startup. One change is not enough: renaming a host changes
+ * only the name, and attaching a volume to a new container changes only the ID.
  */
 import { attempt } from "../base/attempt.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
@@ -14,11 +14,17 @@ const KEY = "host";
 const IDENTITY = objectOf({ node: TEXT, machine: TEXT });
 type Identity = Of<typeof IDENTITY>;
 
-/** See machine-id(5). Until the first boot completes, the file may be empty or contain `uninitialized`. */
+/**
+ * Matches the ID in /etc/machine-id. Until the first boot completes, that file may be empty or contain `uninitialized`.
+ * See machine-id(5).
+ */
 const MACHINE_ID = /^[0-9a-f]{32}$/m;
 
 export class HostIdentity {
-  /** True if this host was cloned from an image. It then starts as a new member, with no drains or missed events. */
+  /**
+   * True if this host was cloned from a disk image. A clone starts as a new member, so it forgets which services the
+   * original host had drained and which events it had missed.
+   */
   readonly isFromImage: boolean;
   readonly #extras: ExtraFile;
   readonly #files: Files;
@@ -52,8 +58,9 @@ export class HostIdentity {
   }
 
   /**
-   * Saves this host's identity. On a cloned host, it first syncs the new user event positions to disk, so that the
-   * clone is detected again if the agent crashes in between.
+   * Saves this host's identity. Once it is saved, the host is no longer recognized as a clone. A clone therefore first
+   * writes its new `positions` (which user events it has received) to disk. If the agent crashes between the two
+   * writes, the next startup detects the clone again.
    */
   save(positions: Pick<EventJournal, "sync"> | undefined): void {
     const save = (error?: Error) => {

@@ -1,4 +1,7 @@
-/** An invitation contains everything a new host needs to join a cluster. `serf init` encodes it as a join secret. */
+/**
+ * An invitation contains everything a new host needs to join a cluster. `serf init` encodes it as a join secret, a
+ * string that the user copies to the new host.
+ */
 import type { Address } from "../base/address.ts";
 import { encodeBase64 } from "../base/go_base64.ts";
 import { lacksPort } from "../base/host_port.ts";
@@ -9,7 +12,10 @@ import { DEFAULT_PORT } from "./config/address_choice.ts";
 import type { AgentConfig } from "./config/agent_config.ts";
 import { literalJoinAddress, SRV_NAME } from "./resolver.ts";
 
-/** More addresses would make the join secret hard to paste, and a host needs only one that responds. */
+/**
+ * Maximum number of DNS names, and of member addresses, in an invitation. A new host needs only one that responds, and
+ * a long list would make the encoded invitation hard to paste.
+ */
 const ADDRESSES_MAX = 3;
 
 export const INVITATION = objectOf({
@@ -24,7 +30,7 @@ export const INVITATION = objectOf({
   isRestricted: FLAG,
   /** The cluster name. Omitted for the default cluster. */
   cluster: TEXT,
-  /** The gossip port for the new host. Omitted when the default cluster uses the default port. */
+  /** The gossip port for the new host. Omitted if the cluster is unnamed and uses the default port. */
   port: NUMBER,
 }, ["isRestricted", "cluster", "port"]);
 export type Invitation = Of<typeof INVITATION>;
@@ -32,7 +38,8 @@ export type Invitation = Of<typeof INVITATION>;
 type InvitingConfig = Pick<AgentConfig, "profile" | "label" | "tokenDir" | "cluster" | "bind" | "retryJoin">;
 
 /**
- * Creates an invitation with the current primary key and the addresses of this and other live members.
+ * Creates an invitation that contains the current primary key, this member's address and the addresses of other live
+ * members.
  * @throws {Error} if encryption is off or not yet enforced, since a host using the key could not join.
  */
 export function invitationOf(
@@ -54,7 +61,7 @@ export function invitationOf(
 
 /**
  * Builds an invitation. DNS names from `retry_join` come first, because they outlive individual members. IP addresses
- * from `retry_join` are omitted, because most came from an earlier join secret.
+ * from `retry_join` are omitted, because most were just copied from an earlier invitation.
  */
 export function invitationTo(
   key: Uint8Array,

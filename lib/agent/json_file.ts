@@ -26,8 +26,8 @@ export function readJsonFile<T>(kind: string, path: string, files: Files, decode
 }
 
 /**
- * Replaces a file. On failure, the old file is left intact, unless it had to be overwritten in place (see
- * `Files.writeText`).
+ * Replaces a file. A failed write normally leaves the old contents intact. The exception is a file that has to be
+ * overwritten in place (see `Files.writeText`).
  * @throws {StorageError} `Failed to write KIND file: ...`.
  */
 export async function writeJsonFile(kind: string, path: string, files: Files, json: string): Promise<void> {

@@ -9,11 +9,14 @@ import type { DroppedRun, DroppedRuns } from "../handlers/dropped_runs.ts";
 import type { AgentHistory } from "./history/agent_history.ts";
 
 /**
- * A series of losses is reported until this long after the last loss. Lost events cannot be recovered, so operators
- * need time to notice.
+ * Lost events stay in the agent's report until this long after the most recent loss. They cannot be recovered, so
+ * operators need time to notice.
  */
 const BREAK_MS = 3_600_000;
-/** Maximum number of senders tracked per series. This bounds the number of metric labels and history entries. */
+/**
+ * Maximum number of senders whose lost events are counted separately, for each kind of loss. This bounds the number of
+ * metric labels and history entries.
+ */
 const SENDERS_MAX = 16;
 
 const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
@@ -23,7 +26,7 @@ const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
   discarded: "had not begun when the snapshot was replaced",
 };
 
-/** A series of losses of the same kind. Timestamps use the monotonic clock. */
+/** A series of event losses of the same kind, at most BREAK_MS apart. Timestamps use the monotonic clock. */
 interface Series {
   readonly beginMs: number;
   atMs: number;
@@ -33,7 +36,7 @@ interface Series {
 }
 
 export class Losses {
-  /** Total losses since startup. The missed event count includes events that eventually arrived late. */
+  /** Totals since startup. If an event is counted as missed and then arrives late, it stays in `events-missed`. */
   readonly totals: Record<LossKind | "late", number> = {
     "events-missed": 0,
     "runs-dropped": 0,
@@ -44,7 +47,7 @@ export class Losses {
   readonly #events: EventReports;
   readonly #history: Pick<AgentHistory, "onLoss">;
   readonly #series = new Map<LossKind, Series>();
-  // At most one listener per RPC server.
+  // The listeners to notify when events are missed. Each RPC server adds at most one.
   readonly #gapListeners = new Set<() => void>();
 
   constructor(
@@ -66,7 +69,8 @@ export class Losses {
   }
 
   /**
-   * Calls `listener` whenever user events are missed, before any later events from the same sender are delivered.
+   * Calls `listener` whenever the agent finds that it missed user events. The call comes before the agent delivers any
+   * later events from the same sender.
    * @returns a function that removes the listener.
    */
   onGap(listener: () => void): () => void {
@@ -87,7 +91,7 @@ export class Losses {
     this.#add("stream-dropped", this.#senderOf(event), streams);
   }
 
-  /** Returns every series that had a loss in the past hour. */
+  /** Returns a summary of each kind of event loss that occurred in the past hour. */
   recent(): LossReport[] {
     return [...this.#series].filter(([, series]) => this.#isOpen(series)).map(([kind, series]) => ({
       kind,
@@ -119,7 +123,7 @@ export class Losses {
     if (series === undefined) return;
     const name = nameIn(series, sender);
     const counts = series.senders.get(name);
-    // The event may belong to an earlier series.
+    // There may be no count to correct, because the counts start over after an hour without losses.
     if (counts === undefined || counts.count === 0) return;
     const late = Math.min(count, counts.count);
     counts.count -= late;
@@ -137,7 +141,7 @@ export class Losses {
   }
 }
 
-/** Returns the key to count a sender under: its name, or "" if the series has no room for more senders. */
+/** Returns the key for a sender's counts. This is its name, or "" if too many senders are already being tracked. */
 function nameIn({ senders }: Series, sender: string): string {
   return senders.has(sender) || senders.size - Number(senders.has("")) < SENDERS_MAX ? sender : "";
 }

@@ -1,5 +1,6 @@
 /**
- * Opens the files stored next to the snapshot, which hold user event positions, retained values and deployment records.
+ * Opens the state files next to the snapshot. They record which user events the member has received, which payloads it
+ * retains for other hosts, and which deployments it has run.
  */
 import type { Address } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
@@ -11,7 +12,7 @@ import { addressIn } from "../serf/snapshot/snapshot_lines.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
 
-/** Files that Serf does not manage. Once the member has started, its owner is responsible for closing them. */
+/** Files that Serf does not close. After a successful start, the code that started the member must close them. */
 export interface DeployFiles {
   readonly retainedStorage: Storage | undefined;
 }
@@ -21,17 +22,23 @@ export interface MemberFiles {
   readonly forDeploy: DeployFiles;
   /** False if there is no snapshot, or if the snapshot path points to some other kind of file. */
   readonly isUsable: boolean;
-  /** Returns a member's address from the snapshot, even after a leave. Call this before Serf reads the snapshot. */
+  /**
+   * Returns the address that the snapshot recorded for a member, even if that member later left the cluster. Call this
+   * before Serf reads the snapshot.
+   */
   earlierAddress(name: string): Address | undefined;
-  /** Opens the record of handler runs. Only agents need it, because library members have no handlers. */
+  /**
+   * Opens the file that records which deployments ran on this host. Only agents need it, because programs that use the
+   * library have no event handlers.
+   */
   openRecords(isFromImage: boolean): Promise<RecordStorage | undefined>;
-  /** Opens the storage that backs an `ExtraFile`. */
+  /** Opens the `.extra` file, which stores details about deployments and about this host. See `ExtraFile`. */
   openExtras(): Promise<Storage | undefined>;
 }
 
 /**
- * Opens the files and passes them to `start`, closing them all if it fails. If the snapshot path points to some other
- * kind of file, the path is assumed to be a mistake and no files are created next to it.
+ * Opens the member's state files and passes them to `start`. Closes them all if `start` fails. If the file at the
+ * snapshot path is not a snapshot, the path is probably a mistake, so no files are created next to it.
  */
 export async function withMemberFiles<T>(
   snapshot: Storage | undefined,
@@ -69,7 +76,10 @@ export async function withMemberFiles<T>(
   }
 }
 
-/** Opens a file next to the snapshot. Failure is not fatal, because earlier versions required only the snapshot. */
+/**
+ * Opens a file next to the snapshot. A failure causes only a warning: earlier versions needed just the snapshot itself
+ * to be writable, and those setups must keep working.
+ */
 async function openBeside(
   path: string,
   loss: string,

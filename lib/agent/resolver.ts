@@ -12,7 +12,7 @@ export const SRV_NAME = /^_[^.:]+\._(tcp|udp)\./i;
 export interface JoinAddressOptions {
   /** The port to use when an address doesn't specify one. */
   readonly defaultPort: number;
-  /** If a host has addresses of this family, its other addresses are ignored. */
+  /** The preferred address family. If a host has addresses in this family, its other addresses are ignored. */
   readonly family: AddressFamily | undefined;
 }
 
@@ -44,8 +44,8 @@ export async function resolveJoinAddress(
 }
 
 /**
- * Parses a literal IP address in the syntax of {@linkcode resolveJoinAddress}. Returns undefined for a hostname or
- * invalid input.
+ * Like {@linkcode resolveJoinAddress}, but only for literal IP addresses. Returns undefined for a hostname or invalid
+ * input.
  */
 export function literalJoinAddress(text: string, defaultPort: number): Address | undefined {
   try {

@@ -1,4 +1,4 @@
-/** Binds the sockets and starts Serf. Used both by the agent and by members embedded through the library. */
+/** Binds the sockets and starts Serf. Used both by the agent and by programs that embed Serf as a library. */
 import type { Address } from "../base/address.ts";
 import { type Logger, LogLevel, type TransportSink } from "../base/ports.ts";
 import type { Keyring } from "../memberlist/network/keyring.ts";
@@ -21,14 +21,14 @@ export interface SerfLaunch {
   readonly bind: { readonly host: string; readonly port: number };
   readonly keyring: Keyring | undefined;
   readonly ports: Omit<SerfPorts, "clock" | "random" | "transport" | "logger" | "regex">;
-  /** Returns the node name and advertise address, which may depend on the port that the OS assigned. */
+  /** Returns the node's name and the address to advertise. Called after binding, because the OS may choose the port. */
   readonly identify: (bound: GossipTransport["bound"]) => Promise<Identity>;
   /** Converts a bind failure to a user-facing error. */
   readonly explainBind: (error: unknown, host: string) => Error;
   /** Converts a snapshot failure to a user-facing error. */
   readonly explainSnapshot?: (error: unknown) => Error;
   readonly onEvent: (event: SerfEvent) => void;
-  /** Called once Serf has rejoined a member from its snapshot, or has run out of members to try. */
+  /** Called once Serf has reconnected to one of the members listed in its snapshot, or has tried them all. */
   readonly onRejoined?: () => void;
   /** Wraps the gossip receiver, so that other traffic can share the gossip port. */
   readonly sharePort?: (gossip: TransportSink) => TransportSink;

@@ -83,7 +83,7 @@ export async function chooseBind(
   if (name === "") return bind;
   const interfaces = orExplain("Failed to get interface addresses", () => platform.interfaces());
   const own = interfaces.filter(({ interfaceName, label }) => interfaceName === name || label === name);
-  // Labeled addresses may be floating IPs, so try them last.
+  // An address with a label, such as `eth0:1`, may be a floating IP that moves between hosts. Try those last.
   const hosts = [...own.filter(({ label }) => !label), ...own.filter(({ label }) => label)]
     .map(({ host }) => normal(host));
   if (hosts.length === 0) throw new ConfigError(`Interface '${name}' has no addresses`);
@@ -122,7 +122,7 @@ export async function chooseAdvertised(
   const { advertise, bind } = config;
   if (advertise !== undefined) {
     checkAdvertised(advertise);
-    // If the system chose the port, the port in `advertise` is ignored. HashiCorp's agents do the same.
+    // If the OS assigned the bind port, advertise that port instead of the configured one, as HashiCorp's agents do.
     return Address.fromHost(advertise.host, bind.port === 0 ? bound.port : advertise.port);
   }
   if (!isWildcard(bind.host)) return bound;
@@ -178,7 +178,8 @@ export function keepEarlierAddress(
 }
 
 /**
- * Detects whether {@linkcode chooseAdvertised} picked a container bridge address, as HashiCorp's agent also can.
+ * Checks whether {@linkcode chooseAdvertised} picked the address of a container bridge, such as `docker0`. HashiCorp's
+ * agent can make the same mistake.
  * @param address the chosen address.
  * @returns the problem and how to fix it, or undefined if the address is not on a bridge or was set explicitly.
  */
@@ -198,8 +199,8 @@ export async function bridgeFault(
 }
 
 /**
- * Suggests the best address that is not on a container bridge. The address may be public, so the decision to use it is
- * left to the user.
+ * Returns advice that names the best address to advertise, ignoring container bridges. The agent doesn't use that
+ * address automatically, because it may be public.
  */
 function adviceOnAddress(
   interfaces: readonly InterfaceAddress[],

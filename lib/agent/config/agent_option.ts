@@ -37,13 +37,13 @@ export interface AgentOption {
   readonly reload?: true;
   readonly secret?: true;
   /**
-   * The first version of HashiCorp's agent that accepts the option. False if no version does, and undefined if every
-   * version since 0.9.4 does.
+   * The first version of HashiCorp's agent that accepts the option. False if HashiCorp's agent doesn't support it.
+   * Undefined if it was already supported in 0.9.4.
    */
   readonly since?: string | false;
   /**
-   * The user-facing description. `serf agent -h` prints it for options that have a flag, so those descriptions should
-   * refer to other options by flag name where possible.
+   * The user-facing description. If the option has a flag, this text appears in `serf agent -h`. In that case, refer to
+   * other options by their flags where possible.
    */
   readonly about: string;
 }

@@ -204,8 +204,8 @@ const ENCRYPTION = {
   ),
 };
 
-// Do not reorder the duration options in this group or the ones below. decodeConfig() reports only the first invalid
-// duration, and it must report the same one as HashiCorp's agent.
+// Do not reorder the duration options from here on. If a file has several invalid durations, decodeConfig() reports
+// only the first one in table order. This order makes the error match the one from HashiCorp's agent.
 const MEMBERS = {
   reconnectIntervalMs: option(
     { key: "reconnect_interval", type: "duration", default: SERF_DEFAULTS.reconnectIntervalMs, reload: true },

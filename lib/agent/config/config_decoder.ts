@@ -167,7 +167,7 @@ class ConfigDecoder {
     return this.#decodeScalar(type, name, value);
   }
 
-  /** Decodes a list entry. Handler and check objects are left unparsed until all files have been read. */
+  /** Decodes a list entry. Objects that define handlers or health checks are parsed later, once all files are read. */
   #decodeEntry(type: OptionType, name: string, value: unknown): string | JsonObject {
     if (type !== "list" && isObject(value)) return value;
     if (type !== "checks") return this.#decodeItem(name, value);

@@ -9,7 +9,7 @@ import { hasSecret, isWorldReadable, readableSecretText } from "./secrets.ts";
 
 /**
  * The file extensions that are loaded from a config directory. HashiCorp's agent reads only `.json` files, so `.serf`
- * files can hold options that it doesn't support.
+ * files can hold options that only this implementation supports.
  */
 const ENDING = /\.(?:json|serf)$/;
 
@@ -17,18 +17,18 @@ const ENDING = /\.(?:json|serf)$/;
 const SIMILAR_ENDING = /\.(?:json|serf)(?:\.txt)?$/i;
 
 /**
- * Files that other programs leave in a directory: `._a.json` (macOS) and `.#a.json` (Emacs). Other hidden files are
- * read, as in HashiCorp's agent.
+ * Matches junk files that other programs leave behind: `._a.json` (macOS) and `.#a.json` (Emacs). These are skipped.
+ * All other hidden files are loaded, as they are by HashiCorp's agent.
  */
 const LEFTOVER = /^\.[_#]/;
 
 /** Matches the start of a snapshot. Snapshots are often named `*.serf`, but must not be read as config files. */
 const SNAPSHOT = /^(?:(?:alive|not-alive|clock|event-clock|query-clock|coordinate): |leave(?:\n|$))/;
 
-/** Matches the start of a history file. It contains JSON lines, so users may name it `*.json` or `*.serf`. */
+/** Matches the start of a history file. Users may name that file `*.json` or `*.serf`, but it is not a config file. */
 const HISTORY = /^serf-history \d+\n/;
 
-/** Matches a snapshot that has not been written to yet. After a power failure, it may be filled with zero bytes. */
+/** Matches an empty snapshot file. NUL bytes count as empty, because a power failure can leave a file full of them. */
 const EMPTY = /^[\s\0]*$/;
 
 /** The result of reading a config file: its contents, an error, or the reason it was skipped. */
@@ -128,8 +128,7 @@ function isDirectory(path: string, files: Files): boolean {
   try {
     return files.stat(path)?.isDirectory === true;
   } catch {
-    // The path is not accessible. The caller then tries to read a file at this path, and reports the same error as
-    // HashiCorp's agent.
+    // Treat an inaccessible path as a file. Reading it will then fail with the same error as in HashiCorp's agent.
     return false;
   }
 }

@@ -16,7 +16,7 @@ interface ValueTypes {
   duration: number;
   list: readonly string[];
   handlers: readonly HandlerSpec[];
-  /** Parsed later, so that agents without health checks never load the health check code. */
+  /** Raw JSON. Parsing is deferred so that an agent without health checks never has to load the code for them. */
   checks: readonly JsonObject[];
   map: ReadonlyMap<string, string>;
 }

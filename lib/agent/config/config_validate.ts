@@ -118,8 +118,8 @@ function requireClusterName(name: string): string {
 }
 
 /**
- * Checks that no other agent file uses the snapshot's path. A clash with the tags file or keyring file is only a
- * warning, because released versions allow it and the snapshot does not overwrite an existing file.
+ * Checks that `snapshot_path` differs from the paths of the agent's other files. A clash with the tags file or keyring
+ * file causes only a warning: earlier releases allowed it, and the snapshot won't overwrite the other file.
  * @throws {ConfigError} if the history file uses the snapshot's path.
  */
 function checkSnapshotPath(
@@ -139,8 +139,8 @@ function checkSnapshotPath(
 }
 
 /**
- * Validates additional settings and resolves the host names in `bind` and `advertise`. Serf's options, such as size
- * limits, are checked later (agent_start.ts).
+ * Validates the settings that {@linkcode readSettings} doesn't check, and resolves the host names in `bind` and
+ * `advertise`. Serf's options, such as size limits, are checked later (agent_start.ts).
  * @param notice receives `Using interface ...`.
  * @throws {ConfigError} if an option is invalid.
  */

@@ -1,6 +1,6 @@
 /**
- * Recognizes network bridges created by container engines. Many hosts use the same address on these bridges, so that
- * address is not reachable from other hosts.
+ * Recognizes network bridges created by container engines, such as `docker0`. Such a bridge typically has the same
+ * address on every host, so other hosts can't use that address to reach this one.
  */
 import { parseIp, sameIp } from "../../base/address.ts";
 import type { InterfaceAddress } from "../../platform/platform.ts";

@@ -1,7 +1,6 @@
 /**
- * Finds parts of a config file that HashiCorp's agent accepts but that don't take effect as written: text after the
- * first JSON value, duplicate keys, empty encryption keys or tokens, numbers that are truncated or ignored, and
- * characters that are not valid UTF-8.
+ * Finds mistakes in a config file that HashiCorp's agent silently accepts. These are text after the first JSON value,
+ * duplicate keys, empty secrets, invalid UTF-8, and numbers that get truncated or ignored.
  */
 import type { AgentOption } from "./agent_option.ts";
 import type { OptionField } from "./agent_options.ts";
@@ -36,8 +35,8 @@ const PROTECTING = OPTION_ENTRIES
 const PROTECTING_KEYS = PROTECTING.flatMap(([, { key }]) => key ?? []);
 
 /**
- * Matches a comment that starts a line or follows only closing brackets and commas. Anywhere else, `//` could be part
- * of a base64 key.
+ * Matches a comment at the start of a line, optionally after closing brackets and commas. A `//` elsewhere in a line is
+ * not treated as a comment, because it could be part of a base64 key.
  */
 const COMMENT = /^[ \t}\],]*(?:(?:#|\/\/).*|\/\*[^]*?\*\/)/gm;
 
@@ -53,7 +52,8 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
     isFault: !isSame && PROTECTING_KEYS.includes(key.replace(/\..*/s, "").toLowerCase()),
   }));
   for (const place of lines.empty) {
-    // Templates produce an empty value when a variable is unset. HashiCorp's agent still starts, so only warn.
+    // An empty security option often comes from an unset template variable. HashiCorp's agent accepts the empty value,
+    // so this is only a warning.
     if (!PROTECTING_KEYS.includes(place.key.toLowerCase())) continue;
     dropped.push({ ...place, text: "is empty, so it has no effect. Set it, or remove it", isFault: false });
   }
@@ -81,15 +81,18 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
   return dropped;
 }
 
-/** True if the ignored text, `rest`, gives the option a different value than `first` does. */
+/**
+ * True if `rest` (the ignored text after the JSON object) sets the option, and its value differs from the one in
+ * `first` (the object itself).
+ */
 function isLost(option: AgentOption, first: string, rest: string): boolean {
   const dropped = valueOf(option, rest);
   return dropped !== "" && dropped !== valueOf(option, first);
 }
 
 /**
- * Extracts an option's value from text that may not be valid JSON. Accepts the config key or the flag name, with any
- * kind of quotes or none. Returns "" if no value is found.
+ * Extracts an option's value from text that may not be valid JSON. The option may be named by its config key or its
+ * flag, and quotes are optional. Returns "" if no value is found.
  */
 function valueOf({ key, flag }: AgentOption, text: string): string {
   const names = [key, flag].flatMap((name) => name?.replace(/[-_]/g, "[-_]?") ?? []).join("|");

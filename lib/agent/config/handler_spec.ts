@@ -20,7 +20,8 @@ import {
 } from "../../support/object_keys.ts";
 
 /**
- * An event handler in the configuration: `[FILTERS=]SCRIPT`, or an object with the keys of {@linkcode HANDLER_KEYS}.
+ * An event handler in the configuration: `[FILTERS=]SCRIPT`, or an object whose keys are listed in
+ * {@linkcode HANDLER_KEYS}.
  */
 export type HandlerSpec = string | JsonObject;
 
@@ -225,7 +226,8 @@ export function findHandlerMistake(spec: HandlerSpec): string | undefined {
   if (split >= 0 && spec.slice(split + 1).trim() === "") {
     return `'${spec}' has no command after the equals sign`;
   }
-  // Event names may contain spaces, but a space before a path or flag suggests a misplaced command.
+  // Event names may contain spaces. However, a space followed by a path or flag probably means that part of the command
+  // ended up in the filter.
   if (/\s(?:,|$|-|\S*\/)|(?:^|[,:])\s/.test(filters)) {
     return `the filter '${filters}' has a space, so it matches only events with a space in their name`;
   }

@@ -34,15 +34,15 @@ export interface RepeatedKey {
   readonly line: number;
   /** The line where the key next appears. */
   readonly laterLine: number;
-  /** True if nothing is lost: both values are the same, or the first one is empty. */
+  /** True if the duplicate is harmless, because both values are the same or the first one is empty. */
   readonly isSame: boolean;
 }
 
 /** Maps each key and each list item of a configuration file to its line. */
 export class KeyLines {
-  // Holds up to two entries per key or list item: its original name and its lowercase name.
+  // Maps the path of each key or list item to its line. Each path is stored both as written and in lowercase.
   readonly #lines = new Map<string, number>();
-  // Holds at most one entry per key in the file.
+  // The duplicate keys. This list can't be longer than the number of keys in the file.
   readonly #repetitions: [name: string, earlier: KeyPlace, later: KeyPlace][] = [];
   /** The keys of the outermost object. */
   #outer: ReadonlyMap<string, KeyPlace> = new Map();

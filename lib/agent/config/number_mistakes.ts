@@ -1,6 +1,6 @@
 /**
- * Warns about numbers in a config file that don't take effect as written. They are still accepted, as they are by
- * HashiCorp's agent.
+ * Warns about numbers in a config file that the agent ignores or adjusts, such as a negative size or a fraction. These
+ * are not errors, because HashiCorp's agent accepts them.
  */
 import { LONG_MESSAGE_BYTES_MAX } from "../../serf/options.ts";
 import { OPTION_ENTRIES } from "./config_layer.ts";
@@ -8,7 +8,7 @@ import { OPTION_ENTRIES } from "./config_layer.ts";
 /** The largest payload of a UDP datagram over IPv4. */
 const DATAGRAM_BYTES_MAX = 65_507;
 
-/** Effective upper limits for size options. Exceeding one causes a warning, not an error. */
+/** The largest useful value for each size option. A larger value causes a warning, not an error. */
 const SIZES_MAX: Readonly<Record<string, number>> = {
   query_size_limit: LONG_MESSAGE_BYTES_MAX,
   query_response_size_limit: DATAGRAM_BYTES_MAX,

@@ -16,7 +16,9 @@ export interface Secrets {
   /** The encryption key in base64; "" if no key is configured. */
   readonly encryptKey: string;
   readonly access: AccessTokens;
-  /** Config keys of the secrets that were loaded from systemd credentials. Changing these requires a restart. */
+  /**
+   * The names of the options whose secrets came from systemd credentials. Changing those secrets requires a restart.
+   */
   readonly credentials: readonly string[];
 }
 
@@ -74,7 +76,7 @@ function readTokens(rpcAuth: string, { readTokens, writeTokens, adminTokens }: S
   return new AccessTokens(tokens);
 }
 
-/** Health check HTTP headers that never contain secrets. */
+/** The HTTP headers of a health check are assumed to contain secrets, except for these. */
 const PUBLIC_HEADERS = ["host", "x-forwarded-proto"];
 
 /** True if any option contains a secret. The path to a secret file does not count. */

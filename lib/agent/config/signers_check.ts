@@ -1,12 +1,12 @@
-/** Validates the `signers` key across all handlers on a host. */
+/** Validates each handler's `signers` setting, which names a file of public keys that may sign deployments. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { findSignersProblem } from "../../handlers/signatures/signers_file.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { ConfigError } from "../../support/config_error.ts";
 
 /**
- * A broken signers file only causes a warning. The agent must still start, but it rejects every version until the file
- * is fixed.
+ * Warns about problems with the handlers' `signers` files. A broken file doesn't stop the agent from starting, but the
+ * handlers that use it reject every deployment until it is fixed.
  * @throws {ConfigError} on Windows.
  */
 export function checkSigners(

@@ -19,16 +19,16 @@ export function parseTagTimeouts(entries: ReadonlyMap<string, string>): TagTimeo
 }
 
 /**
- * Matches suspicious syntax in a value: list separators, pattern characters, quotes, the operators in `a=~b` and
- * `a==b`, or a second `TAG=VALUE`.
+ * Matches signs that a tag value was not meant literally: list separators, pattern characters, quotes, an operator
+ * (`a=~b` or `a==b`), or a second `TAG=VALUE`.
  */
 const UNLIKELY_VALUE = /[,;|*?^$[\](){}"']|^[=~]|\s\S+=/;
 /** Matches suspicious syntax in a tag name: list separators, pattern characters, quotes or the `!` in `a!=b`. */
 const UNLIKELY_TAG = /[,;|*?^$[\](){}"'!~]/;
 
 /**
- * Returns a warning if a rule looks like a list or pattern. This is not an error, because a tag could really have that
- * value.
+ * Rules match tags literally, so this returns a warning if a rule looks like a list or pattern. The rule is still
+ * accepted, because a tag could really have that value.
  */
 export function findRuleMistake({ tag, value }: TagTimeout): string | undefined {
   if (!UNLIKELY_TAG.test(tag) && !UNLIKELY_VALUE.test(value)) return undefined;

@@ -16,8 +16,8 @@ import { outsiderFilter } from "./outsiders.ts";
 /** How often to check the member list. Also the initial retry delay for a member with no peers. */
 const TICK_MS = 1_000;
 /**
- * Initial and maximum delay between searches for new members. This keeps discovery under two minutes, including the
- * time for gossip to spread.
+ * The initial and maximum delay between searches for new members. Even at the maximum, the cluster learns of a new
+ * member within two minutes, including the time for gossip to spread.
  */
 const SEARCH_PAUSE_MS = 5_000;
 const SEARCH_PAUSE_MS_MAX = 60_000;
@@ -27,19 +27,22 @@ const SEARCH_PAUSE_MS_MAX = 60_000;
  */
 const ADDRESS_SEARCH_MS = 15 * 60_000;
 /**
- * An address that no member advertises, such as a public IP or a load balancer, may still lead to our own cluster. Each
- * search retries at most this many of these indirect addresses, in rotation.
+ * A join address can lead back to our own cluster even though no member advertises it. Examples are a public IP or a
+ * load balancer. Each search for new members rechecks at most this many such addresses, taking them in turn.
  */
 const REPEATS_MAX = 3;
-/** Maximum number of indirect addresses to remember. */
+/** Maximum size of `#answered`, the set of addresses that answered a join but that no member advertises. */
 const ANSWERED_MAX = 4_096;
-/** Log rate limit (burst size and average rate). A member may run without peers indefinitely, perhaps on purpose. */
+/**
+ * Rate limit for logging failed joins. A member may run without peers indefinitely, perhaps on purpose, and should not
+ * flood the log.
+ */
 const LINES_BURST = 5;
 const LINES_PER_SECOND = 1 / 600;
 
 /** What to join, and how often. */
 export interface JoinPlan {
-  /** DNS names and IP addresses to join, regardless of which member answers. */
+  /** DNS names and IP addresses to join. Any member that answers there is accepted, whatever its name. */
   readonly addresses: readonly string[];
   /** Returns additional addresses. May be slow, and may fail. */
   readonly command?: (() => Promise<readonly string[]>) | undefined;
@@ -59,9 +62,12 @@ export interface JoinPlan {
 /** The member on whose behalf a {@linkcode JoinLoop} runs. */
 export interface JoiningMember {
   readonly serf: Pick<Serf, "state" | "memberlist" | "members" | "events">;
-  /** See `contact()`. */
+  /** Resolves and joins the given addresses. See `contact()` in contact.ts. */
   contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult>;
-  /** When to force a join attempt even if the member has peers (monotonic time). Infinity if none is scheduled. */
+  /**
+   * The monotonic time of the next forced join attempt, or Infinity if there is none. A forced attempt runs even if the
+   * member already has peers.
+   */
   readonly retryAtMs?: number;
   /**
    * Called when an attempt begins. The promises never reject.
@@ -69,7 +75,10 @@ export interface JoiningMember {
    * @param all the combined result, including the contacts from `whenAlone`.
    */
   onAttempt(listed: Promise<JoinResult>, all: Promise<JoinResult>): void;
-  /** Resolves to false if another member is already searching with the same DNS names and command. */
+  /**
+   * Resolves to true if this member should search for new members itself. It doesn't need to if another member already
+   * searches using the same DNS names and command.
+   */
   isInCharge?(): Promise<boolean>;
   /** Called when a search finds new members at these addresses. */
   onFound?(addresses: readonly string[]): void;
@@ -87,7 +96,8 @@ export interface JoiningMember {
  * new ones.
  *
  * Addresses come from independent sources: each DNS name, the command, and the list of IP addresses. A slow source
- * delays neither the other sources nor the backoff timer, and is not started again while it is still running.
+ * doesn't delay the other sources or the backoff timer. Each source is queried again only after its previous join has
+ * finished.
  */
 export class JoinLoop {
   readonly #member: JoiningMember;
@@ -96,11 +106,14 @@ export class JoinLoop {
   readonly #logger: Logger;
   readonly #faultLog: LogLimiter;
   readonly #timer = new Timer(() => this.#onTick());
-  /** Joins in progress. Each address source has at most one entry per mode (attempt or search). */
+  /** Joins in progress, keyed by their purpose and by where the addresses came from (such as a DNS name). */
   readonly #running = new Map<string, Promise<JoinResult>>();
-  /** IP addresses in the plan that have never answered and don't belong to a member. */
+  /** Configured IP addresses that have never answered and don't belong to a member. */
   readonly #unanswered: Set<string>;
-  /** Addresses that answered a search but that no member advertises, oldest first. At most ANSWERED_MAX entries. */
+  /**
+   * Addresses that answered a join even though no member advertises them, such as load balancers. Oldest first, at most
+   * ANSWERED_MAX entries.
+   */
   readonly #answered = new Set<string>();
   readonly #startMs: number;
   #dueMs = 0;
@@ -126,7 +139,10 @@ export class JoinLoop {
     return serf.state === "alive" && serf.memberlist.aliveCount <= 1;
   }
 
-  /** Starts the loop and returns the result of the first attempt, which skips `whenAlone`. Never rejects. */
+  /**
+   * Starts the loop and returns the result of the first join attempt. That attempt doesn't use the extra contacts from
+   * `whenAlone`. Never rejects.
+   */
   start(): Promise<JoinResult> {
     this.#pause(this.#plan.pauseMaxMs);
     this.#clock.arm(this.#timer, TICK_MS);
@@ -153,7 +169,7 @@ export class JoinLoop {
     if (isAlone !== this.#wasAlone) this.#onChange(isAlone);
     const untilRetryMs = (this.#member.retryAtMs ?? Infinity) - nowMs;
     this.#clock.arm(this.#timer, untilRetryMs > 0 ? Math.min(untilRetryMs, TICK_MS) : TICK_MS);
-    // Skip the regular attempt if a retry requested by the member is about to start.
+    // Skip the regular attempt if a forced attempt (see `retryAtMs`) is about to start anyway.
     const isDue = nowMs >= this.#dueMs && untilRetryMs > TICK_MS;
     if (isAlone && (isDue || untilRetryMs <= 0)) void this.#attemptAlone(!isDue);
     else if (untilRetryMs <= 0) void this.#attempt([]);
@@ -175,13 +191,14 @@ export class JoinLoop {
     return pauseMs;
   }
 
-  /** @param isRetry true if the member requested this attempt, in which case the member logs any failure itself. */
+  /** @param isRetry true if `retryAtMs` triggered this attempt. The code that scheduled it then logs any failure. */
   async #attemptAlone(isRetry: boolean): Promise<void> {
     const pauseMs = this.#pause(this.#plan.pauseMaxMs);
     const number = ++this.#attempts;
-    // If the list includes this member's own address, the join succeeds even when all the other addresses fail.
+    // Look at the failures rather than the number of addresses reached, because this member may have reached only
+    // itself.
     const { failures } = await this.#attempt(this.#plan.whenAlone(this.#hasHadOthers));
-    // Attempts that were waiting on the same slow source all finish together, so log only the latest one.
+    // Several attempts can be waiting on the same slow lookup or command, and then fail together. Log only the latest.
     if (isRetry || number !== this.#attempts || failures.length === 0) return;
     if (this.#isStopped || !this.isAlone) return;
     const text = `No other member is reachable, and a new join failed: ${
@@ -219,7 +236,8 @@ export class JoinLoop {
     const before = serf.memberlist.aliveCount;
     const isOutsider = outsiderFilter(serf);
     const joined: Address[] = [];
-    // Always replay if we are already in a cluster. Ignoring old events could drop some that are still propagating.
+    // A join without `replay` ignores all user events sent before it. If we are already in a cluster, some of those
+    // events may still be on their way to us, so always set `replay`.
     const result = await this.#member.contact(contacts, this.#plan.replay || this.#hasCluster, {
       isWanted: (address) => isOutsider(address) && !this.#answered.has(String(address)),
       onContacted: (address) => joined.push(address),
@@ -234,7 +252,8 @@ export class JoinLoop {
   }
 
   /**
-   * Starts a join for each address source that is idle, and returns the combined result of all sources. Never rejects.
+   * Starts separate joins for the IP addresses, for each DNS name and for the command, and combines the results. If one
+   * of these joins is already in progress, it is reused. Never rejects.
    */
   async #joinEach(
     purpose: string,
@@ -263,7 +282,8 @@ export class JoinLoop {
     contacts: readonly Contact[],
     join: (contacts: readonly Contact[]) => Promise<JoinResult>,
   ): Promise<JoinResult> {
-    // A search skips the addresses of known members. Mark those as answered, even if every other address fails.
+    // A search skips the addresses of known members, and throws a JoinError if all the other addresses fail. Catch that
+    // error, so that the skipped addresses are still removed from `#unanswered`.
     const result = await join(contacts).catch((error) => {
       if (error instanceof JoinError) return failedJoin(error);
       throw error;

@@ -5,8 +5,8 @@ import { MemberStatus } from "../../serf/members/member.ts";
 import type { Serf } from "../../serf/serf.ts";
 
 /**
- * Returns a predicate that accepts addresses not advertised by any running member. The predicate uses a snapshot of the
- * current member list, and accepts each address only once.
+ * Returns a predicate that is true for an address if no running member advertises it. The predicate also filters out
+ * duplicates. It doesn't see later changes to the member list.
  */
 export function outsiderFilter(serf: Pick<Serf, "memberlist" | "members">): (address: Address) => boolean {
   const running = serf.members().filter(({ status }) =>
@@ -15,7 +15,7 @@ export function outsiderFilter(serf: Pick<Serf, "memberlist" | "members">): (add
   const known = new Set(running.map(({ address }) => String(address)));
   const own = serf.memberlist.local.address;
   return (address) => {
-    // On Debian, /etc/hosts maps the local hostname to 127.0.1.1.
+    // A loopback address with our own port is this agent. For example, Debian resolves the local hostname to 127.0.1.1.
     const isOwn = address.port === own.port && isLoopback(address.ip) && !isLoopback(own.ip);
     const isNew = !known.has(String(address));
     known.add(String(address));

@@ -1,6 +1,7 @@
 /**
- * Warns when an agent has joined only itself. As in HashiCorp's agent, a join address defaults to the agent's own port.
- * A second agent on a host that uses `-join=127.0.0.1` therefore connects to itself and reports success.
+ * Warns when an agent has joined only itself. If a join address has no port, the agent assumes its own port, as
+ * HashiCorp's agent does. If you start a second agent on the same host with `-join=127.0.0.1`, it therefore connects to
+ * itself and reports success.
  */
 import { type Address, joinHostPort } from "../../base/address.ts";
 import { splitJoinAddress } from "../../base/host_port.ts";

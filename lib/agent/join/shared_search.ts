@@ -1,6 +1,6 @@
 /**
- * Shares the search for new members among agents that have the same `retry_join` names and `join_command`, so that a
- * thousand agents don't all call the same cloud API. See protocol.md C.15.
+ * Lets one agent search for new members on behalf of all agents with the same `retry_join` names and `join_command`.
+ * Otherwise, a thousand agents might all call the same cloud API. See protocol.md C.15.
  */
 import type { Random } from "../../base/ports.ts";
 import { sampleInto } from "../../base/sampling.ts";
@@ -13,19 +13,19 @@ import { parseJson } from "../diagnosis/report_exchange.ts";
 import { isName } from "./join_loop.ts";
 
 /**
- * How many random members to ask when delegating a search. The previous choice and the member with the closest name are
- * asked first.
+ * How many random members to try when looking for one to run the search for this agent. Two others are tried first: the
+ * member that was chosen last time, and the one whose name sorts just before this agent's.
  */
 const OTHERS_MAX = 3;
-/** Timeout for each reply. If none of the five candidates replies, the search is delayed by five timeouts. */
+/** How long to wait for a member's reply. Up to five members are asked in turn, so the total can be five times this. */
 const ANSWER_MS = 2_000;
 
 type JoinList = Pick<AgentConfig, "retryJoin" | "joinCommand" | "keepJoining">;
 
 /**
- * Delegates the search to a deputy: a live member with the same join list whose name sorts before this agent's. The
- * deputy may delegate in turn, and the member at the end of the chain runs the search. An agent checks before every
- * search, so it takes over if its deputy fails or changes its list.
+ * Leaves the search for new members to another live member, called the deputy. The deputy must have the same join
+ * settings, and a name that sorts before this agent's. It may have a deputy of its own, so only the last member in the
+ * chain searches. The deputy is rechecked before every search, in case it has failed or changed its settings.
  */
 export class SharedSearch {
   readonly #serf: Serf;
@@ -41,8 +41,8 @@ export class SharedSearch {
 
   /** Resolves to true if this agent must run the next search itself. */
   async isInCharge(): Promise<boolean> {
-    // Let one extra member search per round, on average, in case the usual one lacks credentials or sees different DNS
-    // records.
+    // The member that normally searches may lack credentials or see different DNS records. As a safeguard, each of the
+    // N members also searches with a probability of 1/N.
     if (this.#random.below(this.#serf.memberlist.aliveCount) === 0) return true;
     for (const name of this.#candidates()) {
       if (!await this.#hasSameList(name)) continue;
@@ -81,7 +81,7 @@ export class SharedSearch {
 }
 
 /**
- * Tells another agent whether this agent has the same join list.
+ * Tells another agent whether this agent searches for members using the same DNS names and `join_command`.
  * @returns undefined for any other kind of request.
  */
 export function answerListQuestion(list: JoinList, request: Uint8Array): Uint8Array | undefined {
@@ -91,7 +91,7 @@ export function answerListQuestion(list: JoinList, request: Uint8Array): Uint8Ar
     : encodeText(String(list.keepJoining && asked === fingerprintOf(list)));
 }
 
-/** Only a short hash is sent, because the command can contain secrets. */
+/** Hashes the join settings. Agents exchange only this short hash, because `join_command` can contain secrets. */
 function fingerprintOf({ retryJoin, joinCommand }: JoinList): string {
   return keyFingerprint(encodeText(JSON.stringify([retryJoin.filter(isName).sort(), joinCommand])));
 }

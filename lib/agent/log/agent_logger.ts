@@ -1,4 +1,7 @@
-/** The agent's logger. It prints lines at or above the configured level, but keeps all levels for `serf monitor`. */
+/**
+ * The agent's logger. It prints lines at or above the configured level. It also stores recent lines of every level for
+ * `serf monitor`.
+ */
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { printableLine, printableLines } from "../../base/printable.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
@@ -19,8 +22,8 @@ const TEXT_CHARS_MAX = 16_384;
  * ```
  * gated --openGate--> open --close--> closed
  * ```
- * Lines are buffered until {@linkcode openGate} is called. This way, the user sees the banner first, or just the error
- * if startup fails.
+ * Lines are buffered until {@linkcode openGate} is called. This way, the startup banner appears before the log. If
+ * startup fails, the user sees only the error.
  */
 export class AgentLogger implements Logger {
   /** Stores recent lines at all levels, for `serf monitor`. */
@@ -36,7 +39,7 @@ export class AgentLogger implements Logger {
   readonly #write: (text: string) => void;
   readonly #format: typeof shownLogLine;
   #isClosed = false;
-  // Lines buffered until openGate(), up to GATE_LINES_MAX. Undefined once the gate is open.
+  // Lines waiting to be printed by openGate(), at most GATE_LINES_MAX. Undefined after that call.
   #gated: string[] | undefined = [];
 
   /** @param write prints a line produced by `format`. */
@@ -63,7 +66,7 @@ export class AgentLogger implements Logger {
     const shown = whole === text ? text : compact(whole);
     const wallMs = this.#clock.wallMs();
     this.ring.push(wallMs, level, shown);
-    // Most lines are never shown, so skip formatting them. It takes 20 times as long as storing them.
+    // Formatting a line takes 20 times as long as storing it. Most lines are never shown, so skip formatting those.
     if (level < this.level) return;
     this.onShown?.(level, shown);
     if (!this.#isClosed) this.#show(this.#format(wallMs, level, shown));
@@ -100,8 +103,8 @@ function shortened(text: string): string {
 }
 
 /**
- * Returns a flat copy of a string to save memory. In V8, a slice keeps the whole original string alive, and the result
- * of a replacement is a tree of fragments that can be 25 times the size of the text.
+ * Copies a string to free the memory behind it. In V8, a substring keeps the whole original string alive. Similarly,
+ * `replace()` returns a tree of fragments that can take 25 times as much memory as the text itself.
  */
 function compact(text: string): string {
   const bytes = encodeText(text);

@@ -1,4 +1,6 @@
-/** Formats the user messages and log lines that an agent prints to standard output. See interfaces.md 2.6 and 2.7. */
+/**
+ * Formats what an agent prints to standard output: log lines and messages for the user. See interfaces.md 2.6 and 2.7.
+ */
 import { type Clock, LogLevel } from "../../base/ports.ts";
 import { printableText } from "../../base/printable.ts";
 import type { Ui } from "../../platform/platform.ts";

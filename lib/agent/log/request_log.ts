@@ -12,9 +12,9 @@ const LINES_PER_SECOND = 10;
 const KEPT_BYTES_MAX = 1024;
 
 /**
- * Logs client requests at debug level. Quoting a binary payload takes several times as long as sending it. When debug
- * logging is off, these lines are therefore rate-limited, and short payloads are quoted only if `serf monitor` reads
- * them.
+ * Logs client requests at debug level. Even when debug logging is off, the lines are stored for `serf monitor`.
+ * However, escaping a binary payload takes several times as long as sending it. To save that time, the stored lines are
+ * rate-limited, and short payloads are not escaped until someone reads the line.
  */
 export class RequestLog {
   readonly #logger: AgentLogger;

@@ -1,4 +1,7 @@
-/** The agent's metrics: kept in memory for SIGUSR1, and sent to statsd and statsite. See interfaces.md 8. */
+/**
+ * Collects the agent's metrics and sends them to statsd and statsite. They are also kept in memory, so that the agent
+ * can print them on SIGUSR1. See interfaces.md 8.
+ */
 import { type CollectedKind, type Metric, type MetricsSink, prefixing } from "../../base/metrics.ts";
 import type { Logger } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -103,7 +106,7 @@ export class AgentMetrics implements MetricsSink {
     };
   }
 
-  /** Returns the text printed on SIGUSR1, which covers the completed intervals in the last minute. */
+  /** Formats the last minute of metrics for printing on SIGUSR1. The current 10 s interval is left out. */
   dump(): string {
     return this.#memory.dump();
   }

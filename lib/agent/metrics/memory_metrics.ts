@@ -10,13 +10,13 @@ const INTERVAL_MS = 10_000;
 const INTERVALS_MAX = 6;
 /**
  * The maximum total length of the metric names in one interval, in characters. Once it is reached, new metrics are
- * dropped. The limit is necessary because metric names include event names, which peers control.
+ * dropped. Metric names include event names, so without a limit, peers could create any number of metrics.
  */
 const NAME_CHARS_MAX = 65_536;
 
 /**
- * After a metric's first 16 values, the clock is read only on every 16th value. This saves CPU time, but up to 15
- * values may be assigned to the wrong interval. Must be a power of 2.
+ * To save CPU time, only every 16th value of a metric triggers a clock read, once its first 16 values are recorded. As
+ * a result, up to 15 values may be counted in the wrong interval. Must be a power of 2.
  */
 const CLOCK_STRIDE = 16;
 
@@ -80,20 +80,21 @@ type Totals = Readonly<
 >;
 
 /**
- * Stores the last minute of metrics in 10 s intervals. No timer is needed, because recording the first value in an
- * interval closes the previous one.
+ * Stores the last minute of metrics in 10 s intervals. There is no timer. Instead, an interval is closed when the first
+ * value for a later interval arrives.
  */
 export class MemoryMetrics {
   readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
   readonly #originMs: number;
   readonly #onInterval: () => void;
   readonly #onTime = (aggregate: Aggregate) => this.#tellTime(aggregate);
-  // NAME_CHARS_MAX limits the names from `add()`. The names from `named()` are constants in the code.
+  // The current counters and samples, keyed by name. The maps are bounded: `add()` enforces NAME_CHARS_MAX, and
+  // `named()` is only called with a fixed set of names.
   readonly #added: Readonly<Record<CollectedKind, Map<string, Aggregate>>> = {
     counter: new Map(),
     sample: new Map(),
   };
-  // NAME_CHARS_MAX limits the total length of the names.
+  // The current gauge values, keyed by name. NAME_CHARS_MAX limits the total length of the names.
   #gauges = new Map<string, number>();
   #nameChars = 0;
   /** The start of the current interval; NaN if there is none. */
@@ -117,7 +118,7 @@ export class MemoryMetrics {
 
   /** Adds a value to a counter or a sample. @param name the full name; spaces become `_`. */
   add(kind: CollectedKind, name: string, value: number): void {
-    // Do this before the lookup, because starting a new interval may remove the entry.
+    // Starting a new interval may remove this metric's entry, so do that before looking the entry up.
     this.#startIntervalIfDue(this.#clock.wallMs());
     const key = withoutSpaces(name);
     const known = this.#added[kind];
@@ -130,7 +131,9 @@ export class MemoryMetrics {
     aggregate.record(value);
   }
 
-  /** Like {@linkcode add}, but for a constant name. The name is looked up only once. */
+  /**
+   * Returns a reusable handle for a metric with a fixed name. Unlike {@linkcode add}, it looks the name up only once.
+   */
   named(kind: CollectedKind, name: string): Metric {
     const key = withoutSpaces(name);
     const known = this.#added[kind];

@@ -42,7 +42,7 @@ export interface MetricTarget {
 
 /** How to connect to statsd or statsite. */
 export interface MetricTargetOptions {
-  /** The name of the server in the log, such as `statsd at 10.0.0.1:8125`. */
+  /** How log messages refer to the server, such as `statsd at 10.0.0.1:8125`. */
   readonly name: string;
   /** Maximum number of bytes per call to {@linkcode MetricTarget.send}. A line longer than this is sent on its own. */
   readonly pieceBytesMax: number;
@@ -141,7 +141,7 @@ export class MetricSender {
     if (target.isBroken) return this.#fail("the connection broke");
     const lines = this.#lines;
     this.#lines = [];
-    // The length is counted in bytes, because one character can take several bytes.
+    // Encode each line before measuring it, because the size limit is in bytes rather than characters.
     let piece: Uint8Array[] = [];
     let length = 0;
     for (const line of lines) {

@@ -61,9 +61,9 @@ class DatagramTarget implements MetricTarget {
   }
 
   /**
-   * Resolves the hostname and opens a new socket, unless the name still resolves to the same single address. With
-   * multiple addresses, reopening switches back to the preferred one, in case the old socket failed over to an address
-   * that silently drops datagrams.
+   * Resolves the hostname and opens a new socket. The old socket is kept only if there is just one address and it
+   * hasn't changed. With several addresses, the old socket may have failed over to one that silently drops datagrams. A
+   * new socket starts again with the preferred address.
    */
   async connect(): Promise<void> {
     this.#resolvedMs = this.#platform.clock.nowMs();
@@ -94,7 +94,7 @@ class DatagramTarget implements MetricTarget {
   }
 }
 
-/** A connection to a statsite server. The server sends nothing, so reading only detects that the connection is lost. */
+/** A connection to a statsite server. The server never sends data, so we read only to detect a lost connection. */
 class StreamTarget implements MetricTarget {
   readonly #stream: StreamConnection;
   #isBroken = false;
