@@ -12,8 +12,8 @@ import type { LibraryPlatform } from "./library_platform.ts";
 import { onAbort } from "./signals.ts";
 
 /**
- * The delay before the first reconnect attempt. It doubles after each failure, up to the maximum. The maximum is below
- * {@linkcode WAIT_MS_MAX}, so that a waiting request does not time out before the next attempt.
+ * The delay before the first reconnect attempt. It doubles after each failure, up to `PAUSE_MS_MAX`. That limit is
+ * below {@linkcode WAIT_MS_MAX}, so a waiting request cannot time out before the next attempt.
  */
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 2_000;
@@ -33,7 +33,7 @@ export interface LinkListener {
   onReconnected(client: RpcClient): void;
   /** Called when the connection drops. */
   onLost(reason: Error): void;
-  /** Called with the error message that requests will now fail with, whenever that message changes. */
+  /** Called when the reason for being disconnected changes. Requests fail with `text` as their error message. */
   onFault(text: string): void;
 }
 
@@ -54,7 +54,7 @@ export class AgentLink {
   readonly #authKey: string | undefined;
   readonly #listener: LinkListener;
   #client: RpcClient | undefined = undefined;
-  /** The newest connection. The agent may not have accepted its login yet. */
+  /** The most recently opened connection, which may still be logging in. */
   #newest: RpcClient | undefined = undefined;
   /** The error message for requests made while disconnected. */
   #fault = "";
@@ -121,7 +121,7 @@ export class AgentLink {
     return await this.#answer(this.#client, request);
   }
 
-  /** Idempotent. */
+  /** Closes the connection and stops reconnecting. Safe to call more than once. */
   close(): void {
     this.#closing.abort();
     this.#platform.clock.disarm(this.#wake);
@@ -149,7 +149,7 @@ export class AgentLink {
     this.#platform.clock.arm(this.#check, CHECK_INTERVAL_MS);
     if (this.#client === undefined) return;
     this.#answer(this.#client, (client) => client.stats()).catch(() => {
-      // The connection is closed now, and #renew() opens another one.
+      // Ignore the error. If the connection is broken, #renew() opens a new one.
     });
   }
 
@@ -186,7 +186,7 @@ export class AgentLink {
     }
   }
 
-  /** @returns undefined after {@linkcode close}. */
+  /** Retries with exponential backoff until connected. Returns undefined if the link is closed in the meantime. */
   async #reconnect(): Promise<RpcClient | undefined> {
     for (let pauseMs = PAUSE_MS_FIRST;; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       await new Promise<void>((resolve) => {
@@ -202,7 +202,7 @@ export class AgentLink {
     }
   }
 
-  /** Looks up the token for every connection, because an agent generates new tokens each time it starts. */
+  /** Opens a connection. Token files are reread each time, because an agent generates new tokens whenever it starts. */
   #dial(tokenHost: TokenHost | undefined): Promise<RpcClient> {
     const platform = this.#platform;
     const { signal } = this.#closing;
@@ -232,7 +232,8 @@ export class AgentLink {
       if (this.isClosed) throw this.#lost();
       await this.#answer(client, async () => {
         await client.accepted;
-        // An agent with a key refuses the first request after a login without one.
+        // This request also verifies the login. If a required token is missing, the agent only reports an error when it
+        // receives the first request.
         this.name = (await client.stats()).get("agent")?.get("name") ?? "";
       });
       return client;

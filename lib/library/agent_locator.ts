@@ -5,13 +5,13 @@ import { agentOfCluster, clusterOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/
 import { SerfError } from "./errors.ts";
 
 /**
- * Returns the agent's address. Called for every connection, because the agent of a named cluster may restart at a
- * different address.
+ * Returns the agent's address. Called before every connection attempt, because an agent selected with the `cluster`
+ * option may have a different address after a restart.
  * @throws {SerfError} if the cluster is unknown or stopped.
  */
 export type AgentLocator = () => { readonly address: string; readonly host: TokenHost | undefined };
 
-/** @param host undefined if the client must not read files. */
+/** @param host provides access to files and environment variables. Undefined if the client must not read files. */
 export function agentLocator(
   { address, cluster: given }: {
     readonly address?: string | undefined;

@@ -12,20 +12,24 @@ const NS_PER_MS = 1_000_000;
 export class AgentQueries {
   readonly #logger: Logger;
   readonly #expressions: FilterCheck;
-  /** The calls in progress on the agent. They fail if the connection drops. `CallQueue` limits their number. */
+  /**
+   * The queries and requests that the agent is running for this client. They all fail if the connection drops.
+   * `CallQueue` limits how many there are.
+   */
   readonly #running = new Set<Results>();
 
   constructor(clock: Clock, logger: Logger) {
     this.#logger = logger;
-    // HashiCorp's agents accept longer expressions. An agent of this program applies its own limits.
+    // Use the more generous limits for regular expressions, because the agent may be HashiCorp's, which accepts longer
+    // expressions than ours. Our agent enforces its own limits anyway.
     this.#expressions = new FilterCheck(clock, CLIENT_LIMITS);
   }
 
-  /** Never rejects. */
+  /** Sends a query or request through the agent. Errors are passed to `results`, so the promise never rejects. */
   async send(link: AgentLink, call: Call, results: Results): Promise<void> {
     const { name, payload, params: { timeoutMs, ...params } } = call;
     try {
-      // HashiCorp's agents do not check the expressions.
+      // Validate the tag filters here, because HashiCorp's agents do not.
       await this.#expressions.check(params.filterTags);
       await link.ask(async (client) => {
         if (results.isOver) return results.onDone();
@@ -55,7 +59,7 @@ export class AgentQueries {
   ): void {
     if (type === "asked") results.onAsked(names);
     if (type === "ack") results.onAck(from);
-    // HashiCorp's agents can send a response without a name after the end.
+    // Ignore responses that have no sender. HashiCorp's agents can send one after the query has finished.
     if (type === "response" && from !== "") results.onResponse(from, new Uint8Array(payload));
     if (type !== "done") return;
     for (const [member, why] of params.isRequest ? [] : lost ?? []) {

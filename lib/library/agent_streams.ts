@@ -5,7 +5,10 @@ import { CLIENT_CLOSED, type EventRecord, type RpcClient } from "../rpc/rpc_clie
 
 export interface RecordListener {
   onRecord(record: EventRecord, client: RpcClient): void;
-  /** If set, the agent is asked to report lost events. Older agents and HashiCorp's agents do not support this. */
+  /**
+   * Called when the agent reports lost events. The client only asks for these reports if this method is defined. Older
+   * agents and HashiCorp's agents never send them.
+   */
   onGap?(): void;
   /** Called if the agent rejects the subscription. */
   onRefused(reason: string): void;
@@ -14,7 +17,7 @@ export interface RecordListener {
 export class AgentStreams {
   /** The subscriptions, keyed by filter (such as `query:load`). The application controls how many there are. */
   readonly #wanted = new Map<string, RecordListener>();
-  /** The streams open on the current connection, keyed by filter. */
+  /** The current connection's active streams, keyed by filter. */
   readonly #open = new Map<string, Promise<Seq | undefined>>();
 
   /** @param client the current connection, or undefined while disconnected. */
@@ -28,7 +31,7 @@ export class AgentStreams {
     const started = this.#open.get(filter);
     this.#open.delete(filter);
     void started?.then((seq) => seq === undefined ? undefined : client?.stop(seq)).catch(() => {
-      // The connection has ended, and the stream with it.
+      // Ignore the error. The connection was closed, so the stream has already stopped.
     });
   }
 

@@ -12,16 +12,19 @@ type Answering = Parameters<Cluster["answer"]>[1];
 
 /** The maximum number of concurrent handler calls. Queries beyond this limit go unanswered. */
 const RUNNING_MAX = 1_024;
-/** The log rate limit (burst size and average rate). It is needed because any member can send queries. */
+/**
+ * The rate limit for log messages (burst size and average rate). Without it, any member could flood the log by sending
+ * queries.
+ */
 const LINES_BURST = 20;
 const LINES_PER_SECOND = 1;
 
-/** Sends a reply to the member that asked. */
+/** Sends a reply to the sender of a query or request. */
 export interface Asker {
   respond(reply: Uint8Array): void | Promise<void>;
   /**
    * Signals that no answer will be sent.
-   * @param reason the explanation for the sender of a request, or "" if Serf already knows the reason.
+   * @param reason an explanation to send back if the call is a request. Pass "" if Serf already knows the reason.
    */
   decline(reason: string): void;
 }
@@ -29,7 +32,7 @@ export interface Asker {
 export class Answers {
   readonly counts = { answersSent: 0, answersFailed: 0 };
   readonly #log: LogLimiter;
-  // One function for each name that the program has chosen.
+  // The handlers that the application registered, keyed by query name.
   readonly #functions = new Map<string, { readonly answer: Answering }>();
   #running = 0;
 
@@ -73,7 +76,7 @@ export class Answers {
     else asker.decline(reason.slice(0, REASON_LENGTH_MAX));
   }
 
-  /** @returns the reason for declining, or undefined if the answer was sent. */
+  /** Runs the handler and sends its answer. Returns undefined on success, or else the reason why nothing was sent. */
   async #prepare(answer: Answering, question: Question, asker: Asker): Promise<string | undefined> {
     const { name } = question;
     let reply: Reply;
@@ -85,7 +88,8 @@ export class Answers {
       await asker.respond(bytes);
       return undefined;
     } catch (error) {
-      // An answer that comes late, or after that of another client of the agent, is no mistake of the program.
+      // Sending can fail because the query expired, or because another client of the same agent answered first. Neither
+      // is a bug in the application, so these cases are only logged as warnings.
       const text = errorText(error);
       const isMistake = bytes === undefined || codeOf(text) === "SERF_TOO_LARGE";
       this.#onFailure(isMistake ? LogLevel.error : LogLevel.warn, name, text);

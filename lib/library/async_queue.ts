@@ -8,7 +8,7 @@ interface Reader<T> {
 /** An unbounded queue. Callers are responsible for limiting its size. */
 export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
   #items: T[] = [];
-  // The calls of next() that wait for an item. A loop has at most one.
+  // The `next()` calls that are waiting for an item. A `for await` loop makes only one such call at a time.
   readonly #readers: Reader<T>[] = [];
   readonly #onReturn: () => void;
   #isEnded = false;

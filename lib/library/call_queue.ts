@@ -1,24 +1,32 @@
 /**
- * Queues an application's queries and requests, so that answers are not lost when many are sent in a burst. A call is
- * "fresh" while its packets are assumed to be in flight (see call_pace.ts).
+ * Queues an application's calls (queries and requests), because sending too many at the same time would cause answers
+ * to be lost. In this file, a call is "fresh" while its packets are assumed to be in flight. See call_pace.ts.
  */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 
 const FRESH_WEIGHT_MAX = 32;
-/** The maximum number of running calls, per lane and in total. An agent allows 512 per client. */
+/**
+ * The maximum number of running calls, per queue ("lane") and in total. Both are below the agent's limit of 512 per
+ * client.
+ */
 const LANE_RUNNING_MAX = 256;
 const RUNNING_MAX = 448;
 
 /** The load that a call puts on the network. */
 export interface Load {
-  /** Calls in different lanes do not block each other unless the overall limit is reached. */
+  /**
+   * The name of the queue that the call waits in. Lanes are independent, apart from a shared limit on running calls.
+   */
   readonly lane: string;
-  /** A call starts only if the total weight of the fresh calls in its lane is below {@linkcode FRESH_WEIGHT_MAX}. */
+  /**
+   * The call's relative cost. New calls must wait once the total weight in flight in their lane reaches
+   * {@linkcode FRESH_WEIGHT_MAX}.
+   */
   readonly weight: number;
   /**
-   * The maximum time that the call stays fresh. After that, it is assumed to be waiting for a slow handler, and no
-   * longer delays other calls.
+   * The maximum time that the call counts as in flight. After that, it is assumed to be waiting for a slow handler, and
+   * no longer delays other calls.
    */
   readonly freshMs: number;
 }
@@ -28,18 +36,21 @@ export interface Ticket {
   /** Reports that the call has finished or will never start. */
   end(): void;
   /**
-   * Reports that the application is no longer waiting for the call. The call stays fresh for `freshMs`, because its
-   * packets are still in flight.
+   * Reports that the application is no longer waiting for the call. Its packets may still be in flight, so the call can
+   * count toward the limit for another `freshMs`.
    */
   cancel(): void;
-  /** If the call is still fresh, resets its timer to `freshMs` and raises its weight to at least `weight`. */
+  /**
+   * Treats the call as in flight for another `freshMs`, and raises its weight to at least `weight`. Does nothing if the
+   * call is no longer in flight.
+   */
   keepFresh(weight: number, freshMs: number): void;
-  /** Reports that the call reached its recipients, so it is no longer fresh. */
+  /** Reports that the call reached its recipients, so it no longer counts as in flight. */
   onArrived(): void;
 }
 
 interface Lane {
-  /** The start functions of the queued calls, oldest first. The application controls how many there are. */
+  /** One function per queued call, oldest first. Each function starts its call. The set has no size limit. */
   readonly waiting: Set<() => void>;
   running: number;
   freshWeight: number;
@@ -47,11 +58,14 @@ interface Lane {
 
 export class CallQueue {
   readonly #clock: Clock;
-  /** The non-empty lanes, least recently served first. */
+  /** The queues ("lanes") that are in use. The lane that has waited longest for its turn comes first. */
   readonly #lanes = new Map<string, Lane>();
-  /** One timer for each fresh call. */
+  /** One timer per in-flight call. When the timer fires, the call stops counting toward the weight limit. */
   readonly #fresh = new Set<Timer>();
-  /** Defers the next call. Calls finish inside Serf callbacks, where it is not safe to start a new one. */
+  /**
+   * Starts the next call from a timer. The previous call finishes inside a Serf callback, where it is not safe to start
+   * a new one.
+   */
   readonly #soon = new Timer(() => this.startNext());
   #running = 0;
   #isStopped = false;
@@ -70,8 +84,8 @@ export class CallQueue {
 
   /**
    * Queues a call.
-   * @param begin starts the call, during or after {@linkcode startNext}. It receives the number of other calls in the
-   *   lane, and must not throw.
+   * @param begin starts the call when its turn comes (see {@linkcode startNext}). This function receives the number of
+   *   other calls in the lane, and must not throw.
    */
   add({ lane: key, weight, freshMs }: Load, begin: (others: number) => void): Ticket {
     const lane = this.#lanes.get(key) ?? { waiting: new Set(), running: 0, freshWeight: 0 };
@@ -91,7 +105,8 @@ export class CallQueue {
       begin(lane.running + lane.waiting.size - 1);
     };
     const cancel = () => {
-      // No ack will come any more to end the longer time that `keepFresh` has set.
+      // The timer may have been extended to wait for acks. A cancelled call receives no more acks, so go back to the
+      // original, shorter timeout.
       keepFresh(weight, freshMs);
       if (isRunning) this.#count(lane, -1);
       if (isRunning || lane.waiting.delete(start)) this.#onRoom(key, lane);
@@ -114,7 +129,7 @@ export class CallQueue {
 
   /** Starts as many queued calls as the limits allow. */
   startNext(): void {
-    while (!this.#isStopped && this.#running < RUNNING_MAX && this.#startOne()) { /* one call has begun */ }
+    while (!this.#isStopped && this.#running < RUNNING_MAX && this.#startOne()) { /* starts one call */ }
   }
 
   /** Cancels all timers and prevents any more calls from starting. */

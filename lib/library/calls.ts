@@ -13,8 +13,8 @@ import { checkQueryName, noAnswers, toQueryParams, toRequestParams } from "./que
 import { onAbort, signalOf } from "./signals.ts";
 
 /**
- * How long to keep waiting after a request's timeout. Serf normally ends the request itself and gives a reason, so this
- * only matters if an agent fails to do so.
+ * Extra time to wait after a request's timeout expires. The agent normally reports the timeout itself, along with a
+ * reason. If it has not done so by the end of this grace period, the library fails the request.
  */
 const AGENT_GRACE_MS = 1_000;
 const SIZE_ADVICE =
@@ -28,25 +28,25 @@ export interface Call {
 
 /** Receives the results of a call. Results that arrive after the call has finished are ignored. */
 export interface Results {
-  /** True if nothing is waiting for the call anymore, in which case it must not be sent. */
+  /** True if the call has finished or was cancelled. Such a call must not be sent. */
   readonly isOver: boolean;
   /** Receives the names of the call's recipients. HashiCorp's agents do not report them. */
   onAsked(names: readonly string[]): void;
   onAck(from: string): void;
   /** @param payload a copy that the receiver may keep. */
   onResponse(from: string, payload: Uint8Array): void;
-  /** @param lost maps each member whose response is missing to the reason. */
+  /** @param lost the members whose responses were lost, with the reason for each. */
   onDone(lost?: ReadonlyMap<string, string>): void;
   onError(error: unknown): void;
 }
 
 /**
- * Sends a call. May throw.
- * @returns undefined if the call cannot be cancelled.
+ * Sends a query or request. May throw.
+ * @returns a handle for cancelling the call, or undefined if it cannot be cancelled.
  */
 export type SendCall = (call: Call, results: Results) => RunningQuery | undefined;
 
-/** The application's side of a call. `onEnd` is called exactly once, even after an abort. */
+/** Callbacks that deliver a call's results to the application. `onEnd` is called exactly once, even after an abort. */
 interface Caller {
   /** @returns true if the call needs no more answers. */
   onAnswer(answer: Answer): boolean;
@@ -69,7 +69,10 @@ export class Calls {
     this.queue = new CallQueue(clock);
   }
 
-  /** @throws if the query is sent immediately and sending fails. For a queued query, the iterator throws instead. */
+  /**
+   * Starts a query, or queues it if too many are running.
+   * @throws if sending fails right away. If the query was queued, the returned iterator throws the error instead.
+   */
   query(
     name: string,
     payload: string | Uint8Array | undefined,
@@ -87,7 +90,7 @@ export class Calls {
       return answers;
     }
     stop = this.#begin({ name, payload: keptPayload(payload), params }, signal, {
-      // Serf passes at most one answer of each member.
+      // The queue of answers is bounded, because Serf delivers at most one answer per member.
       onAnswer: (answer) => {
         answers.push(answer);
         return false;
@@ -145,7 +148,7 @@ export class Calls {
     }
   }
 
-  /** @returns a function that ends the call. */
+  /** Queues a call, and returns a function that cancels it. */
   #begin(call: Call, signal: AbortSignal | undefined, caller: Caller): () => void {
     const { isRequest } = call.params;
     const open = this.#open;
@@ -158,7 +161,7 @@ export class Calls {
       forget();
       running?.cancel();
       caller.onEnd(end);
-      // A call that cannot be cancelled keeps its ticket until its end.
+      // If the call was sent and cannot be cancelled, it keeps its slot in the queue until it actually finishes.
       if (running !== undefined || !isSent) ticket.cancel();
     };
     const results: Results = {

@@ -76,9 +76,9 @@ export interface ClientOptions extends CallOptions {
 export let connectClient: (options: ClientOptions, platform: LibraryPlatform) => Promise<Client>;
 
 /**
- * A connection to a running agent, either ours or HashiCorp's. If the connection drops, the client reconnects with
- * exponential backoff, and each event stream resumes with a `members` event. Calls made while disconnected wait up to 5
- * seconds for a connection.
+ * A connection to a running agent, from either this project or HashiCorp's Serf. If the connection drops, the client
+ * reconnects with exponential backoff, and each event stream resumes with a `members` event. Calls made while
+ * disconnected wait up to 5 seconds for a connection.
  *
  * @example
  * ```ts
@@ -91,7 +91,7 @@ export let connectClient: (options: ClientOptions, platform: LibraryPlatform) =>
  */
 export class Client implements ExtendedCluster, RetainingCluster {
   static {
-    // Only this class can call its constructor.
+    // Defined inside the class because the constructor is private.
     connectClient = async (options, platform) => {
       checkOptions(options, {
         address: "string",
@@ -133,7 +133,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
   readonly #queries: AgentQueries;
   readonly #calls: Calls;
   #messagesSent = 0;
-  /** The tags passed to {@linkcode setTags} calls that are still in progress. */
+  /** The tags that unfinished {@linkcode setTags} calls are setting. */
   readonly #settingTags = new Set<ReadonlyMap<string, string>>();
   readonly #listener = {
     onReconnected: (client: RpcClient) => {
@@ -240,17 +240,18 @@ export class Client implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Replaces all of the agent's tags, except those set by its health checks. Unless the agent uses a `tags_file`, it
-   * reverts to its configured tags when it restarts.
+   * Replaces all of the agent's tags, except those set by its health checks. The change is lost when the agent
+   * restarts, unless the agent uses a `tags_file`.
    */
   async setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void> {
     const set = toTags(tags);
-    // This call can read the agent's tags before an earlier call has set its own.
+    // An earlier setTags() call may still be running, so the agent may not list its tags yet. Collect their names, so
+    // that this call replaces those tags too.
     const unread = [...this.#settingTags].flatMap((earlier) => [...earlier.keys()]);
     this.#settingTags.add(set);
     const forget = () => this.#settingTags.delete(set);
     let setting: Promise<void> | undefined;
-    // After an abort, the agent can still be setting the tags.
+    // Aborting does not stop a request that was already sent, so keep tracking these tags until the request finishes.
     await this.#call(options, (client) => {
       setting = replaceTags(client, set, unread);
       return setting;
@@ -260,7 +261,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
   stats(options?: CallOptions): Promise<Stats> {
     return this.#call(options, async (client) => {
       const [sections, members] = await Promise.all([client.stats(), listMembers(client)]);
-      // HashiCorp's agents end the connection at a request for a report.
+      // Only ask our own agent for a status report. HashiCorp's agents would close the connection.
       const hasReport = sections.get("runtime")?.get("version")?.startsWith("deno");
       const hints = hasReport && isAlone(this.name, members) ? await readHints(client) : {};
       const traffic = {
@@ -306,10 +307,10 @@ export class Client implements ExtendedCluster, RetainingCluster {
     void this.#answers.handle(questionOf(record), {
       respond: (reply) => client.respond(id, reply),
       decline(reason) {
-        // Other agents would take the decline for an empty answer.
+        // Only agents that send the `Request` field support declining. Others would treat this as an empty answer.
         if (!record.has("Request")) return;
         client.respond(id, NO_BYTES, reason).catch(() => {
-          // The query or the connection has ended.
+          // Ignore the error. Either the query has finished or the connection was closed.
         });
       },
     });
@@ -337,7 +338,8 @@ async function readHints(client: RpcClient): Promise<Hints> {
 }
 
 /**
- * Replaces all of the agent's tags, although the RPC protocol can only set and remove individual tags.
+ * Replaces all of the agent's tags. The RPC protocol can only set and remove individual tags, so this function first
+ * reads the current tags to find out which ones to remove.
  * @param unread the names of tags that concurrent calls are setting, which the agent may not list yet.
  */
 async function replaceTags(
@@ -348,7 +350,7 @@ async function replaceTags(
   const [stats, members] = await Promise.all([client.stats(), client.members()]);
   const name = stats.get("agent")?.get("name");
   const old = members.find((member) => member.name === name)?.tags ?? new Map<string, string>();
-  // The agent refuses to remove the tags of its checks.
+  // Keep the tags that health checks set, because the agent refuses to remove them.
   const stays = (key: string) => tags.has(key) || stats.get("check_tags")?.has(key) === true;
   await client.setTags(tags, [...new Set([...old.keys(), ...unread])].filter((key) => !stays(key)));
 }

@@ -4,8 +4,8 @@ import type { Stats } from "./stats.ts";
 /**
  * A received payload. It is backed by its own `ArrayBuffer`, so you can pass it directly to web APIs.
  *
- * The type is not `Uint8Array<ArrayBuffer>`, because that requires TypeScript 5.7 and would keep test fakes from
- * passing an arbitrary `Uint8Array`.
+ * Declaring it as `Uint8Array<ArrayBuffer>` would require TypeScript 5.7, and would prevent mocks from using an
+ * ordinary `Uint8Array`.
  *
  * @example
  * ```ts
@@ -30,13 +30,16 @@ export type Payload = Uint8Array & {
  * ```
  */
 export interface CallOptions {
-  /** Aborts the call, making it (or its iterator) throw the abort reason. Anything already sent still takes effect. */
+  /**
+   * Aborts the call. The call (or its iterator) then throws the abort reason. Anything that was already sent still
+   * takes effect.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Either {@linkcode CallOptions} or an array index. An index is ignored, so you can pass the method directly to `map`
- * or `forEach`.
+ * Either {@linkcode CallOptions} or a number, which is ignored. This lets you use a method directly as the callback of
+ * `map` or `forEach`, which pass the array index as an extra argument.
  *
  * @example
  * ```ts
@@ -46,8 +49,8 @@ export interface CallOptions {
  * ```
  */
 export type CallOptionsOrIndex =
-  // With overloads instead, a fake such as `{ setTags: async (tags, options) => {} }` would not compile.
-  // With `number` itself, `{ ...options }` would not compile. So one of its methods stands for it.
+  // `{ toFixed(): string }` stands in for `number`, because spreading a number in `{ ...options }` would not compile.
+  // Overloads are not an option either: they would break mocks such as `{ setTags: async (tags, options) => {} }`.
   CallOptions | { toFixed(): string } & CallOptions;
 
 /**
@@ -78,8 +81,8 @@ export interface MemberInfo {
  * - The client reconnected.
  * - The process paused for so long that other members may have declared it failed.
  *
- * If the member uses a snapshot and its previous run may have left messages unread, `afterGap` is also set on the first
- * event.
+ * If the member uses a snapshot, even the first event can have `afterGap` set. This means that your program may have
+ * left messages unread when it last exited.
  *
  * @example
  * ```ts
@@ -134,8 +137,8 @@ export interface MemberChange {
 export interface UserMessage {
   readonly type: "user";
   /**
-   * The sender's name. Undefined if the sender is not in the member list. Also undefined if the message came from, or
-   * was received through, a HashiCorp agent or an older agent.
+   * The sender's name. Undefined if the sender is not in the member list. Also undefined if the message came from or
+   * through a HashiCorp agent or an older agent.
    */
   readonly from?: string;
   readonly name: string;
@@ -235,7 +238,7 @@ export interface RequestOptions extends CallOptions {
 }
 
 /**
- * One member's view of a cluster. Code written against this interface works with a `Member`, a `Client` or a test fake.
+ * One member's view of a cluster. Code written against this interface works with a `Member`, a `Client` or a mock.
  *
  * @example
  * ```ts
@@ -260,7 +263,8 @@ export interface Cluster {
   events(options?: CallOptions): AsyncIterableIterator<ClusterEvent>;
   /**
    * Broadcasts a message to all members, including this one. Resolves once the message has been sent to another member,
-   * or immediately if none is reachable. A member that misses a message receives an event with `afterGap` set.
+   * or immediately if no other member is reachable. If a member misses a message, it is notified by a `members` event
+   * in which `afterGap` is true.
    * @param payload limited to 470 bytes, including the name. You can raise the limit to 9,170 bytes with the
    *   `messageBytesMax` option of a `Member`, or an agent's `user_event_size_limit`.
    */
@@ -282,13 +286,13 @@ export interface Cluster {
   ): () => void;
   /** Replaces all of this member's tags. */
   setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void>;
-  /** Ends all streams, and frees all resources. Idempotent. */
+  /** Ends all streams and frees all resources. Safe to call more than once. */
   close(): void;
 }
 
 /**
  * The full API shared by `Member` and `Client`. It is separate from {@linkcode Cluster} so that `Cluster` stays small
- * enough to fake in tests.
+ * enough to mock in tests.
  *
  * @example
  * ```ts
@@ -308,9 +312,10 @@ export interface ExtendedCluster extends Cluster {
   /**
    * Sends a request to one member and returns the result of its {@linkcode Cluster.answer} handler. The handler runs at
    * most once.
-   * @param payload limited to 60,000 bytes. If a HashiCorp agent or an older agent is involved, the query limit
-   *   applies.
-   * @throws {SerfError} if there is no answer; `code` gives the reason. After `SERF_TIMEOUT`, the handler may have run.
+   * @param payload limited to 60,000 bytes. If a HashiCorp agent or an older agent is involved, the smaller size limit
+   *   for queries applies.
+   * @throws {SerfError} if there is no answer; `code` gives the reason. If the code is `SERF_TIMEOUT`, the handler may
+   *   still have run.
    */
   request(
     member: string,

@@ -1,4 +1,4 @@
-/** Adds error codes to errors from the engine or an agent. Each error keeps its class, so `instanceof` still works. */
+/** Adds a `code` property to errors from Serf or an agent. Each error keeps its class, so `instanceof` still works. */
 import { SizeLimitError, StateError } from "../base/errors.ts";
 import { printableLine } from "../base/printable.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
@@ -14,7 +14,10 @@ const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
   [/shut down$|after (?:Leave or )?Shutdown$/, "SERF_CLOSED"],
 ];
 
-/** Maps the reason for a failed request to a code, by prefix. Any other reason means that the outcome is unknown. */
+/**
+ * Maps the beginning of a request's failure message to an error code. If no entry matches, it is unknown whether the
+ * handler ran.
+ */
 const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   [RequestFault.noHandler, "SERF_NO_HANDLER"],
   [RequestFault.failed, "SERF_HANDLER_FAILED"],
@@ -25,7 +28,10 @@ const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   ["A payload of", "SERF_TOO_LARGE"],
 ];
 
-/** @param reason the reason that the member gave, if any. */
+/**
+ * Builds the error for an unanswered request.
+ * @param reason the explanation that the member gave, if any.
+ */
 export function requestError(member: string, name: string, reason: string | undefined): SerfError {
   const code = REASONS.find(([start]) => reason?.startsWith(start))?.[1];
   const text = `${member} has not answered the request "${name}"${reason ? `: ${reason}` : " in time"}`;

@@ -6,7 +6,7 @@ import { abortable, onAbort } from "./signals.ts";
 /** The maximum number of queued events per stream. A user message is at most 9 KiB. */
 export const WAITING_EVENTS_MAX = 1_024;
 
-/** A placeholder for a `members` event. The member list is not built until the application reads the event. */
+/** A placeholder in the queue for a `members` event. The member list is only built when the application reads it. */
 type ListRequest = "start" | "gap";
 
 /** A single event stream, which starts with the member list. */
@@ -40,7 +40,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
     return this;
   }
 
-  /** True if the queue contains a message or a gap notification. */
+  /** True if the queue contains a user message or a notification about lost events. */
   get hasUnread(): boolean {
     return this.#queue.some((item) => typeof item === "object" ? item.type === "user" : item === "gap");
   }
@@ -51,7 +51,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
     else this.signalGap();
   }
 
-  /** Reports lost events by queuing a new member list. */
+  /** Tells the reader that events were lost, by queuing a `members` event with the `afterGap` flag. */
   signalGap(): void {
     if (this.#queue.size >= WAITING_EVENTS_MAX) this.#queue.clear();
     this.#awaitsList = true;
@@ -75,7 +75,7 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
       return { done: false, value: { type: "members", members, afterGap: value === "gap" } };
     } catch (error) {
       if (this.#isEnded) return await this.next();
-      // A loop does not call return() after an error.
+      // Clean up here, because `for await` does not call return() when next() throws.
       await this.return();
       throw error;
     }
@@ -96,12 +96,12 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
 /** The open event streams of a member or client. */
 export class EventStreams {
   readonly counts = { messagesReceived: 0, gaps: 0 };
-  // The program decides how many there are.
+  // The open streams. The application controls how many there are.
   readonly #streams = new Set<EventStream>();
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
   /** A stream opened in advance, to be returned by the next {@linkcode open} call. */
   #early: EventStream | undefined = undefined;
-  /** True if a message or gap notification was dropped because nothing was reading, or the last reader stopped. */
+  /** True if a message, or a notification about lost events, was discarded because nothing was reading. */
   #hasDropped = false;
 
   /** @param list returns the current members. */
@@ -113,7 +113,7 @@ export class EventStreams {
     return this.#streams.size;
   }
 
-  /** True if ending the streams now would leave the application unaware of a message or a gap. */
+  /** True if the application has not read every message and every notification about lost events. */
   get hasUnread(): boolean {
     return this.#hasDropped || [...this.#streams].some((stream) => stream.hasUnread);
   }

@@ -1,4 +1,7 @@
-/** Selects the platform for the current JavaScript runtime. No other file in this folder loads a real platform. */
+/**
+ * Loads the Deno or Node.js implementation of the operating system interfaces, depending on the runtime. No other file
+ * in this folder loads either implementation.
+ */
 import { faultText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { LogLevel } from "../base/ports.ts";
@@ -15,8 +18,9 @@ let platform: Promise<LibraryPlatform> | undefined;
 /** Returns the platform shared by all members and clients in this process. */
 export function hostPlatform(): Promise<LibraryPlatform> {
   platform ??= load().then((loaded) => {
-    // An error in a timer or a socket is a bug of the library, which input from the network can trigger. It must not end the
-    // program. The members and clients share the timers, so the line goes to none of their logs.
+    // An exception in a timer or socket callback is a bug in the library. Network input could trigger such a bug, so
+    // log it instead of crashing the application. Use the default logger, because timers are shared and the error
+    // cannot be attributed to one member or client.
     const lines = new LogLimiter(loaded.clock, createLogger(), FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
     loaded.onFault((error) => lines.log(LogLevel.error, `library: internal error: ${faultText(error)}`));
     return { ...loaded, tokenHost: TOKEN_HOST };

@@ -10,8 +10,8 @@ const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLeve
 /**
  * Matches the log lines that are printed by default:
  *
- * - Application or config errors that no call can throw: the library's own errors, an unresolved name conflict, and a
- *   snapshot path that points to the wrong kind of file.
+ * - Application or config errors that happen in the background, and so cannot be thrown to a caller: the library's own
+ *   errors, an unresolved name conflict, and a snapshot path that points to the wrong kind of file.
  * - Data loss that the application cannot detect: lost query responses, and changes not saved at shutdown.
  *
  * Other engine errors are excluded because healthy applications see them too, for example when a member crashes.
@@ -22,7 +22,7 @@ const MISTAKE =
 /** The default `log` callback. */
 function printMistakes(level: string, text: string): void {
   const line = `${level} ${text}`;
-  // Deno throws if standard error is a closed pipe or on a full disk.
+  // Ignore write errors. Deno throws if standard error goes to a closed pipe or to a file on a full disk.
   if (MISTAKE.test(line)) attempt(() => console.error(line.replace(MISTAKE, "serf-agent: ")));
 }
 
@@ -36,7 +36,7 @@ export function createLogger(log: Log = printMistakes): Logger {
     log(level, text, lines = "") {
       if (level < LogLevel.info) return;
       const name = LEVEL_NAMES[level as keyof typeof LEVEL_NAMES];
-      // Called later, because the function can throw an error, or call the member.
+      // Defer the application's callback, because it might throw or call back into the member.
       queueMicrotask(() => log(name, printableLine(text + lines)));
     },
   };

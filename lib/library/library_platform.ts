@@ -18,8 +18,11 @@ export type LibraryPlatform =
     | "dialUnix"
   >
   & {
-    /** True in a test network, where time does not advance while the test awaits `emit`. */
+    /**
+     * True in a `TestNetwork`. Virtual time stands still while a test awaits a method such as `emit`, so the method
+     * must not wait for the network.
+     */
     readonly isTimeVirtual?: boolean;
-    /** Undefined if the client must not read token files. */
+    /** Provides access to token files and environment variables. Undefined if the client must not read token files. */
     readonly tokenHost?: TokenHost;
   };

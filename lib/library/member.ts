@@ -73,13 +73,13 @@ export let startMember: (options: MemberOptions, platform: LibraryPlatform) => P
  */
 export class Member implements ExtendedCluster, RetainingCluster {
   static {
-    // Only this class can call its constructor.
+    // Defined inside the class because the constructor is private.
     startMember = async (options, platform) => {
       const logger = createLogger(options.log);
       const join = toAddresses(options.join);
       let member: Member | undefined = undefined;
       const started = await openMember(options, platform, logger, {
-        // Before the program has the member, it can have no streams.
+        // Events can be ignored until the member is created, because no event stream can be open yet.
         onEvent: (event) => {
           if (member !== undefined) member.#onEvent(event);
         },
@@ -88,7 +88,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
         },
       });
       member = new Member(started, joinOptions(join, options, started.transport.bound), platform, logger);
-      // The messages that were sent since the earlier run arrive during the join.
+      // Messages that this member missed while it was down arrive during the join. Open a stream now to buffer them.
       if (options.snapshot !== undefined) member.#streams.openEarly(member.#unread?.wasSet ?? false);
       await member.#joins.start(started.rejoined).finally(onAbort(options.signal, () => member!.close()));
       return member;
@@ -104,7 +104,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
   static async start(options: MemberOptions = {}): Promise<Member> {
     return await abortable(options, async (signal) => {
       const platform = await hostPlatform();
-      // In Deno, the port of a member that was just closed is in use until the end of this turn of the event loop.
+      // Wait briefly, in case another member on the same port was just closed. Deno does not release the port until the
+      // end of the current event loop iteration.
       await sleep(platform.clock, 1);
       if (signal?.aborted) throw signal.reason;
       return await startMember(options, platform);
@@ -113,23 +114,23 @@ export class Member implements ExtendedCluster, RetainingCluster {
 
   readonly name: string;
   /**
-   * The IP address that this member advertises. If neither `bind` nor `advertise` specifies it, the member switches to
-   * a new address when the host loses the current one.
+   * The IP address that this member advertises. If the host loses this address, the member switches to a new one,
+   * unless you specified the address with `bind` or `advertise`.
    */
   declare readonly host: string;
   /** The port that this member advertises. */
   readonly port: number;
   /**
    * Resolves once the member has closed and written its snapshot (waiting up to 5 seconds for the write). If the member
-   * shut down because it lost a name conflict vote, the promise resolves to an error, and all {@linkcode events}
-   * iterators throw the same error.
+   * was forced to shut down because another member has the same name, the promise resolves to an error. All
+   * {@linkcode events} iterators then throw that error.
    */
   readonly closed: Promise<Error | undefined>;
   readonly #serf: Serf;
   readonly #transport: GossipTransport;
   readonly #disk: DiskWatch;
   readonly #streams: EventStreams;
-  /** Undefined without a snapshot. */
+  /** Remembers across restarts whether messages were left unread. Undefined if the member has no snapshot. */
   readonly #unread: UnreadFlag | undefined;
   readonly #answers: Answers;
   readonly #calls: Calls;
@@ -154,7 +155,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
   ) {
     const { name, address } = serf.memberlist.local;
     this.name = name;
-    // A getter of the class would be missing in a copy of the member, and in its JSON.
+    // Define the getter on the instance. A getter on the class would be left out of `{ ...member }` and JSON output.
     const host = { get: () => serf.memberlist.local.address.host, enumerable: true, configurable: true };
     Object.defineProperty(this, "host", host);
     this.port = address.port;
@@ -201,7 +202,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
     return this.#call(options, async () => {
       checkName(name);
       const bytes = optionalPayload(payload);
-      // Receivers may not skip a message because a newer one has the same name.
+      // The `false` argument disables coalescing, so receivers do not skip a message when a newer one has the same
+      // name.
       if (this.#isTimeVirtual) this.#serf.userEvent(name, bytes, false);
       else {
         this.#unsent++;
@@ -311,7 +313,10 @@ export class Member implements ExtendedCluster, RetainingCluster {
     });
   }
 
-  /** Leaves the cluster unless already closed. In a test network, returns without waiting for the leave to finish. */
+  /**
+   * Leaves the cluster, unless the member is already closed. In a test network, it starts leaving and returns
+   * immediately.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     const left = this.leave().catch(() => this.closed);
     if (!this.#isTimeVirtual) await left;
@@ -320,7 +325,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
   /**
    * Closes the member without leaving the cluster, so other members see it as failed. First spends up to 2 seconds
    * flushing unsent messages. With a snapshot, your program can later restart as the same member. Await
-   * {@linkcode closed} before exiting the process. Idempotent.
+   * {@linkcode closed} before exiting the process. Safe to call more than once.
    */
   close(): void {
     this.#close(undefined);
@@ -344,7 +349,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
     this.#end = reason ?? new SerfError("SERF_CLOSED", `The member ${this.name} is closed`);
     this.#joins.stop();
     this.#pauses.stop();
-    // Without unsent messages, the port is free when this method returns.
+    // If there is nothing left to send, shut down synchronously so that the port is free when this method returns.
     const hasUnsent = this.#unsent > 0 || this.#serf.events.isBehind;
     if (hasUnsent) this.#serf.handOver(() => queueMicrotask(() => this.#shutDown(reason)));
     else this.#shutDown(reason);
@@ -375,7 +380,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
     const send = () => this.#serf.query(name, payload, params, results);
     if ([...params.filterTags.values()].every(isLiteral)) return send();
     let running: RunningQuery | undefined;
-    // The check comes first, because HashiCorp's agents would run a query whose filter is too large for this member.
+    // Validate the filters before sending. Otherwise, HashiCorp's agents would run the query even if this member
+    // rejected a filter as too large.
     this.#expressions.check(params.filterTags).then(() => {
       if (!results.isOver) running = send();
     }).catch(results.onError);
@@ -390,13 +396,16 @@ export class Member implements ExtendedCluster, RetainingCluster {
     if (event.type === "query") {
       if (this.#answers.has(event.name)) this.#respond(event);
     } else if (event.type === "user") {
-      // The shutdown delivers the rest of a burst after the flag was cleared.
+      // Set the flag again, because shutdown may clear it and then deliver a few remaining messages.
       this.#unread?.set(true);
       this.#streams.push(userMessage(event, sourceOf(this.#serf, event)));
     } else for (const change of memberChanges(event)) this.#streams.push(change);
   }
 
-  /** The query must be claimed before Serf's callback returns, or the sender will not wait for the answer. */
+  /**
+   * Passes a query to the application's handler. `claim()` signals that an answer is coming. It must be called
+   * synchronously, or the sender will not wait for the answer.
+   */
   #respond(query: QueryEvent): void {
     query.claim();
     void this.#answers.handle(question(query, sourceOf(this.#serf, query)), {

@@ -14,7 +14,7 @@ interface MemberFacts {
   readonly tags: Iterable<readonly [string, string]>;
 }
 
-/** @param status `none` is treated as `failed`. Only an agent with a corrupt member list reports it. */
+/** @param status the member's status. `none`, which only occurs in a corrupt member list, is treated as `failed`. */
 export function memberInfo({ name, ip, port, tags }: MemberFacts, status: string): MemberInfo {
   const isShown = status === "alive" || status === "leaving" || status === "left";
   return {
@@ -45,7 +45,7 @@ export function question(
   { name, payload }: Pick<UserEvent, "name" | "payload">,
   from: string | undefined,
 ): Question {
-  // The program may change its copy.
+  // Copy the payload, because the application may modify it.
   const copy = new Uint8Array(payload ?? NO_BYTES);
   return { ...from && { from }, name, payload: copy, text: textOfPayload(copy) };
 }

@@ -22,8 +22,8 @@ const PAUSE_MS_MAX = 30_000;
 /** How many members from the snapshot are contacted on each retry. */
 const REMEMBERED_MAX = 3;
 /**
- * A closed connection is treated as a rejection only after this many consecutive attempts (about 8 s), because a proxy
- * also closes connections while the member behind it is starting.
+ * The number of consecutive closed connections (about 8 s of retries) after which a join counts as rejected. One is not
+ * enough, because a proxy also closes connections while the member behind it is starting.
  */
 const CLOSED_ATTEMPTS = 5;
 /** The maximum average rate of log lines about rejected joins. */
@@ -56,7 +56,7 @@ export class MemberJoins {
   readonly #logger: Logger;
   readonly #rejectionLog: LogLimiter;
   readonly #loop: JoinLoop;
-  /** Undefined if the application specified the address. */
+  /** Watches for changes to the host's IP address. Undefined if the application specified the address. */
   readonly #addressWatch: AddressWatch | undefined;
   #closedInRow = 0;
 
@@ -72,19 +72,21 @@ export class MemberJoins {
       contact: (contacts, replay, choice) => this.#contact(contacts, replay, choice),
       onAttempt: (_, all) => void all.then(({ failures }) => this.#reportRejections(failures)),
     };
-    // After the member has met others, the addresses from its earlier run are outdated.
+    // Stop trying the addresses in the snapshot once the member has found a peer, because they are then out of date.
     const whenAlone = (isReturn: boolean) => isReturn ? [] : this.#someRemembered();
     const plan = { addresses, whenAlone, pauseMaxMs: PAUSE_MS_MAX, replay: false, keepJoining };
     this.#loop = new JoinLoop(member, plan, platform.clock, logger);
     if (isAddressChosen) return;
-    // A program should not need the permission to read the routing table.
+    // Use only the interface list, so that the application does not need permission to read the routing table.
     const host = { clock: platform.clock, interfaces: () => platform.interfaces() };
     this.#addressWatch = new AddressWatch(serf.memberlist, { choose: choosePrivate }, host, logger);
   }
 
   /**
-   * Resolves after the first join attempt, or after {@linkcode FIRST_JOIN_MS}. Never rejects. Waiting matters because
-   * the member's Lamport clocks are stale until it joins, so other members might drop its messages.
+   * Starts joining the cluster. Resolves after the first attempt, or after {@linkcode FIRST_JOIN_MS}. Never rejects.
+   *
+   * Wait for this before sending messages. Until the member joins, its Lamport clocks are behind, so other members
+   * might drop its messages as too old.
    * @param rejoined resolves once Serf has finished trying the members in the snapshot.
    */
   async start(rejoined: Promise<void>): Promise<void> {

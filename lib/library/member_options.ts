@@ -32,7 +32,8 @@ export type Log = (level: "info" | "warn" | "error", text: string) => void;
  */
 export interface MemberOptions extends CallOptions {
   /**
-   * The member's name, which must be unique in the cluster. If you bind to port 0, the default changes on every start.
+   * The member's name, which must be unique in the cluster. The default name includes the port, so it changes on every
+   * start if you bind to port 0.
    * @default {the hostname, followed by the port if it is not 7946, as in `web1-7947`}
    */
   readonly name?: string | undefined;
@@ -51,8 +52,8 @@ export interface MemberOptions extends CallOptions {
    * Addresses of other members, such as `10.0.0.1`, `web1:7946` or `_serf._tcp.example.com`. Only one needs to respond.
    * The default port is 7946. While the member is alone, it keeps retrying, and resolves hostnames again each time.
    *
-   * The cluster never contacts a member that has left. To rejoin after a restart, every member (even the first)
-   * therefore needs either a peer's address or a `snapshot`.
+   * The cluster never contacts a member that has left. Every member, even the one that started the cluster, therefore
+   * needs a peer's address or a `snapshot` to rejoin after a restart.
    */
   readonly join?: readonly string[] | undefined;
   /**
@@ -94,8 +95,9 @@ export interface MemberOptions extends CallOptions {
    */
   readonly packetSize?: number | undefined;
   /**
-   * Disables the idle TCP connections used to detect crashes quickly. Set this if all of the member's traffic goes
-   * through a sidecar that may restart. Other members then take a few seconds longer to notice when this process exits.
+   * Disables fast crash detection, which keeps idle TCP connections open and notices when they close. Set this if all
+   * of the member's traffic goes through a sidecar proxy that may restart. Other members then take a few seconds longer
+   * to notice when this process exits.
    * @default {false}
    */
   readonly disableDeathWatch?: boolean | undefined;

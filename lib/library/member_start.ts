@@ -28,13 +28,16 @@ import { decodeKeys, toSerfOptions } from "./option_checks.ts";
 export interface OpenedMember extends LaunchedSerf, DeployFiles {
   readonly disk: DiskWatch;
   readonly options: SerfOptions;
-  /** Resolves once Serf has rejoined a member from its snapshot, or has tried them all. */
+  /** Resolves once Serf has reconnected to one of the members listed in the snapshot, or has tried them all. */
   readonly rejoined: Promise<void>;
 }
 
 export interface MemberListener {
   onEvent(event: SerfEvent): void;
-  /** Called after Serf shuts itself down because this member lost a name conflict vote. See protocol.md D.10. */
+  /**
+   * Called when Serf has shut down because another member has the same name and the cluster voted to keep that member.
+   * See protocol.md D.10.
+   */
   onSelfShutdown(): void;
 }
 
@@ -82,18 +85,18 @@ export async function openMember(
 }
 
 /**
- * Appends a non-default port to the name. This avoids a name conflict with a local agent or a member on the default
- * port, both of which use the plain hostname.
+ * Appends the port to the name, unless it is the default port. An agent or member on the default port uses the plain
+ * hostname, so other members on the same host need a different name.
  */
 function withPort(name: string, port: number): string {
   return port === DEFAULT_PORT ? name : `${name}-${port}`;
 }
 
-/** The inputs, other than the options, for choosing the advertised address. */
+/** The addresses to consider when choosing which one to advertise. */
 interface Addresses {
   readonly bind: SerfLaunch["bind"];
   readonly bound: GossipTransport["bound"];
-  /** Returns the address in the snapshot. */
+  /** Returns the address that this member used before it restarted, according to the snapshot. */
   readonly earlier: () => Address | undefined;
 }
 
@@ -107,7 +110,7 @@ async function advertised(
     ? await resolveAdvertised(options.advertise, bind, platform)
     : undefined;
   const interfaces = platform.interfaces.bind(platform);
-  // A program that uses the library should not need the permission to read the routing table.
+  // Guess the default interface, so that the application does not need permission to read the routing table.
   const defaultRoute = () =>
     Promise.resolve({ interfaceName: firstPrivate(interfaces()), fault: "not read" });
   const optionFor = (host: string) => `advertise: "${host}"`;
@@ -133,7 +136,10 @@ async function advertised(
   return address;
 }
 
-/** The first interface with a private IPv4 address. Systems list the physical interfaces first. */
+/**
+ * Returns the first interface with a private IPv4 address. This is a good guess, because operating systems list
+ * physical interfaces first.
+ */
 function firstPrivate(interfaces: ReturnType<LibraryPlatform["interfaces"]>): string | undefined {
   return interfaces.find(({ host }) => {
     const ip = parseIp(host);

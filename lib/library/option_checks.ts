@@ -57,7 +57,7 @@ function typeOf(value: unknown): string {
   return isList ? "list of strings" : typeof value;
 }
 
-/** @throws {Error} that names the invalid option. */
+/** @throws {Error} if an option is invalid. The message names the option. */
 export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform): SerfOptions {
   checkOptions(options, MEMBER_OPTIONS);
   const { name = platform.hostname(), profile = "lan", label = "" } = options;
@@ -70,7 +70,7 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
     memberlist: { name, profile, label, packetBytesMax: packetSize, deathWatch: !options.disableDeathWatch },
     tags,
     userEventBytesMax: messageBytesMax,
-    // A program leaves whenever it ends, and is still to find the others after its next start.
+    // Applications leave the cluster whenever they exit, but still need to find their peers on the next start.
     rejoinAfterLeave: true,
   });
 }
@@ -80,15 +80,18 @@ function checkRange(option: keyof MemberOptions, value: number, least: number, m
   throw new RangeError(`${option} must be a whole number from ${least} to ${most}, not ${value}`);
 }
 
-/** @throws {TypeError} if `join` is not a list of addresses. Callers might pass a string or an unset variable. */
+/** @throws {TypeError} if `join` is not a list of addresses, for example if it is a string or contains `undefined`. */
 export function toAddresses(join: readonly string[] | undefined): readonly string[] {
   if (join === undefined) return [];
-  // Programs often split a variable such as "10.0.0.1, 10.0.0.2".
+  // Trim whitespace, because applications often build the list by splitting a string such as "10.0.0.1, 10.0.0.2".
   if (Array.isArray(join) && join.every(hasHost)) return join.map((address) => address.trim());
   throw new TypeError(`join must be a list of addresses, such as ["10.0.0.1"], not ${JSON.stringify(join)}`);
 }
 
-/** Matches a URL, or several addresses in one string. A member name before a slash may contain any characters. */
+/**
+ * Detects two mistakes in a join address: a URL, or several addresses in one string. In the form `NAME/ADDRESS`, commas
+ * and spaces are allowed in the name.
+ */
 const NO_ADDRESS = /:\/\/|[,\s][^/]*$/;
 
 function hasHost(address: string): boolean {
@@ -113,7 +116,7 @@ export function toTags(tags: Readonly<Record<string, string>>): Map<string, stri
  */
 export function decodeKeys(encryptKey: MemberOptions["encryptKey"]): Uint8Array[] {
   if (encryptKey === undefined) return [];
-  // An empty list, as from a missing secret, must not turn the encryption off.
+  // Reject an empty list. It could be caused by a missing secret, and must not silently disable encryption.
   if (encryptKey.length === 0) return [decodeKey("")];
   return [encryptKey].flat().map(decodeKey);
 }

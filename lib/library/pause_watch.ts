@@ -2,7 +2,7 @@
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 
-/** The sampling interval, and therefore the most by which a pause can be overestimated. */
+/** How often the event loop is checked. The length of a pause can be overestimated by up to this amount. */
 const TICK_MS = 500;
 
 export class PauseWatch {

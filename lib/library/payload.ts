@@ -4,10 +4,13 @@ import { withCode } from "./error_codes.ts";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** No member accepts a larger payload, regardless of its configuration. At 1 MiB, an agent disconnects the client. */
+/**
+ * The largest payload that the library tries to send. No member accepts more, regardless of its configuration, and a 1
+ * MiB payload would make the agent disconnect the client.
+ */
 const BYTES_MAX = 500_000;
 
-/** @throws {TypeError} if the name is not a string. JavaScript callers might pass an unset variable. */
+/** @throws {TypeError} if the name is not a string. JavaScript callers might pass `undefined` by mistake. */
 export function checkName(name: string): void {
   if (typeof name !== "string") throw new TypeError(`A name must be a string, not ${name}`);
 }
@@ -18,7 +21,7 @@ export function checkName(name: string): void {
  */
 export function encodePayload(payload: string | Uint8Array): Uint8Array {
   const bytes = typeof payload === "string" ? encoder.encode(payload) : payload;
-  // Under Jest, the arrays of a program and those of Node.js have different classes.
+  // Avoid `instanceof`, because under Jest the application and Node.js have different `Uint8Array` classes.
   if (Object.prototype.toString.call(bytes) !== "[object Uint8Array]") {
     throw new TypeError(
       `A payload must be a string or a Uint8Array, not ${bytes === null ? "null" : typeof bytes}`,

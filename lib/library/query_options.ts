@@ -18,8 +18,9 @@ export function checkQueryName(name: string): void {
 const TIMEOUT_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1_000_000);
 
 /**
- * @returns undefined if `nodes` is empty, because Serf would treat an empty list as "all members".
- * @throws {Error} that names the invalid option.
+ * @returns undefined if `nodes` is empty. Such a query must not be sent, because Serf would treat the empty list as
+ *   "all members".
+ * @throws {Error} if an option is invalid. The message names the option.
  */
 export function toQueryParams(options: QueryOptions): QueryParams | undefined {
   checkOptions(options, { timeoutMs: "number", nodes: "list of strings", tags: "object", signal: "object" });
@@ -29,14 +30,17 @@ export function toQueryParams(options: QueryOptions): QueryParams | undefined {
   }
   const filters = { filterNodes: [...nodes ?? []], filterTags: toTags(tags ?? {}) };
   if (nodes?.length === 0) return undefined;
-  // 0 stands for the default.
+  // A timeout of 0 tells Serf to use its default.
   return { ...QUERY_DEFAULTS, ...filters, timeoutMs: Math.min(timeoutMs ?? 0, TIMEOUT_MS_MAX) };
 }
 
-/** Long enough to resend a lost packet several times, and to work through a full queue of large requests. */
+/**
+ * The default request timeout. It is long enough to resend a lost packet several times, and to work through a full
+ * queue of large requests.
+ */
 const REQUEST_TIMEOUT_MS = 10_000;
 
-/** @throws {Error} that names the invalid argument. */
+/** @throws {Error} if an argument is invalid. The message names the argument. */
 export function toRequestParams(member: string, options: RequestOptions): QueryParams {
   if (typeof member !== "string") {
     throw new TypeError(`request() takes the name of a member, not ${typeof member}`);

@@ -45,10 +45,11 @@ export interface RetainedEvent {
  */
 export interface RetainingCluster {
   /**
-   * Sends a coalescing event and retains it for members that join later. Resolves once another member has received it.
+   * Sends an event and stores it for members that join later. The event is coalesced, so receivers may skip it in favor
+   * of a newer one with the same name. Resolves once another member has received it.
    */
   retain(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void>;
-  /** Lists this member's retained events by name. A new member receives them within about a second of joining. */
+  /** Lists the retained events, sorted by name. A new member receives them within about a second of joining. */
   retained(options?: CallOptions): Promise<readonly RetainedEvent[]>;
   /**
    * Deletes a retained event from the whole cluster.

@@ -1,12 +1,15 @@
 /** Helpers for cancelling library calls with an `AbortSignal`. */
 import type { CallOptions } from "./cluster.ts";
 
-/** Calls that use the same signal share one listener, because Node.js warns if a signal has more than 10. */
+/**
+ * The abort callbacks for each signal. They share a single event listener, because Node.js prints a warning if a signal
+ * has more than 10 listeners.
+ */
 const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Extracts the signal from a call's options. Anything else is ignored, because applications pass methods such as
- * `leave` directly to `process.on`.
+ * Extracts the abort signal from a call's options. An argument that is not an options object is ignored. This lets
+ * applications use methods such as `leave` as `process.on` listeners, which are called with unrelated arguments.
  * @throws {TypeError} if `signal` is not an `AbortSignal`, or if a bare signal is passed instead of an options object.
  */
 export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
@@ -63,7 +66,7 @@ export function abortable<T>(
   });
 }
 
-/** Closes a member or client that finishes starting after the caller has aborted. */
+/** Cleans up after an aborted start, by closing the member or client as soon as it is ready. */
 export function closeLater(starting: Promise<{ close(): void }>): void {
   starting.then((started) => started.close(), () => {});
 }

@@ -41,7 +41,7 @@ export interface Stats {
   readonly name: string;
   /** Member counts by status, including this member. */
   readonly members: Readonly<Record<"alive" | "leaving" | "left" | "failed", number>>;
-  /** Present if no other member is alive. */
+  /** Explains why this member is alone. Only present if no other member is alive. */
   readonly alone?: Alone;
   /**
    * Ranges from 0 (healthy) to 7. Rises when replies do not reach this member in time, for example under heavy load.
@@ -55,15 +55,21 @@ export interface Stats {
   readonly callsWaiting: number;
   readonly counters: {
     readonly messagesSent: number;
-    /** A `Client` receives messages only while it has an open event stream. */
+    /** The number of messages received. A `Client` only receives messages while it has an open event stream. */
     readonly messagesReceived: number;
-    /** The number of times that events were lost or the member was blocked. Streams report this as `afterGap`. */
+    /**
+     * How many times events were lost or the event loop was blocked for too long. Event streams report these cases with
+     * `afterGap`.
+     */
     readonly gaps: number;
     readonly queriesSent: number;
     readonly requestsSent: number;
     readonly requestsFailed: number;
     readonly answersSent: number;
-    /** The number of answers not sent because the handler threw, or a size, time or concurrency limit was exceeded. */
+    /**
+     * The number of answers that could not be sent, either because the handler threw or because a limit (size, time or
+     * concurrency) was exceeded.
+     */
     readonly answersFailed: number;
   };
 }

@@ -17,7 +17,10 @@ interface Traffic {
 export interface Hints {
   /** The error from the last join attempt, if it failed. */
   readonly joinFault?: string | undefined;
-  /** True if an incoming packet or stream could not be decrypted. `hasMetOtherLabel` is the equivalent for labels. */
+  /**
+   * True if incoming data could not be decrypted. Similarly, `hasMetOtherLabel` is true if incoming data had the wrong
+   * cluster label.
+   */
   readonly hasMetOtherKey?: boolean;
   readonly hasMetOtherLabel?: boolean;
 }
@@ -51,8 +54,9 @@ export function isAlone(name: string, list: readonly Pick<MemberInfo, "name" | "
 }
 
 /**
- * Picks the most informative reason. A rejected join comes first, then members that failed or left. Packets from
- * unknown hosts rank lower, because they may have arrived long ago.
+ * Picks the most informative explanation for why this member has no peers. A rejected join takes priority, followed by
+ * peers that failed or left. Packets with the wrong key or label are weaker evidence, because they may have arrived
+ * long ago.
  */
 function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): Alone {
   const { joinFault = "", hasMetOtherKey, hasMetOtherLabel } = hints;
@@ -60,7 +64,8 @@ function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): 
     reason,
     text: joinFault === "" ? text : `${text}: ${joinFault}`,
   });
-  // The error of a name that does not resolve quotes the name, which can have these letters too.
+  // Match more than just "encrypt" or "decrypt", because a DNS error quotes the hostname, which could contain either
+  // word.
   if (/Failed to join \S+: [^;]*(?:en|de)crypt/i.test(joinFault)) {
     return alone("key", "The other side has another key, or only one side has one");
   }

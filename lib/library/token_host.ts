@@ -1,13 +1,15 @@
 /**
- * Gives a client the file and environment access that it needs to find a named cluster's agent and its tokens. Works in
- * Node.js, Bun and Deno.
+ * Gives a client access to files and environment variables, so that it can look up a local agent's address and tokens.
+ * Works in Node.js, Bun and Deno.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import process from "node:process";
 import type { TokenHost } from "../rpc/local_login.ts";
 
-/** Checks a Deno permission up front, so that a program run with only `--allow-net` neither fails nor prompts. */
+/**
+ * Checks a Deno permission before using it. This avoids errors and prompts in programs that only have `--allow-net`.
+ */
 function isGranted(permission: Deno.PermissionDescriptor): boolean {
   if (!("Deno" in globalThis && "permissions" in Deno)) return true;
   return Deno.permissions.querySync(permission).state === "granted";

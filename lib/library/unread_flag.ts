@@ -5,11 +5,12 @@
 import type { EventJournal } from "../serf/event_log/position_file.ts";
 
 /**
- * A message is recorded as delivered as soon as it is queued, so it is never redelivered, even if the application did
- * not read it. The flag stays set while the member runs, because the process can be killed at any time.
+ * A persistent flag that means "the application may not have read every message". It is needed because a message counts
+ * as delivered once it is queued, so unread messages are not delivered again after a restart. The flag stays set while
+ * the member runs, because the process could be killed at any time.
  */
 export class UnreadFlag {
-  /** True if the previous run ended with the flag set. */
+  /** True if the flag was set when the previous process exited. */
   readonly wasSet: boolean;
   readonly #journal: EventJournal;
   #isSet = false;
@@ -17,13 +18,13 @@ export class UnreadFlag {
   constructor(journal: EventJournal) {
     this.#journal = journal;
     this.wasSet = [...journal.discarded, ...journal.restored].findLast(isFlag)?.unread ?? false;
-    // An agent may have used this snapshot before.
+    // Preserve all other records. They may belong to an agent that used this snapshot before.
     const others = journal.restored.filter((record) => !isFlag(record));
     journal.records = () => [...others, { unread: this.#isSet }];
     this.set(true);
   }
 
-  /** Writes a record only if the value changed. */
+  /** Updates the flag, and saves it if the value changed. */
   set(isSet: boolean): void {
     if (isSet === this.#isSet) return;
     this.#isSet = isSet;

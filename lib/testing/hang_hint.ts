@@ -5,7 +5,10 @@ import type { Member } from "../library/member.ts";
 /** The real timer functions, captured before a test can replace them with fakes. */
 const { setTimeout, clearTimeout } = timers;
 
-/** The real-time delay before the hint is printed. Tests time out after 2 s (Mocha) or 5 s (Jest, Vitest). */
+/**
+ * How long to wait, in real time, before printing the hint. The hint must appear before the test times out, which takes
+ * 2 s in Mocha and 5 s in Jest and Vitest.
+ */
 const PATIENCE_MS = 1_000;
 
 /** A promise that reports when it is awaited. It must be a subclass, because `await` skips `then` on plain promises. */
@@ -18,7 +21,7 @@ class WatchedPromise<T> extends Promise<T> {
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     const next = super.then(onValue, onError);
-    // After `catch`, the caller can still leave the call in the background.
+    // Calling `catch` alone does not count as awaiting, because the caller may leave the promise in the background.
     if (!onValue) return watched(next, this.onAwaited);
     this.onAwaited();
     return next;
@@ -27,17 +30,19 @@ class WatchedPromise<T> extends Promise<T> {
 
 function watched<T>(promise: Promise<T>, onAwaited: () => void): Promise<T> {
   const result = new WatchedPromise<T>((resolve, reject) => promise.then(resolve, reject));
-  // Not enumerable, so that a comparison or a log does not show it.
+  // Make the property non-enumerable, so that it does not affect equality checks or appear in logs.
   return Object.defineProperty(result, "onAwaited", { value: onAwaited, enumerable: false });
 }
 
 /**
- * Prints a hint rather than failing the call, because the test may still advance time after doing some real work. Only
- * calls awaited while time is stopped are tracked. Other calls belong to the program under test, and may outlive the
- * test.
+ * Detects calls that a test awaits while virtual time is stopped. It prints a hint rather than failing the call,
+ * because the test may still advance time later.
+ *
+ * Calls that are awaited while time is advancing are ignored. They come from the program under test, and may outlive
+ * the test.
  */
 export class HangHint {
-  /** The names of pending awaited calls that have not triggered a hint yet. */
+  /** The calls that the test is waiting for, with their display names. Cleared when a hint is printed. */
   readonly #calls = new Map<Promise<unknown>, string>();
   /** The number of calls that are currently advancing virtual time. */
   #drivers = 0;
@@ -59,7 +64,7 @@ export class HangHint {
     return member;
   }
 
-  /** Runs `work`, which advances virtual time. */
+  /** Runs `work`, a function that advances virtual time. No hint is printed while it runs. */
   async whileTimePasses<T>(work: () => Promise<T>): Promise<T> {
     this.#drivers++;
     this.#update();
@@ -72,7 +77,8 @@ export class HangHint {
   }
 
   /**
-   * @param isEndless true if applications normally iterate over the stream in the background, so a loop is not a hang.
+   * @param isEndless true for a stream that applications normally read in a background loop. Such a loop is expected to
+   *   wait, so it does not trigger the hint.
    */
   #watchStream(stream: AsyncIterableIterator<unknown>, call: string, isEndless: boolean): void {
     const next: () => Promise<unknown> = stream.next.bind(stream);

@@ -15,7 +15,7 @@ import type { SimWorld } from "../sim/sim_world.ts";
 export class Machine {
   readonly address: Address;
   readonly #world: SimWorld;
-  // One entry for each path that a member was told to use.
+  // The machine's simulated files, keyed by path. Each file has its own simulated disk.
   readonly #disks = new Map<string, SimDisk>();
   #process: SimProcess | undefined = undefined;
   #transport: SimTransport | undefined = undefined;
@@ -62,7 +62,7 @@ export class Machine {
     this.#transport?.close();
     this.#process = undefined;
     this.#transport = undefined;
-    // The old process can no longer write, and loses what it has not written yet.
+    // Reopening each file revokes the old process's write access, so any data that it has not written yet is lost.
     for (const disk of this.#disks.values()) disk.open();
   }
 
@@ -71,10 +71,10 @@ export class Machine {
     return this.#world.network.host(this.address).receiver !== undefined;
   }
 
-  /** All members use the same port, since each has its own machine. */
+  /** Attaches a process to the network. All members can use the same port, because each has its own machine. */
   #bind(process: SimProcess): GossipTransport {
     this.#transport = this.#world.network.attach(this.address, process, LIBRARY_STREAMS_MAX);
-    // They stay at 0: the simulated network counts packets for the whole network, not for each machine.
+    // These counters stay at 0, because the simulator only counts packets for the network as a whole.
     return Object.assign(this.#transport, { counters: new TransportCounters() });
   }
 
@@ -85,7 +85,7 @@ export class Machine {
   }
 }
 
-/** Fails a DNS lookup or stream connection. Simulated members use only IP addresses and the gossip transport. */
+/** Rejects a DNS lookup or RPC connection. Simulated members only need IP addresses and the gossip transport. */
 function refuse(error: Error): Promise<never> {
   return Promise.reject(error);
 }

@@ -8,7 +8,10 @@ import { HangHint } from "./hang_hint.ts";
 import { Machine } from "./machine.ts";
 import { VirtualTime } from "./virtual_time.ts";
 
-/** How long new members have to find the others, in virtual time. Without faults, this takes a few milliseconds. */
+/**
+ * The limit on how long new members may take to discover their peers, in virtual time. On a healthy network, they need
+ * only a few milliseconds.
+ */
 const START_MS = 60_000;
 
 /** A member and everything needed to restart it. */
@@ -72,7 +75,8 @@ export class TestNetwork {
   async start<T extends readonly (string | MemberOptions & { readonly name: string })[]>(
     ...members: T
   ): Promise<{ -readonly [K in keyof T]: Member }> {
-    // Members load this package for the first regular expression in a query. Virtual time must not pass meanwhile.
+    // Preload the regular expression engine. Members would otherwise load it on first use, and virtual time would race
+    // ahead during the import.
     await loadRe2();
     const all = members.map((member) => typeof member === "string" ? { name: member } : member);
     const started: Member[] = [];
@@ -92,7 +96,7 @@ export class TestNetwork {
     const named = groups.flat();
     const twice = named.find((name, index) => named.indexOf(name) !== index);
     if (twice !== undefined) throw new Error(`cut() names the member ${twice} twice`);
-    // Throws for an unknown name, before anything changes.
+    // Validate the names before changing anything. This call throws if a name is unknown.
     this.#addresses(named);
     this.#groups = groups;
     this.#applyCut();
@@ -134,8 +138,8 @@ export class TestNetwork {
 
   /**
    * Advances virtual time. Code that is waiting on a member resumes at the correct virtual time, but `setTimeout`, file
-   * I/O and the like still take real time. To include your program's timers, fake them with your test framework and
-   * advance the two clocks alternately in small steps.
+   * I/O and the like still take real time. If your program uses timers, enable your test framework's fake timers. Then
+   * alternate between advancing those timers and calling this method, in small steps.
    */
   async run(durationMs: number): Promise<void> {
     await this.#hint.whileTimePasses(() => this.#time.run(durationMs));
@@ -181,7 +185,8 @@ export class TestNetwork {
     const join = this.#addresses([...this.#seats.keys()].filter((name) => name !== seat.machine.name));
     const options = { ...seat.options, bind: undefined, advertise: undefined, join };
     let starting: Promise<Member>;
-    // Before a member opens its sockets, it can load packages. Virtual time must not pass meanwhile.
+    // A member may import packages during startup, which takes real time. Keep virtual time stopped until the member
+    // has opened its sockets.
     await new Promise<void>((resolve, reject) => {
       starting = startMember(options, seat.machine.boot(resolve));
       starting.catch(reject);

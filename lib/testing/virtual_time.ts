@@ -9,9 +9,9 @@ const { setImmediate } = timers;
 const CONDITION_CHARS_MAX = 100;
 
 /**
- * Interleaves a simulation with asynchronous code. All pending promise callbacks run after each simulated timer, which
- * may deliver one packet. The code therefore reacts at the same virtual time as it would in its own process, and the
- * execution order depends only on the seed.
+ * Interleaves a simulation with asynchronous code. After each simulation step, such as the delivery of one packet, all
+ * pending promise callbacks are allowed to run. The code therefore reacts to each step before virtual time moves on,
+ * and the execution order depends only on the seed.
  */
 export class VirtualTime {
   readonly #clock: SimClock;
@@ -29,7 +29,7 @@ export class VirtualTime {
 
   /**
    * Advances time until a promise settles or a function (which may be async) returns a truthy value.
-   * @param failure describes the unmet goal in the timeout error. By default, it quotes the function's source code.
+   * @param failure the message for the timeout error. By default, it quotes the function's source code.
    * @returns the result of the promise or function.
    * @throws {Error} if this takes more than `limitMs` milliseconds.
    */
