@@ -1,6 +1,6 @@
 /**
- * Reads the token files that an agent creates when `token_dir` is set. File permissions determine which role each user
- * gets. This is the client side; lib/daemon/token_directory.ts writes the files.
+ * Reads the token files that an agent creates when `token_dir` is set. A user's role depends on which of these files
+ * the user is allowed to read. The agent writes the files in lib/daemon/token_directory.ts.
  */
 import { attempt } from "../base/attempt.ts";
 import { unixPath } from "../base/host_port.ts";

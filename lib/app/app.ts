@@ -1,4 +1,7 @@
-/** Defines an application on one host, and the names of its user account, systemd units and files. See apps.md. */
+/**
+ * Describes an application installed with `serf app`, and derives the names of its user account, systemd units and
+ * files. See apps.md.
+ */
 import { printableLine } from "../base/printable.ts";
 
 /** A fault that the user can correct. Its message is one line. */

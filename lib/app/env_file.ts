@@ -1,6 +1,6 @@
 /**
- * Parses the environment variables in a `.env` file. The dotenv package silently skips malformed lines and truncates
- * values at `#`, so only unambiguous entries are passed to it.
+ * Parses the environment variables in a `.env` file, using the dotenv package. That package silently skips malformed
+ * lines and truncates values at `#`, so this module only gives it entries that it cannot misread.
  */
 import { parse } from "npm:dotenv@18.0.10";
 import { decodeSavedText, lineAt, lineError } from "./saved_text.ts";

@@ -1,4 +1,7 @@
-/** A shell function that checks whether a local port is listening on an address that other hosts can reach. */
+/**
+ * Defines a shell function that checks whether the server on a given port is bound to an address that other hosts can
+ * reach.
+ */
 
 /**
  * Defines the shell function `reach PORT`. It prints `public`, `loopback`, or nothing if no process listens.

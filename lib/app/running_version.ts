@@ -1,6 +1,6 @@
 /**
- * Lets root inspect the running version of an application. The files are read as the application's user, because that
- * user could plant symlinks among them.
+ * Reads the files of an application's running version on behalf of root. The application could plant symlinks to files
+ * that only root may read, so all reads are performed as the application's user.
  */
 import { Buffer } from "node:buffer";
 import type { Platform } from "../platform/platform.ts";

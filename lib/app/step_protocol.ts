@@ -1,9 +1,9 @@
 /**
- * The socket protocol between a handler and an application step (`prepare`, `switch` or `logs`).
+ * Defines the socket protocol that an event handler uses to run a `serf app` step (`prepare`, `switch` or `logs`).
  *
  * The step sends text for the user, mixed with two control bytes. {@linkcode SEND} asks the handler for the next input:
  * first the request (one line of JSON), then the archive if needed. {@linkcode SUCCESS} is sent last, by the step's
- * systemd unit. The handler keeps the connection open throughout, so if it closes early, the step knows that the
+ * systemd unit. The handler normally stays connected until the end, so an early disconnect tells the step that the
  * handler was killed.
  */
 import { concatBytes } from "../base/bytes.ts";

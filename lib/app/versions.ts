@@ -11,8 +11,8 @@
  * versions/7/label         the payload of its last deployment
  * versions/7/record.json   exists once the build has succeeded
  * ```
- * Version directories are numbered rather than named by hash, because paths appear in logs and the hash is derived
- * partly from secrets.
+ * Version directories are numbered. Naming them by hash would be unsafe, because the hash is derived partly from
+ * secrets and paths appear in logs.
  */
 import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";

@@ -1,6 +1,6 @@
 /**
- * Hides handler and health check output from guests (clients without a token), because it may contain secrets. Schemas
- * mark the fields that contain output, and the servers use them to redact every reply sent to a guest.
+ * Hides handler and health check output from guests (clients without a token), because it may contain secrets. Fields
+ * that contain such output are marked in the schemas, and the servers redact those fields in every reply to a guest.
  */
 import { listOf, type Schema, TEXT } from "./schema.ts";
 

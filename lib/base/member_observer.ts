@@ -1,4 +1,7 @@
-/** The interface for reporting what a node observes about other members. Feeds `serf status` and `serf doctor`. */
+/**
+ * The interface through which a node reports what it observes about other members. `serf status` and `serf doctor` use
+ * these observations.
+ */
 import type { Address } from "./address.ts";
 
 export type MemberStatusName = "none" | "alive" | "leaving" | "left" | "failed";

@@ -1,4 +1,4 @@
-/** The metrics interface. The core reports values, and the agent or simulator decides what to do with them. */
+/** The metrics interface. The protocol code reports values, and the agent or simulator decides what to do with them. */
 
 /** The kinds of metrics that combine many values. The third kind, a gauge, has only its latest value. */
 export type CollectedKind = "counter" | "sample";

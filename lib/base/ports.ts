@@ -1,5 +1,6 @@
 /**
- * Defines the ports: the interfaces through which the deterministic core accesses the operating system.
+ * Defines the interfaces, called _ports_, through which the protocol code (the deterministic core) accesses the
+ * operating system.
  *
  * Two rules apply to all ports:
  * - A byte array passed to a method is valid only until the method returns, unless documented otherwise.

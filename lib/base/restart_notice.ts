@@ -1,4 +1,7 @@
-/** Encodes and parses the line that a running handler prints to tell the agent that a service is on the new version. */
+/**
+ * Formats and parses the line `serf: restarted SERVICE`. A deployment handler prints this line to tell the agent that
+ * the service is now running the new version.
+ */
 
 const PREFIX = "serf: restarted ";
 

@@ -1,6 +1,6 @@
 /**
- * Types and helpers for services and their copies (instances). A service is a tag set by a health check. Each value
- * that a member's checks assign to the tag represents one copy. See checks.md.
+ * Types and helpers for services and their instances, which are called _copies_. Health checks publish services as
+ * tags: in `web=5001`, the name `web` identifies the service and the value `5001` identifies one copy. See checks.md.
  */
 import { groupBy } from "./group_by.ts";
 

@@ -1,4 +1,6 @@
-/** The reasons this node can record for a member's status. The user-facing text is in lib/report/reason_text.ts. */
+/**
+ * Lists the possible reasons why a member has its current status. The user-facing text is in lib/report/reason_text.ts.
+ */
 
 export type ReasonKind =
   /** The member has announced that it is alive. */

@@ -1,5 +1,6 @@
 /**
- * Finds services that accept connections at their health check address, but not at the address published to clients.
+ * Finds services that pass their health check but refuse connections from clients. This happens when a service listens
+ * on the address that the check uses, but not on the host's advertised address.
  */
 import { type Address, joinHostPort, parseIp, sameIp } from "../base/address.ts";
 import { attempt } from "../base/attempt.ts";

@@ -1,4 +1,7 @@
-/** Tracks which of an agent's services are drained, either by an operator or by a deployment (a _hold_). */
+/**
+ * Tracks which of an agent's services are drained (taken out of DNS). Both operators and deployments can drain a
+ * service. A drain made by a deployment is called a _hold_.
+ */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import type { ChecksReport } from "./check_file.ts";

@@ -1,4 +1,7 @@
-/** Periodically runs the `explain` command of a failing health check, and keeps the tail of its output. */
+/**
+ * Collects diagnostics while a health check is failing. Periodically runs the check's `explain` command, and keeps the
+ * last lines of its output.
+ */
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";
 import { formatGoDuration } from "../base/go_duration.ts";

@@ -1,4 +1,7 @@
-/** Manages an agent's health checks and drains, which together determine the state of its services. See checks.md. */
+/**
+ * Manages an agent's health checks and drains (requests to take a service out of DNS). Together, they determine the
+ * state of each service. See checks.md.
+ */
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { portsOf, type ServiceCopy, tagsOf } from "../base/service_copy.ts";

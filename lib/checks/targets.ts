@@ -1,6 +1,6 @@
 /**
- * Defines the targets that a drain or handler can apply to: all services, one service (`web`), or one copy of a service
- * (`web=5001`).
+ * Defines how to specify which services a drain or handler affects: all services, one service (`web`), or one instance
+ * of a service (`web=5001`).
  */
 
 export const ALL = "";

@@ -1,6 +1,6 @@
 /**
- * Combines all CLI commands into a single program. The compiled executable does not use this module: it has a separate
- * script for each command set in sets/.
+ * Combines all CLI commands into a single program. The compiled executable does not use this module: it contains a
+ * separate script for each group of commands in the `sets` folder.
  */
 import type { Platform } from "../platform/platform.ts";
 import { type CommandEntry, commandTable } from "./command_table.ts";

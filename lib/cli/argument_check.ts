@@ -2,8 +2,8 @@
  * Detects arguments that are probably not parsed the way the user intended. In `agent -join A B -encrypt KEY`, for
  * example, flag parsing stops at `B`.
  *
- * Existing scripts and service files contain such arguments, so they normally cause only a warning. They cause an error
- * if a flag that secures the agent would be ignored. The messages never include an argument that might be a secret.
+ * Existing scripts and service files contain such arguments, so they normally cause only a warning. If a security flag
+ * would be ignored, however, the command fails. The messages never include an argument that might be a secret.
  */
 import { printableLine } from "../base/printable.ts";
 import { unicodePattern } from "../base/unicode_pattern.ts";

@@ -1,6 +1,6 @@
 /**
- * The wire format for network coordinates. An ack to a direct UDP ping carries its sender's coordinate. See protocol.md
- * D.12.
+ * The wire format for network coordinates. When a node answers a direct UDP ping, it includes its coordinate in the
+ * ack. See protocol.md D.12.
  *
  * ```
  * ack payload   01 (version) | coordinate

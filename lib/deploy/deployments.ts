@@ -1,8 +1,8 @@
 /**
  * Creates an agent's deployment components and wires them together. See "Deployment flow" in architecture.md.
  *
- * Each subfolder is introduced in one of the files below, and may only import from the subfolders listed before it:
- * model/revision.ts, peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts,
+ * The subfolders form layers, and each may only import from lower layers. These files introduce the layers, from lowest
+ * to highest: model/revision.ts, peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts,
  * file_sets/local_set_manager.ts, host/host.ts, rollback/history.ts, leader/leader.ts, status/survey.ts.
  */
 import { SizeLimitError } from "../base/errors.ts";

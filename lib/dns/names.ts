@@ -10,7 +10,7 @@
  * ```
  *
  * Other names under `service` are not stored. Instead, {@linkcode readingsOf} maps them to the names above. Special
- * characters are never replaced, because two different values must not end up with the same name.
+ * characters are left unchanged, because replacing them could give two different values the same name.
  */
 import { isV4Mapped } from "../base/address.ts";
 import { encodeText } from "../base/byte_text.ts";

@@ -1,6 +1,6 @@
 /**
  * Detects when a steady stream of DNS queries for a service stops. Load balancers poll constantly, so a sudden silence
- * probably means that one has died.
+ * probably means that a load balancer has died.
  */
 import { setNewest } from "../base/newest_entries.ts";
 import type { Clock } from "../base/ports.ts";

@@ -1,4 +1,7 @@
-/** Builds the advice text for findings. Advice is the only text in which backticks mark commands and options. */
+/**
+ * Builds the advice that `serf doctor` gives for each problem. In advice, unlike in other text, backticks mark commands
+ * and options.
+ */
 import { shellCommand } from "../base/shell_command.ts";
 
 /**

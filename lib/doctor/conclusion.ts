@@ -1,6 +1,6 @@
 /**
- * Defines the result of a network link rule: its findings, plus the observations that it has explained and that later
- * rules can ignore.
+ * Defines the result of a rule that diagnoses network problems. The result lists the problems found and the symptoms
+ * that they explain, so that later rules can ignore those symptoms.
  */
 import type { LinkState } from "./culprits.ts";
 import type { Finding } from "./finding.ts";

@@ -1,4 +1,4 @@
-/** Summarizes the reporting agent's own health for `serf status`. */
+/** Summarizes the health of the agent that `serf status` is connected to. */
 import { lostEvents } from "./rules/lost_events.ts";
 import { pauses } from "./rules/pauses.ts";
 import { troubledHandlers } from "./rules/handlers.ts";

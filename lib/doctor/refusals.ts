@@ -1,4 +1,7 @@
-/** Works out which agents are deliberately rejecting which others, based on their reports and error replies. */
+/**
+ * Detects when one agent deliberately rejects another, for example because of a wrong key or label. The evidence comes
+ * from the agents' reports and error replies.
+ */
 import { joinHostPort, parseIp } from "../base/address.ts";
 import type { RefusalReason } from "../base/member_observer.ts";
 import { findCulprits } from "./culprits.ts";

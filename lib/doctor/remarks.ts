@@ -1,4 +1,4 @@
-/** Merges identical remarks about different hosts into a single remark. */
+/** Merges remarks (informational messages from `serf doctor`) that say the same thing about different hosts. */
 import type { Remark } from "./finding.ts";
 import { listNames } from "../base/human_text.ts";
 

@@ -1,4 +1,4 @@
-/** The headline of a diagnosis, for `serf doctor` and the dashboard. */
+/** Builds the one-line summary of a diagnosis, for `serf doctor` and the dashboard. */
 import type { Diagnosis } from "./finding.ts";
 
 /** True if the diagnosis has run to its end, and has seen nothing that could be a problem. */

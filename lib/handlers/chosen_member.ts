@@ -1,7 +1,7 @@
 /**
- * Chooses which member runs a handler that sets `once`, using rendezvous hashing: the event is hashed with each live
- * member's name, and the lowest hash wins. Every member computes the same result from its own member list, so no
- * messages are needed.
+ * A handler with the `once` option should run on only one member. This module chooses that member by rendezvous
+ * hashing: the event is hashed with each live member's name, and the lowest hash wins. Every member computes the same
+ * result from its own member list, so no messages are needed.
  *
  * Member lists can disagree for a few seconds after a failure, or while a new agent is joining. During that time, the
  * handler may run on two members or not at all.

@@ -1,6 +1,6 @@
 /**
- * Runs a handler for one event: `only_if`, the signature check, `prepare`, and then the script. Every command starts in
- * {@linkcode runCommand}, which refuses to start it if a required signature has not been verified.
+ * Runs a handler for one event: `only_if`, the signature check, `prepare`, and then the script. All commands go through
+ * {@linkcode runCommand}, which refuses to run them if a required signature has not been verified.
  */
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";

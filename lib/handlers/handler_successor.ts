@@ -1,6 +1,7 @@
 /**
- * Maps a run from before a reload or a restart to a handler in the current configuration. Handlers have no IDs, so a match
- * can be ambiguous. If the choice would affect which signature is required, these functions don't guess.
+ * Decides which handler should process an event that was queued before a config reload or a restart. Handlers have no
+ * IDs, so it is not always clear which new handler replaces an old one. These functions never guess if the choice would
+ * affect which signature is required.
  */
 import { type EventHandler, hasTags } from "./event_handler.ts";
 import type { TaggedNode } from "./script_input.ts";

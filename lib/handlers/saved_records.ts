@@ -1,4 +1,7 @@
-/** Encodes and decodes the records that store queued user events in the event position file. See interfaces.md 5. */
+/**
+ * Encodes and decodes queued user events for storage on disk. They are stored in the file that also tracks which events
+ * the agent has received. See interfaces.md 5.
+ */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { UserEvent } from "../serf/events.ts";

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes history files. The first line gives the format version, and the second names the node that wrote
- * the file (early versions omit this line). Each remaining line is an entry. When an entry's count increases, the entry
- * is appended again, and the last occurrence wins.
+ * the file (early versions omit this line). Each remaining line is an entry. When an incident repeats, its entry is
+ * appended again with a higher count, and the new line supersedes the old one.
  */
 import { type Entry, fromArray, toArray } from "./entry.ts";
 import { fittingCount } from "../base/fitting_count.ts";

@@ -1,4 +1,7 @@
-/** Converts one agent's history entries into reports that can be compared across agents. */
+/**
+ * Normalizes one agent's history entries so that they can be compared with those of other agents, for example by
+ * correcting for clock skew.
+ */
 import { type Entry, isAlive } from "./entry.ts";
 
 /** An agent that has sent its history. */

@@ -1,4 +1,6 @@
-/** Summarizes the cluster's encryption key usage for the HTTP API, without revealing the keys. */
+/**
+ * Summarizes which encryption keys the cluster is using, without revealing the keys themselves. Used by the HTTP API.
+ */
 import { keyFingerprint } from "../agent/diagnosis/key_fingerprint.ts";
 import { decodeGoBase64 } from "../base/go_base64.ts";
 import type { AgentReport } from "../report/report.ts";

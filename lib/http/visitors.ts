@@ -1,7 +1,9 @@
 /**
  * Authenticates dashboard visitors whose token differs from the one that `serf ui` was started with. Only the agent
- * knows which tokens are valid, so `serf ui` checks a visitor's token by logging in with it. Visitors get read-only
- * access, because all requests share the command's RPC connection, which may have more privileges than they do.
+ * knows which tokens are valid, so `serf ui` checks a visitor's token by logging in with it.
+ *
+ * All requests then share a single RPC connection, which may have more privileges than the visitor. Visitors are
+ * therefore limited to read-only access.
  */
 import { type AccessToken, AccessTokens } from "../access/access_tokens.ts";
 import { errorText } from "../base/error_text.ts";

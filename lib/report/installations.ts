@@ -1,6 +1,6 @@
 /**
- * The section of an agent's report that lists what is installed on the host. The doctor uses it to identify the change
- * that caused a failure.
+ * The section of an agent's report that lists what is installed on the host. `serf doctor` uses it to identify the
+ * change that caused a failure.
  */
 import { FAILURE } from "../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";

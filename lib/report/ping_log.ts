@@ -1,4 +1,4 @@
-/** Records which of the failure detector's pings were answered. The doctor uses this log to detect packet loss. */
+/** Records which of the failure detector's pings were answered. `serf doctor` uses this log to detect packet loss. */
 import type { PingReport } from "./report.ts";
 
 /** Older pings say nothing about the present. */

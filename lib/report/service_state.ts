@@ -1,6 +1,7 @@
 /**
- * Evaluates service health for `serf status`, `serf services`, the doctor and the dashboard. They never show a green
- * status while a service copy is failing, or if a host's last run for a retained event failed. See checks.md.
+ * Evaluates service health for `serf status`, `serf services`, `serf doctor` and the dashboard. The overall status is
+ * never green while a service instance is failing. The same applies if a host's last attempt to deploy a retained event
+ * failed. See checks.md.
  */
 import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";

@@ -1,4 +1,6 @@
-/** The section of an agent's report that covers host config mistakes that health checks do not catch. */
+/**
+ * The section of an agent's report that lists mistakes in the host's setup. Health checks do not catch these mistakes.
+ */
 import { OUTPUT } from "../base/guest_view.ts";
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 

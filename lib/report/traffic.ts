@@ -1,5 +1,6 @@
 /**
- * Counts user events and queries by sender, so that the doctor can report who is flooding the cluster and with what.
+ * Counts user events and queries by sender, so that `serf doctor` can report which member is flooding the cluster and
+ * what it is sending.
  */
 import { groupBy } from "../base/group_by.ts";
 import type { Clock } from "../base/ports.ts";

@@ -1,4 +1,7 @@
-/** A simulated process with its clock. Tests can block, mute, slow down and kill the process. */
+/**
+ * A simulated process with its own clock. Tests can pause the process, hold back its network traffic, slow it down or
+ * kill it.
+ */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/ports.ts";
 import { Timer, TimerHeap } from "../base/timer_heap.ts";

@@ -1,4 +1,7 @@
-/** Monitors an agent's or member's file writes, to report a slow or full disk and await pending writes at shutdown. */
+/**
+ * Monitors the file writes of an agent or embedded member. Reports a slow or full disk, and waits for pending writes at
+ * shutdown.
+ */
 import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { tooManyWrites } from "../base/state_file.ts";

@@ -1,7 +1,7 @@
 /**
- * Manages `SNAPSHOT.extra`, a key-value store of JSON values. It holds any state that the file formats of version 1.4.0
- * do not cover. Those formats cannot be extended, because 1.4.0 discards lines with unknown fields. In this file,
- * unknown keys are preserved. See interfaces.md 5.
+ * Manages `SNAPSHOT.extra`, a JSON key-value store for state that was introduced after version 1.4.0. The older state
+ * files cannot be extended, because a downgrade to 1.4.0 would discard any line with an unknown field. `SNAPSHOT.extra`
+ * avoids this problem by preserving unknown keys. See interfaces.md 5.
  */
 import type { Clock, Logger, Storage } from "../base/ports.ts";
 import { readStored, type Schema } from "../base/schema.ts";

@@ -1,6 +1,6 @@
 /**
- * Builds long lists, such as reports on all members, one at a time with pauses in between. Without the pauses, requests
- * from many clients could keep the agent from gossiping.
+ * Throttles the building of long lists, such as reports on all members. Lists are built one at a time, with pauses in
+ * between. Otherwise, requests from many clients could keep the agent from gossiping.
  */
 import { PacedWork } from "../base/paced_work.ts";
 import type { Clock } from "../base/ports.ts";

@@ -1,4 +1,7 @@
-/** Downloads the missing pieces of a file set. request_scheduler.ts decides which pieces to request from which peer. */
+/**
+ * Downloads the pieces that are missing from a set of files. request_scheduler.ts decides which pieces to request from
+ * which peer.
+ */
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
 import { PIECE_BYTES, totalBytes } from "./file_set.ts";

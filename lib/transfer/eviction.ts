@@ -1,4 +1,4 @@
-/** Chooses which old file sets to evict when the disk is full. */
+/** Chooses which old deployment files to delete when the disk is full. */
 import type { PieceStore } from "./piece_store.ts";
 import type { StoredSet } from "./stored_set.ts";
 

@@ -1,5 +1,6 @@
 /**
- * Frames file transfer requests and replies, and encrypts them with the cluster key. See protocol.md D.16.
+ * Wraps the requests and replies of a file transfer in frames, and encrypts them with the cluster key. See
+ * protocol.md D.16.
  *
  * ```
  * f5 | length u32 | 01 | nonce 12 | ciphertext | tag 16      the first six bytes and the label are authenticated too

@@ -1,4 +1,4 @@
-/** Defines the request and reply messages used to fetch a piece of a file set. See protocol.md D.16. */
+/** Defines the request and reply messages used to fetch one piece of a file from a peer. See protocol.md D.16. */
 import { MsgpackReader } from "../wire/msgpack_reader.ts";
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import {

@@ -1,4 +1,4 @@
-/** Tracks what this member has learned about a peer while requesting a file set from it. */
+/** Tracks what this member has learned about a peer while requesting files from it. */
 
 /** The pause after a failed request. It doubles with each failure in a row, except for a holder. */
 const RETRY_MS_MIN = 2_000;

@@ -1,6 +1,6 @@
 /**
- * Tracks a limited number of peers that have a file set or are downloading it. Peers discover each other through the
- * names included in requests and replies.
+ * Tracks a limited number of peers to download from. These peers either have the files already or are downloading them
+ * too. Requests and replies include peer names, which is how peers discover each other.
  */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";

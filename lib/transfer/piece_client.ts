@@ -1,4 +1,4 @@
-/** Sends a download's requests, enforces their timeouts, and reuses working connections. */
+/** Sends the requests for a download and enforces their timeouts. Connections are reused where possible. */
 import type { Channel } from "../platform/platform.ts";
 import { ChannelPool } from "./channel_pool.ts";
 import {

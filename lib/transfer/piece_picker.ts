@@ -1,6 +1,6 @@
 /**
- * Chooses which of the requested pieces to send, preferring those that this member has sent least often. As a result,
- * the original source sends every piece once before repeating any.
+ * Chooses which piece of a file to send when a peer asks for several. It prefers the pieces that this member has sent
+ * least often, so the member that first had the files sends every piece once before repeating any.
  */
 import type { Random } from "../base/ports.ts";
 

@@ -1,4 +1,4 @@
-/** Serves file pieces to other members. */
+/** Serves pieces of files to the members that are downloading them. */
 import type { Address } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
 import { errorText } from "../base/error_text.ts";

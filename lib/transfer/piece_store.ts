@@ -1,6 +1,7 @@
 /**
- * Stores each piece and file list in a file named after its SHA-256 hash. This lets sets share identical pieces, and
- * lets an interrupted transfer resume from whatever is already on disk. Content is verified when it is read.
+ * Content-addressed storage for file transfers. Each piece of a file, and each list of files, is stored under its
+ * SHA-256 hash. Identical pieces are therefore stored only once, and an interrupted transfer can resume from whatever
+ * is already on disk. Content is verified when it is read.
  */
 import { errorText } from "../base/error_text.ts";
 import type { Clock } from "../base/ports.ts";

@@ -1,4 +1,7 @@
-/** Assembles a private copy of a file set for a handler, which is then free to modify or move the files. */
+/**
+ * Reassembles stored pieces into files for a handler. Each handler gets its own copy, so it is free to modify or move
+ * the files.
+ */
 import { freeBuffer } from "./free_buffer.ts";
 import type { FileList, Piece } from "./file_list.ts";
 import { totalBytes } from "./file_set.ts";

@@ -1,7 +1,7 @@
 /**
- * Limits the bytes in flight to this member to the amount received in the last 150 ms. A transfer therefore doubles its
- * speed with each round trip until the link is saturated, while keeping router queues short. TCP on its own would queue
- * seconds' worth of data, delaying the failure detector's probes.
+ * Flow control for downloads. TCP on its own would fill router queues with seconds' worth of data, delaying the failure
+ * detector's probes. This module therefore allows only as much data in flight as this member received in the last 150
+ * ms. That keeps the queues short, but still lets the speed double with each round trip until the link is saturated.
  */
 
 /** The failure detector waits 500 ms for an answer. Packets come in bursts, so the queue can be twice as long for a moment. */

@@ -2,8 +2,8 @@
  * Decides which peer a download should ask next, and for which pieces. A request lists several pieces and the peer
  * sends one of them (see piece_picker.ts), so there is no need to track which peer has which piece.
  *
- * The first request to a peer is a _probe_, which does not ask for any pieces. If a firewall makes the probe hang for
- * several seconds, it does not tie up a stream or a piece.
+ * The first request to a peer is a _probe_, which does not ask for any pieces. A firewall may make that request hang
+ * for several seconds, and this way the rest of the download is not held up.
  */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";

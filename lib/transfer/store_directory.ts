@@ -1,4 +1,7 @@
-/** Detects whether another agent shares the store's directory, and tracks the entries that could not be deleted. */
+/**
+ * Manages the directory where transferred files are stored. Detects whether another agent is using the same directory,
+ * and tracks the entries that could not be deleted.
+ */
 import { errorText } from "../base/error_text.ts";
 import { setNewest } from "../base/newest_entries.ts";
 import type { FileDisk } from "../platform/platform.ts";

@@ -1,5 +1,6 @@
 /**
- * Defines the entries that the store creates in its directory. The store never deletes anything else.
+ * Defines the layout of the directory where transferred files are stored. The agent never deletes an entry that does
+ * not fit this layout.
  *
  * ```
  * HASH           a piece or a list, named by its SHA-256 in hexadecimal
@@ -7,7 +8,8 @@
  * copy-ID/       one handler's private copy of the files
  * ```
  *
- * The disk layer also adds one note file per agent. See lib/platform/files/store_notes.ts.
+ * Each agent also writes a small file that identifies it as a user of the directory. See
+ * lib/platform/files/store_notes.ts.
  */
 import type { Random } from "../base/ports.ts";
 import type { DiskEntry } from "../platform/platform.ts";

@@ -1,6 +1,6 @@
 /**
- * Represents a file set that this member stores in full or in part. The cost of handling a piece is independent of the
- * set's size.
+ * Represents a set of files that this member stores in full or in part. Handling one piece takes the same time no
+ * matter how large the set is.
  */
 import type { Random } from "../base/ports.ts";
 import { decodeFileList, type FileList, LIST_BYTES_MAX, type Piece } from "./file_list.ts";

@@ -1,4 +1,4 @@
-/** Splits the files that a client uploads into pieces, and builds a file set from them. */
+/** Receives files from a client, splits them into pieces, and stores them as a set that other members can download. */
 import { compareBytewise } from "../base/go_text.ts";
 import type { Random } from "../base/ports.ts";
 import { freeBuffer } from "./free_buffer.ts";

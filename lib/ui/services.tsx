@@ -1,5 +1,6 @@
 /**
- * Shows the cluster's services. Also shows a member's unavailable service instances, which do not appear in its tags.
+ * Shows the cluster's services. Also lists each member's unavailable service instances, because a member's tags only
+ * show the available ones.
  */
 import { SERVICE_TERM, termsOf } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";

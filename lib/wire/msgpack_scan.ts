@@ -1,5 +1,6 @@
 /**
- * Measures MessagePack values without decoding them. Used to skip values, and to find the end of a message on a stream.
+ * Finds the length of a MessagePack value without decoding it. Used to skip values, and to find the end of a message on
+ * a stream.
  */
 import { WireError } from "../base/errors.ts";
 

@@ -2,8 +2,9 @@
  * Connects the standard streams of `serf app run` to the command that it runs.
  *
  * Opening `/dev/stdout` reopens the underlying file or pipe. If root owns that file or pipe, the application's user is
- * denied access. This process therefore gives the command pipes that it can reopen, and relays the data. The
- * application must never get root's terminal either, because it could then read whatever root types later.
+ * denied access. To avoid this, the command gets its own pipes, which it is allowed to reopen, and this process relays
+ * the data. The application must never get root's terminal either, because it could then read whatever root types
+ * later.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Implements both ends of the socket used to run an application's deployment steps. An event handler runs the client,
- * `serf app call`, and the step's systemd unit runs the server, `serf app serve`.
+ * Implements `serf app call` and `serf app serve`, which communicate over a socket to run an application's deployment
+ * steps. An event handler runs `call` (the client), and a systemd unit runs `serve` (the server).
  */
 import { parseApp, parseAppName, socketPath, stateDirectory, type Step, STEPS } from "../../app/app.ts";
 import { prepare, switchVersion } from "../../app/deploy_steps.ts";

@@ -1,6 +1,6 @@
 /**
- * Implements `serf rollout -watch` and `serf rollout -stop`. Both act on an existing rollout, regardless of which
- * member it was started on.
+ * Implements `serf rollout -watch` and `serf rollout -stop`. Both act on an existing rollout, even one that was started
+ * on another member.
  */
 import { printableLine } from "../../base/printable.ts";
 import { deploymentText, requesterText } from "../../deploy/model/labels.ts";

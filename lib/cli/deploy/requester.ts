@@ -1,4 +1,4 @@
-/** Determines the user name to record for a deployment. */
+/** Determines the name of the user who requested a deployment, so that it can be recorded. */
 import type { Platform } from "../../platform/platform.ts";
 
 /** The name that records and logs show for the user. The agent cannot verify it. */

@@ -1,4 +1,7 @@
-/** Generates the files for `serf init`, validates them together with the existing configuration, and writes them. */
+/**
+ * Generates the files for `serf init`. Before writing them, it checks that they are valid when combined with the
+ * existing configuration.
+ */
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import type { ConfigLayer, ConfigValues } from "../../agent/config/config_layer.ts";
 import { DEFAULTS, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";

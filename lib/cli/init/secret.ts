@@ -3,12 +3,13 @@
  * array `[KEY, PROFILE, LABEL, ADDRESS...]`, and the checksum is the CRC-32 of the encoded body. The checksum only
  * detects accidental corruption, and nothing is encrypted.
  *
- * `serf2:` has the same layout and is used for clusters with `-access=group`. Version 1.3.0 rejects this prefix, which
- * prevents it from setting up a host with unrestricted access.
+ * `serf2:` has the same layout and is used for clusters with `-access=group`. Version 1.3.0 would set up the host with
+ * unrestricted access, so the new prefix makes it reject the secret instead.
  *
- * `serf3:` is used for named clusters, and its array begins with `NAME, PORT, ACCESS`. Version 1.4.0 rejects this
- * prefix, which prevents it from adding the default `serf` service to a named cluster. The default cluster also uses
- * this format, under the name `default`, if its port is not 7946. Version 1.5.0 ignores the port in that case.
+ * `serf3:` is used for named clusters, and its array begins with `NAME, PORT, ACCESS`. Version 1.4.0 would add the
+ * default `serf` service to the named cluster, so the new prefix makes it reject the secret instead. The default
+ * cluster also uses this format, under the name `default`, if its port is not 7946. Version 1.5.0 ignores the port in
+ * that case.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";

@@ -1,5 +1,5 @@
 /**
- * Loads the commands that act only as clients of an agent. Commands that need the fastest startup are in brief.ts
+ * Loads the commands that act only as clients of an agent. Commands that need the fastest startup are in `brief.ts`
  * instead.
  */
 import type { ClientPlatform } from "../../platform/platform.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps a running agent connected to its cluster by joining the configured addresses and watching for changes to the
- * host's IP address.
+ * Keeps a running agent connected to its cluster. Joins through the configured addresses, and watches for changes to
+ * the host's IP address.
  */
 import { type AddressMoves, AddressWatch } from "../../agent/address_watch.ts";
 import { chooseBind, choosePrivate, isWildcard } from "../../agent/config/address_choice.ts";

@@ -1,6 +1,6 @@
 /**
- * Warns about settings that both this agent and HashiCorp's accept, but that silently behave differently here. See
- * "What can break your setup" in compatibility.md.
+ * Warns about settings that behave differently here than in HashiCorp's Serf, even though both programs accept them
+ * without complaint. See "What can break your setup" in compatibility.md.
  */
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";

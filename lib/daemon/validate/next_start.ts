@@ -1,6 +1,6 @@
 /**
- * Performs a dry run of a running agent's next startup. The result is sent to other members, so it never includes
- * config values.
+ * Checks whether a running agent would start successfully if it were restarted now. The result is sent to other
+ * members, so it must not reveal any config values.
  */
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";

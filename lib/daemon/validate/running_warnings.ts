@@ -1,4 +1,4 @@
-/** Collects the `serf validate` warnings for a running agent's config files, so that `serf doctor` can report them. */
+/** Validates a running agent's config files as `serf validate` does, and collects the warnings for `serf doctor`. */
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
 import { OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { readSettings } from "../../agent/config/config_validate.ts";

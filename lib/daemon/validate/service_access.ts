@@ -1,6 +1,6 @@
 /**
- * Finds files that are accessible to the administrator but not to the packaged systemd service, such as files created
- * with `umask 077`.
+ * Finds files that the administrator can access but the agent cannot when it runs as the packaged systemd service.
+ * Files created with `umask 077` are one example.
  */
 import { shellCommand } from "../../base/shell_command.ts";
 import type { Files } from "../../platform/platform.ts";

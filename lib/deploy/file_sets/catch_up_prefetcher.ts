@@ -1,6 +1,6 @@
 /**
- * Downloads a retained value's files before its catch-up run starts, so that a run that is waiting for files does not
- * block other runs.
+ * Downloads files in advance for a host that is catching up on a missed deployment. The deployment only starts once the
+ * files are ready, so a slow download does not block other deployments.
  */
 import type { Clock } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";

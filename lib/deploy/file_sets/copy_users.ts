@@ -1,6 +1,6 @@
 /**
- * Tracks which handler process is using each private copy of a file set. If the agent is killed, a handler may keep
- * running, and the restarted agent must not delete that handler's files.
+ * Tracks which handler process is using each private copy of a deployment's files. A handler may keep running after the
+ * agent is killed, so the restarted agent needs to know which files it must not delete.
  */
 import { listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

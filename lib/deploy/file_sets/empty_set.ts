@@ -1,7 +1,8 @@
 /**
- * Defines the empty file set. It is used when rolling back to a version that predates the handler's `files` setting, in
- * which case the handler receives an empty directory. This set is never recorded with a run, and Serf 1.5.0 ignores it
- * as invalid.
+ * Defines the empty set of files. A rollback uses it to restore a version that was deployed before the handler had a
+ * `files` setting. The handler then receives an empty directory.
+ *
+ * The empty set is never saved in a deployment record, and Serf 1.5.0 ignores it as invalid.
  */
 import type { FileSet } from "../../transfer/file_set.ts";
 

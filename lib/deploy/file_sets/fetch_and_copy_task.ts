@@ -1,6 +1,6 @@
 /**
- * Prepares the files for one run: finds the file set, waits for the download, and makes a private copy for each
- * handler.
+ * Prepares the files for a deployment on this host: determines which files are needed, waits for them to download, and
+ * makes a private copy for each handler.
  */
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";

@@ -1,6 +1,6 @@
 /**
- * Manages claims on this host's file sets. A _claim_ keeps a set on disk and downloads any missing pieces. Claims
- * survive a restart. lib/transfer is loaded on first use.
+ * Manages _claims_, which mark a set of deployment files as needed on this host. While a set is claimed, the host keeps
+ * it on disk and downloads any missing pieces. Claims survive a restart. lib/transfer is loaded on first use.
  */
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";

@@ -1,5 +1,5 @@
 /**
- * Tells a rollout's targets to download its files, and tracks their progress. No host starts deploying until the
+ * Tells the hosts in a rollout to download the files, and tracks their progress. No host starts deploying until the
  * transfer is over.
  */
 import type { Of } from "../../base/schema.ts";

@@ -1,8 +1,10 @@
 /**
- * The `file_sets` folder connects deployments to lib/transfer, which stores and transfers file sets. The folder decides
- * which set belongs to a run, when a host downloads it, and how long the host keeps it.
+ * The code in this folder manages _file sets_: the groups of files that are sent with deployments. It decides which set
+ * a deployment uses, when to download the set, and how long to keep it. lib/transfer does the actual storing and
+ * downloading.
  *
- * This file is the entry point for both targets and leaders. The decision logic is in set_policy.ts. See files.md.
+ * This file is the entry point both for the hosts being updated and for the agent that coordinates the rollout. The
+ * decision logic is in set_policy.ts. See files.md.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Downloads a rollout's files before this host is due to deploy, and keeps them available to the other targets until
- * the rollout ends.
+ * Downloads a rollout's files before it is this host's turn to deploy. The files are kept until the rollout ends, so
+ * that other hosts can download them from this one.
  */
 import type { Clock } from "../../base/ports.ts";
 import type { Of } from "../../base/schema.ts";

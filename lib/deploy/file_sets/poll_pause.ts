@@ -1,4 +1,7 @@
-/** Decides how often the leader polls its targets during a file transfer. Each poll costs both sides a connection. */
+/**
+ * Decides how often to poll the hosts in a rollout for their download progress. Polling is limited because each poll
+ * requires a new connection.
+ */
 
 /** The short pause is a tenth of the time without progress, within these limits. */
 const SHORT_MS_MIN = 20;

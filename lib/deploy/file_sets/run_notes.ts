@@ -1,7 +1,7 @@
 /**
- * Saves a backup record of each run's file set in the store's note file. The primary record, in `SNAPSHOT.extra`, can
- * be lost to a full disk or corruption. Without the backup, the run would then appear to have no files, and the store
- * would delete its set.
+ * Keeps a backup record of which files each deployment used, in the directory where the files are stored. The primary
+ * record, in `SNAPSHOT.extra`, can be lost if the disk is full or corrupted. Without the backup, the files would then
+ * appear unused and be deleted.
  */
 import { attempt } from "../../base/attempt.ts";
 import { listOf, NUMBER, objectOf, readStored, TEXT } from "../../base/schema.ts";

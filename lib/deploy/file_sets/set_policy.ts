@@ -1,4 +1,4 @@
-/** Decides which file sets a host keeps, and which set to use when a deployment does not specify one. */
+/** Decides which deployment files a host keeps, and which files to use when a deployment does not specify any. */
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { KnownSet } from "./calls.ts";

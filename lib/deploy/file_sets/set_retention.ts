@@ -1,4 +1,7 @@
-/** Determines which file sets stay on this host even when unclaimed, and expires sets whose handler was removed. */
+/**
+ * Keeps the files that this host may need later: those of retained versions, and those needed for a rollback. If a
+ * handler is removed from the configuration, its files expire after a grace period.
+ */
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { NUMBER } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

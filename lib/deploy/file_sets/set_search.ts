@@ -1,4 +1,6 @@
-/** Searches other members for file sets. In a large cluster, only as many members as necessary are queried. */
+/**
+ * Asks other members which deployment files they have. In a large cluster, it asks only as many members as necessary.
+ */
 import { shuffle } from "../../base/sampling.ts";
 import { type FileSet, isValidSet } from "../../transfer/file_set.ts";
 import { type Cluster, peersOf } from "../peers/cluster.ts";

@@ -1,6 +1,6 @@
 /**
- * Remembers which file set belongs to each retained value. The mapping is stored separately because the value has no
- * field for it, and the run that deployed the value is eventually dropped from the records.
+ * Remembers which files belong to each retained value (the version that new and returning hosts install). This needs
+ * separate storage, because the value has no field for files and old deployment records are eventually discarded.
  */
 import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";

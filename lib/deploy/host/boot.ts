@@ -1,4 +1,4 @@
-/** Detects whether the host has rebooted since a run started. */
+/** Detects whether the host has rebooted since it started a deployment. */
 import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import type { Boot } from "../records/record.ts";

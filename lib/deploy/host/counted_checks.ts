@@ -1,6 +1,6 @@
 /**
- * Selects the health checks that a rollout's safety rules take into account. Checks are excluded if they set `may_fail`
- * or were drained by an operator.
+ * Selects the health checks that a rollout relies on to decide whether it is safe to continue. A check is ignored if it
+ * sets `may_fail`, or if an operator drained its service.
  */
 import { portsOf } from "../../base/service_copy.ts";
 import type { ServiceCheck } from "../../report/service_checks.ts";

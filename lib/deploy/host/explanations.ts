@@ -1,4 +1,4 @@
-/** Collects the output of the `explain` command when a run's health checks fail. */
+/** Collects diagnostics when a health check fails during a deployment, using the check's `explain` command. */
 import type { Clock } from "../../base/ports.ts";
 import type { HostServices } from "../../checks/host_services.ts";
 import { sleep } from "../../support/timing.ts";

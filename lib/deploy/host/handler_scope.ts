@@ -1,4 +1,7 @@
-/** Works out from handler settings which events are deployments, and which services to drain and check. */
+/**
+ * Uses the handler settings to determine which events count as deployments, and which services a deployment must drain
+ * and health-check.
+ */
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import { ALL } from "../../checks/targets.ts";
 

@@ -1,7 +1,10 @@
 /**
- * The `host` folder runs deployments on this host, whether they are triggered by a leader, a retained value or an
- * event. verdict.ts decides whether a handler should run, run_steps.ts performs the steps of a run, and deployer.ts
- * manages all runs. target.ts handles requests from rollout leaders. This file defines their shared dependencies.
+ * The code in this folder carries out deployments on this host. Each one is called a _run_, and is triggered by a
+ * rollout, a missed retained value or an event.
+ *
+ * verdict.ts decides whether a handler should start, run_steps.ts performs the steps of a run, and deployer.ts manages
+ * all runs. target.ts handles requests from the agent that coordinates a rollout. This file defines the dependencies
+ * that these modules share.
  */
 import type { Clock, Logger } from "../../base/ports.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";

@@ -1,6 +1,6 @@
 /**
- * A read-only view of this host's release history, as reported to leaders. It also determines whether a deployment
- * counts as a release on this host.
+ * A read-only view of this host's deployment history, for the agents that coordinate rollouts. It also determines
+ * whether a deployment is a release (a change of version) for this host.
  */
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";

@@ -1,6 +1,6 @@
 /**
- * A read-only view of this host's deployment state, based on its records, active runs, handlers, services and retained
- * values.
+ * A read-only view of this host's deployment state. It combines past and active deployments with the host's handlers,
+ * services and retained values.
  */
 import { shellWord } from "../../base/shell_command.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";

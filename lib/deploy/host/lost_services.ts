@@ -1,7 +1,7 @@
 /**
- * Detects services whose health check disappeared during a run. This can happen when an application registers its own
- * check and removes it on shutdown. The service is considered down and is recorded with the failed run, so that the
- * next run only succeeds if the service comes back.
+ * Detects services whose health check disappeared during a deployment. This can happen when an application registers
+ * its own check and removes it on shutdown. Such a service counts as down, so the deployment fails. The host remembers
+ * the service, and the next deployment only succeeds if it comes back.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { HostServices } from "../../checks/host_services.ts";

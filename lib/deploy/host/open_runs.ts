@@ -1,4 +1,4 @@
-/** Tracks the deployment runs in progress on this host. */
+/** Tracks the deployments that are in progress on this host. */
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { Run } from "./run.ts";
 

@@ -1,4 +1,7 @@
-/** Watches the health checks after a run finishes, and updates the run's result if they later fail or recover. */
+/**
+ * Keeps watching this host's health checks after a deployment finishes. If they later fail or recover, it updates the
+ * deployment's result.
+ */
 import { versionIn } from "../model/entry.ts";
 import { causeOf, type Failure, relapseOf } from "../model/failure.ts";
 import { identityOf, isCompatible } from "../model/version_identity.ts";

@@ -1,4 +1,7 @@
-/** Verifies the signature and runs `prepare` for one handler, in a rollout or a catch-up. */
+/**
+ * Verifies a version's signature and runs the handler's `prepare` command. Used during rollouts, and when a host
+ * catches up on a missed deployment.
+ */
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
 

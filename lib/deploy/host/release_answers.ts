@@ -1,6 +1,6 @@
 /**
- * Records the releases and rollbacks that leaders announce to this member, and includes them in later replies to
- * leaders.
+ * Records a release or rollback on this member when the coordinating agent asks it to. The member reports these records
+ * back when later rollouts are planned.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { NAME_BYTES_MAX } from "../model/entry.ts";

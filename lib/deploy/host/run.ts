@@ -1,6 +1,6 @@
 /**
- * Represents one deployment on this host, from request to result. All of a run's phase transitions happen here (see
- * phases.ts).
+ * Represents a _run_: one deployment on this host, from the request to the result. Only this module moves a run from
+ * one phase to the next (see phases.ts).
  */
 import { assert } from "../../base/assert.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";

@@ -1,4 +1,7 @@
-/** Captures the head and tail of a run's handler output, plus the `explain` output of a failing health check. */
+/**
+ * Captures the beginning and end of the handler output during a deployment. If a health check fails, the output of its
+ * `explain` command is captured too.
+ */
 import { concatBytes, NO_BYTES } from "../../base/bytes.ts";
 import { lastLineOf, readableOutput } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";

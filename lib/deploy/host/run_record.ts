@@ -1,4 +1,4 @@
-/** Saves a run's progress and result in the deployment record for its event name. */
+/** Saves a deployment's progress and result in this host's records. */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isOrdered } from "../model/revision.ts";

@@ -1,6 +1,6 @@
 /**
- * Performs the steps of a rollout or catch-up on this host: prepare, drain, run the handlers, restart, and wait for the
- * health checks.
+ * Performs the steps of a deployment on this host: prepare, drain the services, run the handlers, restart, and wait for
+ * the health checks. Used for rollouts, and for catching up on a missed deployment.
  */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";

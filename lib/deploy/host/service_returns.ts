@@ -1,7 +1,6 @@
 /**
- * Puts the services that a run drained back into DNS individually, so that a slow service does not delay the others. A
- * service is put back once it is known to be running the new version and has then passed its health checks `threshold`
- * times.
+ * Puts services back into DNS after a deployment. Each service is handled separately, so a slow one does not delay the
+ * others. A service must first be running the new version, and then pass its health checks `threshold` times in a row.
  */
 import { serviceInNotice } from "../../base/restart_notice.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";

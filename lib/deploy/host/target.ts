@@ -1,4 +1,7 @@
-/** Handles requests from rollout leaders, and ensures that each rollout runs at most once on this host. */
+/**
+ * Handles requests from the agent that coordinates a rollout (the leader). Ensures that each rollout runs at most once
+ * on this host.
+ */
 import type { Of } from "../../base/schema.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";

@@ -1,6 +1,6 @@
 /**
- * Types for the leader's observations during a rollout. fleet.ts collects the observations, and next_step.ts bases its
- * decisions on them.
+ * Types that describe what the leader (the coordinating agent) observes during a rollout. fleet.ts collects the
+ * observations, and next_step.ts bases its decisions on them.
  */
 import type { BatchLeaseState } from "../leases/batch_lease.ts";
 import type { TargetPhase } from "../model/phases.ts";

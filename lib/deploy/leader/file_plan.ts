@@ -1,4 +1,4 @@
-/** Handles the file-related parts of rollout planning, such as which file set to use and which targets need it. */
+/** Plans the file transfer for a rollout: which files to use, and which hosts need them. */
 import { listNames } from "../../base/human_text.ts";
 import { CHANGES } from "../file_sets/calls.ts";
 import { newestSet } from "../file_sets/set_policy.ts";

@@ -1,5 +1,6 @@
 /**
- * Collects the leader's view of each member from gossip and the member's latest reply. Decisions are made elsewhere.
+ * Tracks the state of each member during a rollout, based on gossip and on the member's latest reply. This module only
+ * collects information, and makes no decisions.
  */
 import { type ServiceCopy, tagsOf } from "../../base/service_copy.ts";
 import { MemberStatus } from "../../serf/members/member.ts";

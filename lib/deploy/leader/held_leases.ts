@@ -1,4 +1,7 @@
-/** Bundles the two leases that a rollout holds, so that an automatic rollback can take them over. */
+/**
+ * Groups the two leases (locks) that protect a rollout from conflicting deployments. If the rollout fails, it can hand
+ * both leases over to its automatic rollback.
+ */
 import { BatchLease } from "../leases/batch_lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";
 import type { Settings } from "../model/request.ts";

@@ -1,4 +1,7 @@
-/** Fetches each member's deployment history for an event name. The result is the input to the `rollback` folder. */
+/**
+ * Asks each member for its past deployments of a given event. The rollback logic in lib/deploy/rollback bases its
+ * decisions on this history.
+ */
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { encodePayload, versionIn } from "../model/entry.ts";

@@ -1,4 +1,7 @@
-/** Sends the leader's requests to one target, and retries them for as long as the target might still reply. */
+/**
+ * Sends requests to one host during a rollout. Unanswered requests are retried while there is still a chance that the
+ * host will reply.
+ */
 import { MemberStatus } from "../../serf/members/member.ts";
 import { sleep } from "../../support/timing.ts";
 import type { Cluster } from "../peers/cluster.ts";

@@ -1,4 +1,7 @@
-/** Chooses the _base_ for `-keep-files`: the version that supplies any files not given on the command line. */
+/**
+ * Implements `-keep-files`, which reuses an earlier version's files unless they are replaced on the command line. This
+ * module chooses that earlier version, called the _base_.
+ */
 import { attempt } from "../../base/attempt.ts";
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";

@@ -1,6 +1,7 @@
 /**
- * The `leader` folder coordinates rollouts and rollbacks. planner.ts finds the targets, fleet.ts collects their state,
- * next_step.ts decides what to do, and rollout_controller.ts does it. target_tracker.ts tracks a single target.
+ * The code in this folder runs on the _leader_: the agent that coordinates a rollout or rollback. planner.ts finds the
+ * hosts to update, and fleet.ts collects their state. next_step.ts chooses each step, and rollout_controller.ts carries
+ * it out. target_tracker.ts tracks a single host.
  *
  * This file manages the rollouts that this agent leads. It loads the rest of the folder on demand, because few agents
  * ever lead a rollout.

@@ -1,4 +1,4 @@
-/** The dependencies shared by all rollouts that this agent leads. */
+/** The dependencies shared by all rollouts that this agent coordinates. */
 import type { ExtraFile } from "../../support/extra_file.ts";
 import type { LocalSetManager } from "../file_sets/local_set_manager.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";

@@ -1,6 +1,6 @@
 /**
- * Works out which file set a run used when the host has lost that information. Otherwise the run would appear to
- * predate the handler's `files` setting, and rolling back to it would give the handler an empty directory.
+ * Works out which files a past deployment used, if the host has lost that information. Otherwise, the deployment would
+ * appear to have had no files, and rolling back to it would give the handler an empty directory.
  */
 import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

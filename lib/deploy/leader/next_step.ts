@@ -1,6 +1,6 @@
 /**
- * Decides a rollout's next step, based only on what the leader has observed. It implements the four safety rules
- * described in deploy.md: Spare, Proof, Evidence and Turns.
+ * Chooses a rollout's next step, based only on what the coordinating agent has observed. This module enforces the four
+ * safety rules that deploy.md calls "Spare", "Proof", "Evidence" and "Turns".
  */
 import { listNames } from "../../base/human_text.ts";
 import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";

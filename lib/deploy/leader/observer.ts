@@ -1,5 +1,6 @@
 /**
- * Measures how long the leader has seen a host healthy, and how long it has been unable to confirm the host's health.
+ * Measures two durations for a host during a rollout: how long it was known to be healthy, and how long its health
+ * could not be confirmed.
  */
 import type { Clock } from "../../base/ports.ts";
 import type { Observation } from "./evidence.ts";

@@ -1,7 +1,7 @@
 /**
- * Pure functions that prevent `-keep-files` from deploying one payload with another payload's files, or from undoing a
- * newer change. Each release records the files that were passed with `-file`, and those files are considered to belong
- * to its payload.
+ * Safety checks for `-keep-files`, which reuses the files of an earlier version. These pure functions prevent two
+ * mistakes: undoing a newer change, and deploying one version with files that belong to another. A file belongs to a
+ * version if it was passed with `-file` when that version was released.
  */
 import { isFileName } from "../../transfer/file_set.ts";
 import { listNames } from "../../base/human_text.ts";

@@ -1,4 +1,7 @@
-/** Tells the members to record the intent (such as release or repair) and the outcome of a rollout or rollback. */
+/**
+ * Tells the members to record the purpose and the outcome of a rollout or rollback. The purpose may be, for example, to
+ * release a new version or to repair a host.
+ */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";

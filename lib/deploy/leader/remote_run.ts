@@ -1,4 +1,4 @@
-/** Polls one target until it reports the result of its run, or until the leader gives up on getting a result. */
+/** Polls one host during a rollout, until the host reports its deployment result or the coordinating agent gives up. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";

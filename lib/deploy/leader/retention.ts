@@ -1,4 +1,7 @@
-/** Prepares the hosts before a rollout's payload becomes the retained value. */
+/**
+ * Prepares the hosts before a rollout's version is retained (saved for hosts that missed it). Hosts that already had
+ * the version are told that they are up to date. Otherwise, they would all redeploy it at the same time.
+ */
 import { listNames } from "../../base/human_text.ts";
 import type { OrderedEvent } from "../model/entry.ts";
 import { MINORITY_TEXT } from "../model/outcome.ts";

@@ -1,4 +1,4 @@
-/** Builds the plan for a manual or automatic rollback, using the decision logic in the `rollback` folder. */
+/** Builds the plan for a manual or automatic rollback, using the decision logic in lib/deploy/rollback. */
 import { listNames } from "../../base/human_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";

@@ -1,6 +1,7 @@
 /**
- * The client-facing side of a rollout or rollback that this agent leads. A rollout owns its leases and releases them
- * when it finishes. It is driven by rollout_controller.ts. See deploy.md.
+ * The object through which clients interact with a rollout or rollback on the coordinating agent. It owns the leases
+ * that lock out conflicting rollouts, and releases them at the end. The steps themselves are carried out by
+ * rollout_controller.ts. See deploy.md.
  */
 import { errorText } from "../../base/error_text.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";

@@ -1,7 +1,4 @@
-/**
- * Drives a rollout by carrying out the steps that next_step.ts chooses, from acquiring the lease to retaining the
- * payload.
- */
+/** Drives a rollout from start to finish by carrying out the steps that next_step.ts chooses. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { BatchLease } from "../leases/batch_lease.ts";

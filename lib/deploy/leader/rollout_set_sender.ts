@@ -1,6 +1,6 @@
 /**
- * Delivers a rollout's files to its targets. With `-keep-files`, the file set can still change while the rollout is
- * waiting for its lease.
+ * Delivers a rollout's files to the hosts being updated. With `-keep-files`, some files are reused from an earlier
+ * version, so they may change while this rollout waits for another one to finish.
  */
 import type { FileDistribution } from "../file_sets/file_distribution.ts";
 import type { Revision } from "../model/revision.ts";

@@ -1,5 +1,6 @@
 /**
- * Saves a rollout's state before the deployment restarts the leader itself, and reads the state back afterwards.
+ * Saves a rollout's state when the deployment is about to restart the coordinating agent, and restores the state
+ * afterwards.
  *
  * The agent may come back as version 1.4.0, for example after Serf itself is rolled back. That version discards a saved
  * rollout that contains unknown fields. The deployment records therefore store only the fields that 1.4.0 understands,

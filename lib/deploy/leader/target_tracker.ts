@@ -1,4 +1,7 @@
-/** Tracks one target on behalf of the leader: starts its run, waits for the result, and then monitors its health. */
+/**
+ * Manages one host during a rollout: starts the deployment there, waits for the result, and then monitors the host's
+ * health.
+ */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { sleep } from "../../support/timing.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";

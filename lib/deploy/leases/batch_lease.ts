@@ -1,7 +1,7 @@
 /**
- * A batch lease allows a rollout to take one batch of a service's hosts out of DNS, or to reboot a batch of hosts.
- * Competing rollouts may have no target in common, so the lease is granted by the _arbiters_: the first few cluster
- * members in name order. See protocol.md D.15.
+ * Implements the batch lease, a lock that a rollout must hold before it takes a batch of hosts out of DNS or reboots
+ * them. Competing rollouts may update entirely different hosts, so those hosts cannot grant the lease. Instead, every
+ * rollout asks the same _arbiters_: the first few cluster members, sorted by name. See protocol.md D.15.
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";

@@ -1,6 +1,6 @@
 /**
- * Makes hosts take turns when retrying a catch-up, so that their drains do not repeatedly leave a service with no hosts
- * in DNS.
+ * Makes hosts take turns when they retry a missed deployment. Each attempt takes the host out of DNS, so simultaneous
+ * retries could leave a service with no hosts at all.
  */
 import { versionIn } from "../model/entry.ts";
 import type { RunRequest } from "../model/run_request.ts";

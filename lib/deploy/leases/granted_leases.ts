@@ -1,4 +1,4 @@
-/** Tracks the leases that this member has granted to leaders. See lease.ts for the ways a lease can end. */
+/** Tracks the leases (deployment locks) that this member has granted. See lease.ts for the ways a lease can end. */
 import { LIMITS_MAX } from "../model/limits.ts";
 import { type HostFacts, WATCH } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";

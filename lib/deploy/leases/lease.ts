@@ -1,7 +1,7 @@
 /**
- * The `leases` folder keeps conflicting deployments from running at the same time. A member grants a lease to one
- * leader. The lease claims resources, such as an event name or a service, and the member refuses any other lease that
- * claims one of them. See protocol.md D.15.
+ * A _lease_ is a lock that keeps conflicting deployments from running at the same time. Members grant it to the agent
+ * that coordinates a rollout (the leader). Each lease reserves resources, such as an event name or a service. A member
+ * refuses a new lease if any of its resources is already reserved. See protocol.md D.15.
  *
  * A leader holds two kinds of lease: one for the whole rollout (rollout_lease.ts) and one per batch (batch_lease.ts).
  * granted_leases.ts implements the granting side.
@@ -17,7 +17,7 @@
  * 4. `serf rollout -stop` revokes it while the holder is unreachable. See `GrantedLeases.revoke`.
  *
  * A lease never ends just because time has passed. In cases 3 and 4 the lease is _lost_: the member refuses to renew
- * it, and the leader cannot use it to start any more hosts.
+ * it, and the leader cannot use it to deploy to any more hosts.
  */
 import type { LeaseMessage } from "../peers/calls.ts";
 

@@ -1,4 +1,7 @@
-/** Acquires, renews and releases the lease that a rollout's targets grant to its leader. See protocol.md D.15. */
+/**
+ * Acquires, renews and releases a rollout's lease: a lock on the hosts being updated, which makes conflicting rollouts
+ * wait. See protocol.md D.15.
+ */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";

@@ -1,6 +1,6 @@
 /**
  * Defines the capability level: a number that indicates which deployment features an agent supports. Agents include it
- * in replies that other members base decisions on.
+ * in their replies, so that other members know which features they can rely on.
  *
  * 1. Version 1.3.0 leads and runs rollouts, and retains values.
  * 2. Version 1.4.0 keeps records, grants leases, monitors updated hosts, and resumes a run after a restart.

@@ -1,6 +1,7 @@
 /**
- * Defines a retained entry: either a retained value or the tombstone of a deleted value. The same format is used in
- * memory, on the wire and on disk.
+ * Defines an entry in the table of retained values (event payloads that the cluster keeps for hosts that missed them).
+ * An entry is either a value or a tombstone that marks its deletion. The same format is used in memory, on the wire and
+ * on disk.
  */
 import { Buffer } from "node:buffer";
 import { isTextWithin } from "../../base/byte_text.ts";

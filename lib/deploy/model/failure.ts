@@ -1,4 +1,4 @@
-/** Describes why a run failed, with a human-readable message and a machine-readable cause. */
+/** Describes why a deployment failed on a host, with a human-readable message and a machine-readable cause. */
 import { described, type Of, oneOf } from "../../base/schema.ts";
 
 export const CAUSE = described(

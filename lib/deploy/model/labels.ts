@@ -1,4 +1,7 @@
-/** Formats the short labels that identify a payload and its requester in logs and on screen. */
+/**
+ * Formats short labels for a deployment's payload and for the user who requested it. The labels appear in logs and on
+ * screen.
+ */
 import { requesterText } from "./run_text.ts";
 import { identityOf, labelOf, type Versioned } from "./version_identity.ts";
 

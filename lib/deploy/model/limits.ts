@@ -1,4 +1,4 @@
-/** Defines the default and maximum timeouts for a deployment run on one host. */
+/** Defines the default and maximum timeouts for deploying to one host. */
 import { ROLLOUT_OPTIONS } from "./options.ts";
 
 export interface RunLimits {

@@ -1,5 +1,6 @@
 /**
- * Excerpts and compares service log lines. Both the CLI and the dashboard use this file, so it must work in a browser.
+ * Helpers for shortening and comparing a service's log output. Both the CLI and the dashboard use this file, so it must
+ * work in a browser.
  */
 import { PROCESS_LINE_START } from "../../base/process_line.ts";
 

@@ -1,5 +1,6 @@
 /**
- * Defines the phases of a run. This is the only place that maps them to their wire and stored representations.
+ * Defines the phases of a _run_ (a deployment on one host). This is the only place that maps them to their wire and
+ * stored representations.
  *
  * ```text
  * starting --> fetching --> draining --> waiting --> running --> restarting --> checking --> ok

@@ -1,5 +1,6 @@
 /**
- * Defines releases, and the marks that record which runs were rolled back. See deploy-rules.md.
+ * Defines releases, and the markers that record which runs were rolled back. A _run_ is a deployment on one host. See
+ * deploy-rules.md.
  *
  * - A host's _good version_ is the version of its last successful run that was not rolled back, or the retained value
  *   if that is newer.

@@ -1,6 +1,7 @@
 /**
- * Defines outcome records, which state how a rollout ended or what a rollback undid. The leader sends them to all
- * members, because a host that was offline at the time has no record of its own. They are read by rollback/outcomes.ts.
+ * Defines outcome records, which state how a rollout ended or what a rollback undid. All members receive these records,
+ * so the outcome is known even if an affected host was offline and recorded nothing. The records are interpreted in
+ * rollback/outcomes.ts.
  */
 import { FLAG, listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { areFew, isValidMark, TAKE_BACK, type TakeBack } from "./release.ts";

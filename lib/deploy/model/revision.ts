@@ -1,6 +1,6 @@
 /**
- * The `model` folder contains the types, schemas and messages shared by clients and the other deployment folders. It
- * holds no state and never contacts other members. Start with this file, run_request.ts and phases.ts.
+ * This folder contains the types, schemas and messages shared by clients and the rest of the deployment code. Its
+ * modules hold no state and never contact other members. Start with this file, run_request.ts and phases.ts.
  *
  * All deployments with the same event name form a single sequence, whether they are rollouts, retained values or
  * coalescing events. A _revision_ is a position in that sequence.

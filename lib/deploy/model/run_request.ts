@@ -1,4 +1,7 @@
-/** Defines a request to deploy on one host. It can be triggered by a leader, a missed retained value or an event. */
+/**
+ * Defines a request to deploy a version on one host. A request is created by a rollout, by an event, or when the host
+ * catches up on a version that it missed.
+ */
 import type { RetainedEntry } from "./entry.ts";
 import type { Intent } from "./release.ts";
 import type { Revision } from "./revision.ts";

@@ -1,4 +1,7 @@
-/** Formats deployment runs for display. Both the CLI and the dashboard use this file, so it must work in a browser. */
+/**
+ * Formats the state of a host's deployment for display. Both the CLI and the dashboard use this file, so it must work
+ * in a browser.
+ */
 import { ageText, listNames } from "../../base/human_text.ts";
 import type { FailedRun, RunGroup, RunSummary } from "./inventory.ts";
 import type { PresentVersion } from "./progress.ts";

@@ -1,5 +1,6 @@
 /**
- * The schema for reporting a rollout's file transfer progress to clients. It never includes file or file set hashes.
+ * The schema that tells clients how a rollout's file transfer is progressing. It never includes hashes of the files,
+ * individually or as a set.
  */
 import { FAILURE } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

@@ -1,6 +1,7 @@
 /**
- * The `peers` folder lets deployments communicate with other members. This file defines the cluster view that the
- * higher layers share, peer_calls.ts sends and handles requests, and calls.ts defines the request schemas.
+ * The code in this folder handles communication between members during deployments. This file defines the view of the
+ * cluster that the rest of the deployment code uses. peer_calls.ts sends and handles requests, and calls.ts defines
+ * their schemas.
  */
 import type { Clock, Random } from "../../base/ports.ts";
 import { hasExtension } from "../../serf/extension.ts";

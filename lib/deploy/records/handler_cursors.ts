@@ -1,7 +1,9 @@
 /**
- * Maintains each handler's _cursor_: the newest revision that the handler has started to deploy. Handlers have no
- * names, so a cursor identifies its handler by hashes of the command and tags. Editing a handler must not trigger a
- * rerun, so a handler also inherits the cursors of the handlers that it most likely replaced.
+ * Maintains each handler's _cursor_, which points to the newest deployment that the handler has started.
+ *
+ * Handlers have no names, so they are identified by hashes of their command and tags. An edited handler therefore looks
+ * like a new one. To avoid repeating a deployment, it inherits the cursors of the handlers that it most likely
+ * replaced.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { hashScript } from "../../handlers/saved_records.ts";

@@ -1,7 +1,7 @@
 /**
- * Remembers recent rollouts that are known to have started on at least one host. Leaders running 1.5.0 do not record
- * releases, so this list serves as a substitute, and those leaders request it during a rollback. Without the list, a
- * version would be forgotten if every host that ran it died.
+ * Remembers recent rollouts that started on at least one host, for compatibility with Serf 1.5.0. That version does not
+ * record releases, so it asks the members for this list when planning a rollback. Without the list, a deployed version
+ * would be forgotten if all the hosts that ran it failed.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

@@ -1,6 +1,6 @@
 /**
- * Records the rollouts that this agent is leading in `SNAPSHOT.extra`. An entry that is still present at startup means
- * that the restart interrupted that rollout. The number of entries is bounded by the limit on concurrent rollouts.
+ * Uses `SNAPSHOT.extra` to record which rollouts this agent is coordinating. If an entry is still present at startup,
+ * its rollout was interrupted by the restart. The number of entries is bounded by the limit on concurrent rollouts.
  */
 import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";

@@ -1,4 +1,6 @@
-/** Works out which recorded runs were rolled back, and which runs to keep when a record is full. */
+/**
+ * Works out which of this host's past deployments were rolled back, and which ones to keep when the history is full.
+ */
 import { isGoodRun, isMarkedBy, type PastRun, type TakeBack } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
 import { isSameVersion, type RecordedRun } from "./record.ts";

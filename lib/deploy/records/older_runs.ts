@@ -1,6 +1,6 @@
 /**
- * Interprets runs recorded by agents or leaders older than 1.6.0, which stored neither a run's intent nor whether it
- * was rolled back.
+ * Interprets deployment records created by agents older than version 1.6.0. These records state neither the purpose of
+ * a deployment nor whether it was rolled back.
  */
 import type { RunSummary } from "../model/inventory.ts";
 import type { Intent } from "../model/release.ts";

@@ -1,7 +1,10 @@
 /**
- * The `records` folder stores a host's deployment history across restarts. Each event name has a record that contains
- * its recent runs and one cursor per handler. This file defines the record schema, records.ts stores the records, and
- * handler_cursors.ts reads and advances the cursors.
+ * The code in this folder preserves a host's deployment history across restarts. There is one record per event name. It
+ * lists the recent deployments, and holds a _cursor_ for each handler: the newest deployment that the handler has
+ * started.
+ *
+ * This file defines the record schema, records.ts stores the records, and handler_cursors.ts reads and advances the
+ * cursors.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";

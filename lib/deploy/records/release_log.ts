@@ -1,6 +1,7 @@
 /**
- * Stores the known releases, their outcomes and this host's rollback marks in `SNAPSHOT.extra`, grouped by event name.
- * Every member keeps the list of releases, because the hosts that received a bad release may be down.
+ * Stores the release history for each event name in `SNAPSHOT.extra`: the known releases, how they ended, and which
+ * were rolled back on this host. Every member keeps the list of releases, so that it is available even if a bad release
+ * takes down the hosts that received it.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";

@@ -1,4 +1,7 @@
-/** Uses `SNAPSHOT.extra` to store the fields of a recorded run that older agents do not understand. */
+/**
+ * Stores the newer fields of a deployment record separately, in `SNAPSHOT.extra`, because older agents do not
+ * understand them.
+ */
 import { listOf, NUMBER, objectOf, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";
 import { RUNS_MAX } from "./marked_runs.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps retained values in sync across members. When a member receives an ack whose digest differs from its own, it
- * requests the entries that it is missing.
+ * Keeps retained values in sync across members. Replies to pings carry a digest of the sender's values. If the digest
+ * differs from this member's, this member requests the entries that it is missing.
  */
 import { FLAG, listOf, NUMBER, objectOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

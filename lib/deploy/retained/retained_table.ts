@@ -1,6 +1,6 @@
 /**
- * Holds the newest retained entry for each event name. Members that merge the same entries end up with identical
- * tables.
+ * Holds the newest retained value (or deletion marker) for each event name. Members that receive the same entries end
+ * up with identical tables.
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { RetainedEntry } from "../model/entry.ts";

@@ -1,7 +1,9 @@
 /**
- * The `retained` folder manages retained values: one payload per event name, which new and returning hosts use to catch
- * up. Every member stores all values, including members that use Serf as a library. This file updates and saves the
- * values, retained_table.ts merges them, and retained_sync.ts exchanges them with other members. See deploy.md.
+ * The code in this folder manages _retained values_. The cluster keeps one payload per event name, so that new and
+ * returning hosts can catch up. Every member stores all the values, even if it only uses Serf as a library.
+ *
+ * This file updates and saves the values, retained_table.ts merges them, and retained_sync.ts exchanges them with other
+ * members. See deploy.md.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { SizeLimitError, StateError } from "../../base/errors.ts";

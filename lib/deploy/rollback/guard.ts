@@ -1,4 +1,4 @@
-/** Validates a completed rollback plan. These checks can reject the plan, but never change it. */
+/** Runs the final safety checks on a rollback plan. The checks can reject the plan, but never change it. */
 import { listNames } from "../../base/human_text.ts";
 import type { KnownRelease, TakeBack } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

@@ -1,7 +1,7 @@
 /**
- * The `rollback` folder decides what a rollback does. Its functions are pure: they take the members' recorded history
+ * The code in this folder decides what a rollback does. Its functions are pure: they take the members' recorded history
  * as input and send no requests. This file defines that input. take_back.ts chooses which releases to undo, routes.ts
- * chooses each host's rollback target, and guard.ts rejects questionable plans. The rules are documented in
+ * chooses the version to restore on each host, and guard.ts rejects questionable plans. The rules are documented in
  * deploy-rules.md.
  */
 import { shellWord } from "../../base/shell_command.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds hosts that would be rolled back to a version released only to other hosts. Examples are canary versions and
- * versions that contain staging secrets.
+ * Detects when a rollback would give a host a version that was only meant for other hosts, such as a canary version or
+ * one that contains staging secrets.
  */
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";

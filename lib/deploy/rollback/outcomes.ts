@@ -1,7 +1,7 @@
 /**
- * Interprets the recorded outcomes of rollouts and rollbacks. A version is _marked bad_ ("given up" in identifiers) for
- * the selected hosts if its release was stopped partway, was aborted because of failures, or was rolled back by the
- * user.
+ * Uses the recorded outcomes of rollouts and rollbacks to determine which versions are _marked bad_ (the code calls
+ * this "given up"). A version is marked bad if its release failed, was stopped partway, or was rolled back by the user.
+ * The mark applies only to the hosts that were selected.
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";

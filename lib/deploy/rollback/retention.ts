@@ -1,4 +1,7 @@
-/** Decides whether the version that a rollback restores should become the retained value. */
+/**
+ * Decides whether the version restored by a rollback should also be retained, so that new and returning hosts install
+ * it.
+ */
 import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted } from "./history.ts";

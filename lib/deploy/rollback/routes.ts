@@ -1,4 +1,7 @@
-/** Decides which version each host rolls back to, and what happens to the retained value. */
+/**
+ * Decides which version each host rolls back to, and what happens to the retained value (the version that new and
+ * returning hosts install).
+ */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";

@@ -1,6 +1,6 @@
 /**
- * Determines which files `serf rollout NAME VERSION` would install without `-file`. That command uses the payload's
- * newest file set, so the doctor must not suggest it when an older set is needed.
+ * Determines which files `serf rollout NAME VERSION` would install without `-file`. The command defaults to the newest
+ * files for that version, so `serf doctor` must not suggest it when older files are needed.
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";

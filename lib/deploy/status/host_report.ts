@@ -1,6 +1,6 @@
 /**
- * Builds this host's deployment report for the doctor: what is installed, why recent runs failed, and which files are
- * on disk.
+ * Builds this host's deployment report for `serf doctor`: what is installed, why recent deployments failed, and which
+ * files are on disk.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { DeploymentReport } from "../../report/deployments.ts";

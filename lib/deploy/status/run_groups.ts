@@ -1,4 +1,4 @@
-/** Groups the runs of all hosts by version and state, as `serf deployed` shows them. */
+/** Groups hosts by deployed version and deployment state, for display in `serf deployed`. */
 import type { Deployment, RunGroup, RunSummary } from "../model/inventory.ts";
 import type { Version } from "../model/progress.ts";
 import { identityOf, isCompatible, labelField, type VersionIdentity } from "../model/version_identity.ts";

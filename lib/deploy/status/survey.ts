@@ -1,8 +1,9 @@
 /**
- * The `status` folder reports what is deployed in the cluster. A _survey_ asks all members which versions they are
- * running and which rollouts they are leading, or tells them to stop a rollout. This file sends surveys on behalf of
- * clients, and survey_answers.ts replies to them. The doctor rule in lib/agent/diagnosis/versions_differ.ts also uses
- * survey results.
+ * The code in this folder reports what is deployed in the cluster. It does so with a _survey_, which asks every member
+ * what versions it is running and what rollouts it is coordinating. A survey can also tell members to stop a rollout.
+ *
+ * This file sends surveys on behalf of clients, and survey_answers.ts replies to them. `serf doctor` also uses the
+ * results (see lib/agent/diagnosis/versions_differ.ts).
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { hasExtension } from "../../serf/extension.ts";

@@ -1,4 +1,7 @@
-/** Handles survey requests (see survey.ts), and the requests that other members send to a rollout leader. */
+/**
+ * Answers other members' requests about what is deployed on this host (see survey.ts), and about the rollouts that this
+ * agent is coordinating.
+ */
 import type { Of } from "../../base/schema.ts";
 import type { Host } from "../host/host.ts";
 import { partsOfLog } from "../host/run_output.ts";

@@ -1,4 +1,7 @@
-/** Builds the code, message and details of a finding about a failure on one host. */
+/**
+ * Describes a failed deployment or health check on one host. Produces the problem code, message and details that
+ * `serf doctor` reports.
+ */
 import type { FindingCode } from "../finding.ts";
 import { flapText, isFlapping, STEADY_MS } from "../../report/service_checks.ts";
 import { durationText } from "../../base/human_text.ts";

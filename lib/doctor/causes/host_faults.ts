@@ -1,5 +1,6 @@
 /**
- * Groups related symptoms on a host into a single problem: a failed run and the health check failures that it caused.
+ * Groups related symptoms on a host into a single problem, such as a failed deployment and the health check failures
+ * that it caused.
  */
 import type { FailedRun } from "../../report/deployments.ts";
 import type { Installation, RunFailure } from "../../report/installations.ts";

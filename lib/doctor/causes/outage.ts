@@ -1,4 +1,4 @@
-/** Decides whether a service with no healthy copies should be reported as an error. */
+/** Decides whether a service with no healthy instances should be reported as an error. */
 import type { ReportIndex } from "../report_index.ts";
 import type { Part, ServiceState } from "../../report/service_state.ts";
 import { hasNeverPassed } from "./host_faults.ts";

@@ -1,8 +1,9 @@
 /**
- * The `causes` folder traces a broken service back to the change that preceded the failure. host_faults.ts groups
- * related symptoms, last_change.ts identifies what changed, spread.ts and timing.ts compare hosts, remedy.ts chooses
- * the advice, and fault_text.ts formats the finding. This file defines the deployment survey data that supplements the
- * agents' reports.
+ * The code in this folder traces a broken service back to the change that preceded the failure. host_faults.ts groups
+ * related symptoms, and last_change.ts identifies what changed. spread.ts and timing.ts compare hosts. remedy.ts
+ * chooses the advice, and fault_text.ts formats the result.
+ *
+ * This file defines the cluster-wide deployment data that these modules use in addition to the agents' reports.
  */
 
 export interface SurveyedRelease {

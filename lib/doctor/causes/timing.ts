@@ -1,7 +1,7 @@
 /**
- * Correlates install times with failure times across hosts. A bad version fails some time after it starts on each host,
- * whereas a broken shared dependency affects all hosts simultaneously. Host clocks can differ, so only elapsed times
- * are compared.
+ * Uses the timing of failures to tell a bad version from a broken shared dependency. A bad version fails on each host
+ * some time after it starts there, whereas a broken dependency affects all hosts simultaneously. Host clocks can
+ * differ, so only elapsed times are compared.
  */
 import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";

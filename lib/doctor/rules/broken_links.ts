@@ -1,4 +1,4 @@
-/** Reports broken links between two members that can both still reach other members. */
+/** Reports pairs of members that cannot reach each other, even though both can reach other members. */
 import type { Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds failing or flapping health checks, failed runs, and services with no healthy copies. Each underlying problem is
- * reported only once.
+ * Finds failing or flapping health checks, failed deployments, and services with no healthy instances. Each underlying
+ * problem is reported only once.
  */
 import { advise } from "../advice.ts";
 import {

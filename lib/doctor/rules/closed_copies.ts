@@ -1,4 +1,4 @@
-/** Finds service copies that pass their health check even though clients cannot connect to them. */
+/** Finds service instances that pass their health check even though clients cannot connect to them. */
 import { advise } from "../advice.ts";
 import { deployerOf, installationOn } from "../causes/host_faults.ts";
 import { releaseTexts } from "../causes/last_change.ts";

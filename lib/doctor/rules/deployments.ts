@@ -1,4 +1,7 @@
-/** Finds long-running deployments, and hosts that still provide a service but are skipped by its rollouts. */
+/**
+ * Finds deployments that are taking a long time. Also finds hosts that still provide a service but no longer have a
+ * deployment handler, which causes rollouts to skip them.
+ */
 import { shellCommand } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";
 import type { Finding, Remark } from "../finding.ts";

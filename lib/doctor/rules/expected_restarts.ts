@@ -1,6 +1,6 @@
 /**
  * Recognizes hosts that are restarting as part of a rollout. Their downtime is expected, so it is reported as a note
- * rather than a finding.
+ * rather than a problem.
  */
 import type { Facts, Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";

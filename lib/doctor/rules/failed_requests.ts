@@ -1,4 +1,4 @@
-/** Finds members that answer pings over TCP, but send no report. */
+/** Finds members that answer pings over TCP, but do not send a status report when asked. */
 import { advise, removalAdvice } from "../advice.ts";
 import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import type { Finding } from "../finding.ts";

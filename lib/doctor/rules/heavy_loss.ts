@@ -1,6 +1,6 @@
 /**
- * Finds hosts with heavy packet loss. The failure detector's ping history does not reveal these hosts, because other
- * members often declare them failed and then discard the pings recorded for them.
+ * Finds hosts with heavy packet loss by testing their links. The failure detector's ping history is no help here: such
+ * hosts are often declared failed, which erases their ping history.
  */
 import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import { losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";

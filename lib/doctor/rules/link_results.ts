@@ -1,4 +1,7 @@
-/** Reads and describes the results of link tests, for the rules that look for blocked links. */
+/**
+ * Helpers for interpreting and describing connectivity tests between members. Used by the rules that look for blocked
+ * links.
+ */
 import type { Finding } from "../finding.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { durationText, listNames } from "../../base/human_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds hosts where the local operating system refuses to send packets or open connections. The cause is taken from the
- * link test errors.
+ * Finds hosts where the local operating system refuses to send packets or open connections. The cause is determined
+ * from the errors that connectivity tests returned.
  */
 import type { Conclusion } from "../conclusion.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";

@@ -1,4 +1,7 @@
-/** Finds hosts that cannot download the retained version's files, and files that no longer exist on any host. */
+/**
+ * Finds hosts that cannot download the files they need to catch up on a deployment. Also finds files that no longer
+ * exist on any host.
+ */
 import { advise } from "../advice.ts";
 import { installationOn } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";

@@ -1,4 +1,7 @@
-/** Finds the snapshot, reload and join problems that agents report about themselves. */
+/**
+ * Reports problems that agents detected themselves while using their snapshot, reloading their config or joining the
+ * cluster.
+ */
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { NOT_A_SNAPSHOT } from "../../report/report.ts";

@@ -1,6 +1,6 @@
 /**
- * Reports hosts that agents deliberately reject. The cause is known in these cases, so these rules run before the rules
- * that infer a cause from pings.
+ * Reports hosts that agents deliberately reject. These rules know the exact cause, so they run before the rules that
+ * have to infer a cause from lost pings.
  */
 import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";

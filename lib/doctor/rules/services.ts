@@ -1,4 +1,4 @@
-/** Finds failing or flapping health checks, and service copies that are intentionally unavailable. */
+/** Finds failing or flapping health checks, and service instances that are intentionally unavailable. */
 import type { Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport } from "../../report/report.ts";

@@ -1,4 +1,4 @@
-/** Decides whether a link test went unanswered by chance or because the link is blocked. */
+/** Decides whether an unanswered connectivity test means that the link is blocked, or could just be bad luck. */
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { leastAgeS, linksByMember, linksWith, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";

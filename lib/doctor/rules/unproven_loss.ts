@@ -1,6 +1,7 @@
 /**
- * Reports packet loss that no finding explains. Loss must last more than a minute to become a finding, because at first
- * it looks the same as a brief outage. Until then, the doctor reports what it observed without blaming any member.
+ * Reports packet loss whose cause is not yet known. At first, packet loss looks the same as a short outage, so it only
+ * counts as a problem after more than a minute. Until then, `serf doctor` reports what it observed without blaming any
+ * member.
  */
 import { linksByMember, type PingedLink, pingedLinksOf } from "../pinged_links.ts";
 import { isFaulty, type ReportIndex } from "../report_index.ts";

@@ -1,4 +1,7 @@
-/** Finds private copies of file sets that the agent cannot delete because of something a handler left in them. */
+/**
+ * Finds directories of deployment files that the agent cannot delete. This happens when a handler leaves something
+ * behind, such as a mount point or another user's files.
+ */
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { listNames } from "../../base/human_text.ts";

@@ -1,6 +1,7 @@
 /**
- * Reads a file in the "allowed signers" format of ssh-keygen(1). The result is only used to choose the principals to
- * try, and to explain a refusal. `ssh-keygen` alone decides whether a key is allowed.
+ * Reads a file in the "allowed signers" format of ssh-keygen(1). The result is only used to choose which signer
+ * identities (principals) to try, and to explain why a signature was rejected. `ssh-keygen` alone decides whether a key
+ * is allowed.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

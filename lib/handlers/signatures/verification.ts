@@ -1,4 +1,7 @@
-/** Checks that an allowed key signed an event's name, its payload, and exactly the files in a handler's directory. */
+/**
+ * Verifies that a deployment was signed with an allowed key. The signature must cover the event name and the payload,
+ * and the signed files must exactly match those in the handler's directory.
+ */
 import { createHash } from "node:crypto";
 import { SIGNATURE_FILE } from "../../base/signature_name.ts";
 import type { Platform } from "../../platform/platform.ts";

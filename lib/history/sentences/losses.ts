@@ -1,4 +1,7 @@
-/** Describes the events that agents missed or failed to deliver, with one sentence per sender. */
+/**
+ * Describes the events that agents missed or failed to deliver. Events from the same sender are summarized in one
+ * sentence.
+ */
 import { type LossKind, lostText } from "../../report/loss_report.ts";
 import { ARRIVED_LATE } from "../entry.ts";
 import type { Incident } from "../schema.ts";

@@ -1,4 +1,4 @@
-/** Finds each member's outages by matching the time it failed or left with the time it came back. */
+/** Finds each member's outages by pairing every failure or departure with the member's return. */
 import { isAlive } from "../entry.ts";
 import type { Incident } from "../schema.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Hashes and encrypts file pieces using `node:crypto` or WebCrypto, whichever is cheaper for the operation.
+ * Hashes and encrypts chunks of files using `node:crypto` or WebCrypto, whichever is cheaper for the operation.
  * `node:crypto` blocks the main thread for up to 2 ms per piece, whereas WebCrypto copies its input and processes it on
  * another thread.
  */

@@ -1,5 +1,5 @@
 /**
- * Recursively removes a directory, allowing for anything that a handler may have left in it, including links, mount
+ * Recursively removes a directory. Copes with anything that a handler may have left there, including links, mount
  * points and files owned by other users.
  */
 import { attempt } from "../../base/attempt.ts";

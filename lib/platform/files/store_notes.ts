@@ -1,6 +1,6 @@
 /**
- * Detects when two agents share a storage directory. Each agent that stores file sets in a directory also writes a
- * small file there, called a _note_. The note contains the path that the agent uses for the directory, plus some
+ * Detects when two agents share a storage directory. Each agent that stores deployment files in a directory also writes
+ * a small file there, called a _note_. The note contains the path that the agent uses for the directory, plus some
  * agent-specific text.
  */
 import { crc32 } from "node:zlib";

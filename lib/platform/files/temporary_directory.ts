@@ -1,7 +1,7 @@
 /**
  * Manages the temporary directory where an agent stores its files if no snapshot is configured. The agent locks a
- * marker file in the directory, and the OS releases the lock when the process exits. The next agent can then tell that
- * the directory was abandoned, and delete any secrets left in it.
+ * marker file in the directory, and the OS releases the lock when the process exits. If a later agent finds the file
+ * unlocked, it knows that the directory was abandoned, and deletes any secrets left in it.
  */
 import { attempt } from "../../base/attempt.ts";
 import { isFileLocked } from "../process/c_library.ts";

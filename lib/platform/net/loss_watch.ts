@@ -1,6 +1,6 @@
 /**
- * Increases the size of the gossip socket's receive buffer. If the OS limit is below the requested size, this module
- * also watches for packets dropped because the buffer was full.
+ * Increases the size of the gossip socket's receive buffer. If the OS does not allow the requested size, this module
+ * also watches for packet loss caused by buffer overflows.
  */
 import { ReceiveBuffer } from "../process/c_sockets.ts";
 import type { GossipOptions } from "../platform.ts";

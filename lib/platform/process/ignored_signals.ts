@@ -1,6 +1,6 @@
 /**
- * Ensures that a signal that was ignored at startup, for example under `nohup`, stays ignored whenever it has no
- * listener.
+ * Keeps ignoring signals that were ignored at startup, for example under `nohup`. Such a signal only has an effect
+ * while the program is listening for it.
  *
  * As soon as a listener is added for any signal, Deno 2.9 also installs its own handler for SIGHUP, SIGINT and SIGTERM.
  * That handler kills the process if the signal has no listener. Adding a no-op listener is not enough, because child

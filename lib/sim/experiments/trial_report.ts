@@ -1,4 +1,4 @@
-/** The results of a simulation. They depend only on the scenario. */
+/** Defines the results of a simulation. The same scenario always produces the same results. */
 import { reachedMs } from "./arrivals.ts";
 import type { FalsePositives } from "./false_positives.ts";
 import type { QueueDepth, QueueName, Traffic } from "./load.ts";

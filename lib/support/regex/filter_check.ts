@@ -1,4 +1,4 @@
-/** Validates a query's tag filters before it is sent, because members silently ignore queries with invalid filters. */
+/** Validates tag filters before a query is sent, because members silently ignore queries with invalid filters. */
 import { printableLine } from "../../base/printable.ts";
 import type { WorkClock } from "../../base/time_share.ts";
 import {
