@@ -1,4 +1,5 @@
 import { equal, ok, throws } from "../../../support/assert.ts";
+import { hasAddress } from "../../../support/loopback.ts";
 import { OptionError, TransportError } from "../../../../lib/base/errors.ts";
 import { bindSockets } from "../../../../lib/platform/net/bind_sockets.ts";
 import { closeAll, World } from "../fakes.ts";
@@ -41,20 +42,22 @@ Deno.test("bindSockets() tries other ports while the same UDP port is in use", (
 });
 
 Deno.test("bindSockets() names the socket that is in use, and leaves nothing bound", () => {
-  const tcp = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  // On 127.0.0.1, a test that runs in parallel could take the port.
+  const host = hasAddress("127.0.10.42") ? "127.0.10.42" : "127.0.0.1";
+  const tcp = Deno.listen({ hostname: host, port: 0 });
   const { port } = tcp.addr;
   failsWith(
-    () => bindSockets("127.0.0.1", port),
-    `listen tcp 127.0.0.1:${port}: bind: address already in use`,
+    () => bindSockets(host, port),
+    `listen tcp ${host}:${port}: bind: address already in use`,
   );
   tcp.close();
-  const udp = Deno.listenDatagram({ transport: "udp", hostname: "127.0.0.1", port });
+  const udp = Deno.listenDatagram({ transport: "udp", hostname: host, port });
   failsWith(
-    () => bindSockets("127.0.0.1", port),
-    `listen udp 127.0.0.1:${port}: bind: address already in use`,
+    () => bindSockets(host, port),
+    `listen udp ${host}:${port}: bind: address already in use`,
   );
   udp.close();
-  const { listener, datagrams } = bindSockets("127.0.0.1", port);
+  const { listener, datagrams } = bindSockets(host, port);
   closeAll(listener, datagrams);
 });
 

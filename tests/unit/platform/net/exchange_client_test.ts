@@ -1,4 +1,5 @@
 import { deepEqual, equal, match } from "../../../support/assert.ts";
+import { hasAddress } from "../../../support/loopback.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
 import { ExchangeClient } from "../../../../lib/platform/net/exchange_client.ts";
@@ -8,7 +9,8 @@ import { closeAll, fullListener, message, Outcome, until } from "../fakes.ts";
 import { SimClock } from "../../../../lib/sim/sim_clock.ts";
 import { nextTurn } from "../../../lab/waiting.ts";
 
-const HOST = "127.0.0.1";
+/** With a second address, the errors also show whether the local and remote ends are in the right order. */
+const HOST = hasAddress("127.0.10.70") ? "127.0.10.70" : "127.0.0.1";
 
 /** A client, and a peer that reads the beginning of each request, and then calls `behaviour`. */
 class Scene {
@@ -79,7 +81,7 @@ class Scene {
 }
 
 const never = () => new Promise(() => {});
-const PATH = `127\\.0\\.0\\.1:\\d+->127\\.0\\.0\\.1:\\d+`;
+const PATH = `127\\.0\\.0\\.1:\\d+->${HOST}:\\d+`;
 
 Deno.test("ExchangeClient: a connection attempt without an answer times out", async () => {
   using listener = await fullListener(HOST);

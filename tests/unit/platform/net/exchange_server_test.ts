@@ -100,7 +100,10 @@ Deno.test("ExchangeServer answers a request that arrives in small parts, if it i
     await until(() => world.sink.failures.length === 1, "the deadline");
     const { received, error } = world.sink.failures[0]!;
     equal(error.kind, "timeout");
-    match(error.message, /^read tcp 127\.0\.0\.1:\d+->127\.0\.0\.1:\d+: i\/o timeout$/);
+    match(
+      error.message,
+      new RegExp(`^read tcp ${world.transport.bound}->127\\.0\\.0\\.1:\\d+: i/o timeout$`),
+    );
     equal(received, 10);
   } finally {
     closeAll(patient, slow);
