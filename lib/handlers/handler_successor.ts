@@ -43,7 +43,9 @@ export function restoredHandler(
   self: TaggedNode,
 ): EventHandler | undefined {
   const [first] = candidates;
-  const isSafe = accepting.every(({ signers }) => signers === undefined || signers === first?.signers);
+  if (first === undefined) return undefined;
+  const isSafe = !involvesSigners(first, accepting) ||
+    accepting.every(({ signers }) => signers === undefined || signers === first.signers);
   return candidates.find(({ tags }) => hasTags(self, tags)) ?? (isSafe ? first : undefined);
 }
 

@@ -59,8 +59,7 @@ export class Deployer {
   readonly #state: HostState;
   readonly #runOwner: RunOwner = {
     deploymentStateOf: (run) => this.#deploymentStateOf(run),
-    openEvents: (name) =>
-      this.#state.runs.all.filter(({ request }) => request.trigger === "event" && request.name === name),
+    runsAheadOf: (request) => this.#state.runs.aheadOf(request),
     installs: (handler, request) => this.#state.installs(handler, request),
   };
   readonly #timer = new Timer(() => this.review());

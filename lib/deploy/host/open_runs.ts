@@ -45,6 +45,12 @@ export class OpenRuns {
     return this.nonEventRuns.flatMap(({ request }) => request.name === name ? request.revision! : []);
   }
 
+  /** For a plain event, the queued rollouts and catch-ups with the same name. For any other run, the queued events. */
+  aheadOf({ trigger, name }: Run["request"]): Run[] {
+    const others = trigger === "event" ? this.#nonEventRuns : this.#events.get(name) ?? [];
+    return [...others].filter(({ isQueued, request }) => isQueued && request.name === name);
+  }
+
   hasRetainedEvents(name: string): boolean {
     return this.#events.get(name)?.values().some(({ hasRetained }) => hasRetained) ?? false;
   }

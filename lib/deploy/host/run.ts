@@ -14,6 +14,7 @@ import type { RecordedRun, Restart } from "../records/record.ts";
 import type { Host } from "./host.ts";
 import { withoutCheck } from "./lost_services.ts";
 import { Preparation } from "./preparation.ts";
+import { PreparedCopies } from "./prepared_copies.ts";
 import { RunOutput } from "./run_output.ts";
 import { type Installs, RunRecord } from "./run_record.ts";
 import { type DeploymentState, runVerdict } from "./verdict.ts";
@@ -21,8 +22,7 @@ import { type DeploymentState, runVerdict } from "./verdict.ts";
 /** What a run asks of the deployer. */
 export interface RunOwner {
   deploymentStateOf(run: Run): DeploymentState;
-  /** The unfinished runs of plain events with this name. */
-  openEvents(name: string): readonly Run[];
+  runsAheadOf(request: RunRequest): readonly Run[];
   readonly installs: Installs;
 }
 
@@ -43,14 +43,13 @@ export class Run {
   readonly request: RunRequest;
   readonly output = new RunOutput();
   readonly files: HandlerCopyProvider;
+  readonly prepared: PreparedCopies;
   /** The services that have left its drain before its end. */
   readonly returned = new Set<string>();
   readonly #host: Host;
   readonly #owner: RunOwner;
   readonly #record: RunRecord;
   readonly #tasks: HandlerTask[] = [];
-  /** The copies that were verified or prepared. Each stays here until its handler starts. */
-  readonly #prepared: { readonly handler: EventHandler; readonly copy: HandlerFiles }[] = [];
   readonly #interrupted = Promise.withResolvers<void>();
   readonly #scripts = new AbortController();
   #phase: RunPhase;
@@ -71,6 +70,7 @@ export class Run {
     this.#owner = owner;
     this.request = request;
     this.files = new HandlerCopyProvider(host.files, request, () => host.handlers.startAll());
+    this.prepared = new PreparedCopies(() => host.handlers.configured);
     this.#record = new RunRecord(host, owner.installs, request, recorded);
     this.#phase = recorded === undefined ? "starting" : "restarting";
     this.#restart = recorded?.restart;
@@ -121,6 +121,11 @@ export class Run {
     return this.#record.run?.hasNotBegun === true;
   }
 
+  /** True once its handlers have been added to their queues. */
+  get isQueued(): boolean {
+    return this.#tasks.length > 0;
+  }
+
   get hasRetained(): boolean {
     return this.#tasks.some(({ handler }) => handler.retained);
   }
@@ -156,6 +161,7 @@ export class Run {
     const phase = failure === undefined ? "ok" : "failed";
     this.#write(phase, failure);
     this.files.close();
+    this.#record.runsAhead = [];
     if (settle !== undefined) await settle();
     this.#failure = failure;
     this.#move(phase);
@@ -188,7 +194,7 @@ export class Run {
     const { prepare = "", files } = run.handler;
     const copy = files ? this.files.take() : undefined;
     assert(copy === undefined || copy !== "wait" && "path" in copy, "the files are fetched before prepare");
-    if (copy !== undefined) this.#prepared.push({ handler: run.handler, copy });
+    if (copy !== undefined) this.prepared.add(run.handler, copy);
     this.#preparation = new Preparation(this.#host.handlers, run, {
       signal: this.#scripts.signal,
       ...this.#withFiles(() => copy),
@@ -199,18 +205,11 @@ export class Run {
     return this.#interruption ?? (failure === "" ? undefined : { ...failureOf(failure), isRefusal: true });
   }
 
-  /** True if the handler needs a signature, but no verified copy is waiting for it. */
-  isUnverified(handler: EventHandler): boolean {
-    const { signers } = handler;
-    return signers !== undefined && this.#prepared[this.#indexOfCopy(handler)]?.copy.verifiedWith !== signers;
-  }
-
   /** Adds a handler to the run. @returns what its queue needs. */
   watch(handler: EventHandler): RunWatcher {
     const task: HandlerTask = { handler, state: "queued", end: Promise.withResolvers() };
     this.#tasks.push(task);
-    const { trigger, name } = this.request;
-    if (trigger !== "event") this.#record.eventsAhead = this.#owner.openEvents(name);
+    this.#record.runsAhead = this.#owner.runsAheadOf(this.request);
     return {
       signal: this.#scripts.signal,
       admit: () => this.#onNext(task),
@@ -351,20 +350,6 @@ export class Run {
     };
   }
 
-  /** The copy of the files that the handler's `prepare` has had, or else a new one. */
-  #takeCopy(handler: EventHandler): ReturnType<HandlerCopyProvider["take"]> {
-    const index = this.#indexOfCopy(handler);
-    return index < 0 ? this.files.take() : this.#prepared.splice(index, 1)[0]!.copy;
-  }
-
-  /** Several handlers can share a script, so the script identifies a copy only if a reload has replaced its handler. */
-  #indexOfCopy(handler: EventHandler): number {
-    const { configured } = this.#host.handlers;
-    return this.#prepared.findIndex(({ handler: owner }) =>
-      owner === handler || owner.script === handler.script && !configured.includes(owner)
-    );
-  }
-
   /** Tells the queue of a handler, in which this run is now the first, whether to start it, skip it, or wait. */
   #onNext(task: HandlerTask): Admission {
     if (this.#interruption !== undefined) return this.#skip(task, this.#interruption.text);
@@ -394,7 +379,7 @@ export class Run {
         request.trigger === "event" ? "" : "a newer event with this name has arrived",
       );
     }
-    const copy = task.handler.files ? this.#takeCopy(task.handler) : undefined;
+    const copy = task.handler.files ? this.prepared.take(task.handler) ?? this.files.take() : undefined;
     if (copy === "wait") return "wait";
     this.#begin([task.handler]);
     if (copy !== undefined && "failure" in copy) return this.#skip(task, copy.failure);

@@ -14,8 +14,8 @@ import { cursorFor, type DeploymentState, failedAttempt, isCopyOf } from "./verd
 export type Installs = (handler: EventHandler, request: RunRequest) => boolean;
 
 export class RunRecord {
-  /** The plain events that were queued before this run. Each gets its ID when its first handler starts. */
-  eventsAhead: readonly { readonly id: number | undefined }[] = [];
+  /** The runs that this one may overtake, because they were queued earlier. Each gets its ID when its first handler starts. */
+  runsAhead: readonly { readonly id: number | undefined }[] = [];
   readonly #records: Records;
   readonly #history: HostHistory;
   readonly #installs: Installs;
@@ -120,10 +120,10 @@ export class RunRecord {
   #moveAfterOlderRuns({ record, wallMs }: DeploymentState): void {
     const run = this.#run;
     const last = record.runs.at(-1);
-    if (run?.revision === undefined || last === undefined) return;
-    // An event that doesn't coalesce has no revision, so only its place in the queue shows that it is older.
-    const isOlder = last.revision === undefined
-      ? this.eventsAhead.some(({ id }) => id === last.id)
+    if (run === undefined || last === undefined) return;
+    // An event that doesn't coalesce has no revision, so only the queue order shows which run is older.
+    const isOlder = run.revision === undefined || last.revision === undefined
+      ? this.runsAhead.some(({ id }) => id === last.id)
       : isNewer(run.revision, last.revision);
     if (!isOlder) return;
     this.#records.drop(record.name, run.id);

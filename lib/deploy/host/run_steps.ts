@@ -209,7 +209,7 @@ export class RunSteps {
    */
   #findUnverified(handlers: readonly EventHandler[]): Failure | undefined {
     const run = this.#run;
-    if (!handlers.some((handler) => run.isUnverified(handler))) return undefined;
+    if (!handlers.some((handler) => run.prepared.isUnverified(handler))) return undefined;
     if (run.request.trigger === "rollout") run.recordNotBegun(handlers);
     return { ...failureOf(UNVERIFIED_TEXT), isRefusal: true };
   }
@@ -234,6 +234,8 @@ export class RunSteps {
   /** Takes the services out of DNS, and waits for the longest `drain` of the handlers. */
   async #drain(handlers: readonly EventHandler[], isUnused: boolean): Promise<void> {
     const run = this.#run;
+    // The handlers may have changed since the scope was set. Drain only for the ones that were verified and prepared.
+    run.setScope({ ...run.scope, drains: drainedBy(handlers) });
     run.enter("draining");
     const sent = this.#publishHolds();
     if (isUnused || this.#host.services.namesOf(run.scope.drains).length === 0) return;

@@ -29,9 +29,11 @@ for (const [events, coalesce] of [[["a"], false], [["a", "b"], false], [["a"], t
 
 Deno.test("An event that is queued after the rollout still counts as the host's last run", async () => {
   const { fleet, leader, h1, emit, shown } = await startBusy();
+  emit("a");
+  await fleet.pass(5_000);
   h1.reload(HANDLER, { ...HANDLER, command: "assets" });
   leader.after(15_000, () => emit("later"));
   await fleet.rollOut(leader, "v2", { observe: "0s" });
   await fleet.pass(5_000);
-  deepEqual([h1.payloads, await shown()], [["slow", "v2", "later"], ["later"]]);
+  deepEqual([h1.payloads, await shown()], [["slow", "a", "v2", "later"], ["later"]]);
 });

@@ -277,8 +277,18 @@ Deno.test("signers: a restored event is not verified with the keys that are mean
   deepEqual(commandsFor(h1, "v1"), []);
 });
 
-Deno.test("signers: each of two handlers with the same script gets its own copy", async () => {
+Deno.test("signers: each of two handlers with the same script keeps its own copy during a reload", async () => {
   const [fleet, , h1] = await start([FILE_HANDLER, SIGNED]);
+  when(h1, () => !h1.isInDns, () => h1.reload(FILE_HANDLER, SIGNED));
   equal(await send(fleet, "v1", "h1"), "h1 ok");
   equal(h1.runs[1].env.SERF_FILES, h1.builds[0].env.SERF_FILES);
+});
+
+Deno.test("A handler that a tag change swaps in gets the copy that the same prepare command built", async () => {
+  const [fleet, , h1] = await start(["a", "b"].map((role) => ({ ...OPEN, tags: { role } })));
+  const setRole = (role) => h1.agent.setTags(new Map([["role", role]]), []);
+  await fleet.until(setRole("a"));
+  when(h1, () => !h1.isInDns, () => setRole("b"));
+  equal(await send(fleet, "v1", "h1"), "h1 ok");
+  equal(h1.runs[0].env.SERF_FILES, h1.builds[0].env.SERF_FILES);
 });
