@@ -1,6 +1,6 @@
 /**
- * Defines the client roles. See lib/rpc/commands.ts for the role that each command requires, whether it is sent over
- * RPC or HTTP.
+ * Defines the client roles, which apply to both RPC and HTTP. lib/rpc/commands.ts lists the role required for each
+ * command.
  */
 
 /** Each role includes the rights of the roles before it. A guest has sent no token to an agent with `token_dir`. */

@@ -1,6 +1,6 @@
 /**
- * Moves a member to a new address when its host loses the advertised one, as can happen with DHCP. See
- * interfaces.md 2.5.
+ * Switches the agent to a new IP address if the advertised address disappears, for example when a DHCP lease expires.
+ * See interfaces.md 2.5.
  */
 import { Address, parseIp, sameIp, toV4Mapped } from "../base/address.ts";
 import { attempt } from "../base/attempt.ts";
@@ -13,21 +13,22 @@ import type { InterfaceAddress, Platform } from "../platform/platform.ts";
 /** Minimum interval between periodic scans of the network interfaces. */
 const CHECK_MS = 5_000;
 /**
- * When a peer suspects that this member has failed, the network interfaces get an extra scan. Peers can send any number
- * of `suspect` messages, so the extra scans are kept at least this far apart.
+ * Minimum time between on-demand scans of the network interfaces. A `suspect` message about this member triggers a
+ * scan, and peers can send any number of these messages.
  */
 const LOOK_GAP_MS = 1_000;
 /**
- * Scanning the interfaces takes 100 ms on a host with thousands of addresses, such as a Kubernetes node. The time
- * between scans is therefore at least the scan's duration multiplied by one of these factors. As a result, periodic
- * scans use at most 0.25% of the time, and extra scans at most 5%.
+ * Limits on the time spent scanning network interfaces. A scan can take 100 ms on a host with thousands of addresses,
+ * such as a Kubernetes node.
+ *
+ * - Periodic scans wait at least 400 times the scan duration, so they use at most 0.25% of the time.
+ * - On-demand scans wait at least 20 times the scan duration, so they use at most 5%.
  */
 const CHECK_PER_COST = 400;
 const LOOK_GAP_PER_COST = 20;
 /**
- * The member switches to a new address once this many consecutive scans (10 s in total) have failed to find the old
- * one. The delay gives DHCP time to restore the old address. There is no delay if the interface already has a new
- * address.
+ * Number of consecutive scans that must fail to find the advertised address before the agent replaces it. This gives
+ * DHCP 10 s to restore the address. The agent doesn't wait if the interface already has a new address.
  */
 const MISSES = 3;
 
@@ -45,11 +46,12 @@ export interface AddressMoves {
 type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platform, "defaultRoute">>;
 
 /**
- * Watches the advertised address and replaces it if it disappears.
+ * Replaces the advertised address if it disappears from this host. The new address must:
  *
- * The replacement must be in the same address family, and on either the same interface or the default route's
- * interface. Otherwise, an unplugged host would switch to its container bridge's address and never switch back.
- * Addresses that look like floating IPs are excluded, because another host can take them over at any time.
+ * - Be in the same address family.
+ * - Be on the same interface, or on the interface with the default route. Without this rule, unplugging the network
+ *   cable would move the agent to a container bridge permanently.
+ * - Not look like a floating IP, which another host could take over at any time.
  */
 export class AddressWatch {
   readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
@@ -59,7 +61,7 @@ export class AddressWatch {
   readonly #timer = new Timer(() => void this.#check());
   /** The advertised address, from the last scan that found it. */
   #own: InterfaceAddress | undefined = undefined;
-  /** All addresses that the interface had when the advertised address was last seen on it. */
+  /** The interface's IP addresses, as of the last scan that found the advertised address. */
   #knownHosts: ReadonlySet<string> = new Set();
   #lookedMs = -Infinity;
   /** Durations of the last two scans. Only the shorter one counts, because a process pause can inflate a duration. */
@@ -154,8 +156,8 @@ export class AddressWatch {
       throw new Error(`${own.label ?? own.interfaceName} has no other address that the configuration allows`);
     }
     this.#moves.listenAt?.(host!);
-    // An IPv4 address can be encoded in 4 or 16 bytes, and HashiCorp's agents treat the two forms as different
-    // addresses. Keep the old address's form, which this member would also use after a restart.
+    // Encode the new address the same way as the old one, so that the encoding won't change after a restart.
+    // HashiCorp's agents treat the 4-byte and 16-byte encodings of an IPv4 address as different addresses.
     const address = Address.fromBytes(old.ip.length === 16 ? toV4Mapped(ip) : ip, old.port)!;
     this.#logger.log(
       LogLevel.warn,
@@ -176,9 +178,13 @@ export class AddressWatch {
 }
 
 /**
- * Guesses whether `other` is a floating IP (one that can move between hosts). Tools such as keepalived give a floating
- * IP a label like `eth0:1`, or a /32 or /128 prefix. A label or prefix doesn't count if the member's old address,
- * `own`, had the same one.
+ * Guesses whether `other` is a floating IP, which tools such as keepalived move between hosts. Returns true in either
+ * case:
+ *
+ * - `other` has a label, such as `eth0:1`, that `own` doesn't have.
+ * - `other` has a /32 or /128 prefix, and `own` doesn't.
+ *
+ * @param own the address that the member has been advertising.
  */
 function mayFloat(other: InterfaceAddress, own: InterfaceAddress): boolean {
   const isSingle = ({ host, prefixLength }: InterfaceAddress) =>

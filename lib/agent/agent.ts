@@ -70,7 +70,7 @@ export class Agent {
   /** Runs the configured scripts when events arrive. */
   readonly handlers: EventHandlers;
   readonly losses: Losses;
-  /** Manages rollouts, and the payloads that are retained for hosts that missed a deployment. */
+  /** Manages rollouts. Also keeps deployment payloads, so that hosts that missed a deployment can catch up. */
   readonly deployments: Deployments;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;
@@ -184,9 +184,8 @@ export class Agent {
   }
 
   /**
-   * Starts the health checks and the deployment manager. A deployment may need to keep a service out of DNS even if its
-   * check passes. Both start in the same event loop turn, so no check result can arrive before that restriction is in
-   * place.
+   * Starts the health checks and the deployment manager. Both must start in the same event loop turn. Otherwise, an
+   * early check result could add a service to DNS while a deployment still needs the service drained.
    */
   #startDeployments(
     { serf, tags, retainedStorage, recordStorage, extras, fileSupport }: StartedSerf,
@@ -259,8 +258,8 @@ export class Agent {
   }
 
   /**
-   * Like {@linkcode join}, but also returns the failures. The attempt is not logged, and does not appear as a separate
-   * join in the agent's report.
+   * Like {@linkcode join}, but also returns the failures. Does not log the attempt or add it to the list of joins in
+   * the agent's diagnostic report.
    */
   async contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
     const reached: Reached[] = [];
@@ -389,7 +388,7 @@ export class Agent {
     if (this.#isShutDown) return;
     this.#isShutDown = true;
     this.#log(LogLevel.info, "requesting serf shutdown");
-    // Close the handlers first, because Serf's shutdown closes the file where they save their events.
+    // Close the handlers before shutting down Serf. The handlers save events to a file that Serf closes on shutdown.
     this.handlers.close();
     this.tags.stop();
     this.deployments.stop();

@@ -22,8 +22,8 @@ export class AgentKeys {
   }
 
   /**
-   * An agent without a keyring file reads its key from the configuration, so a removed key can come back after a
-   * restart. After this call, the agent warns anyone who removes a key that is still in the configuration.
+   * Enables a warning for users who remove a key that is still in the configuration. Without a keyring file, the agent
+   * would load that key again on restart.
    */
   warnOfConfiguredKey(nextStart: PacedTrial<NextStart | undefined>): void {
     this.#keys.warningOnRemoval = (key, done) => {

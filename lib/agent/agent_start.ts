@@ -220,14 +220,17 @@ function keySaver(
   if (path === "") return undefined;
   let newest: readonly Uint8Array[];
   return (keys, done) => {
-    // If the queue is full, it rejects this write. The keys still get saved, because the writes that are already in the
-    // queue read `newest` when they run.
+    // The keys are saved even if the queue is too full to accept this write, because every queued write saves the
+    // latest keys (`newest`).
     newest = keys;
     void disk.enqueue(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
   };
 }
 
-/** Returns the agent-specific launch steps. Their log lines and errors match HashiCorp's agent. */
+/**
+ * Returns the bind address and the callbacks that the agent needs to launch Serf. The callbacks use the same log
+ * messages and errors as HashiCorp's agent.
+ */
 function launchSteps(
   config: AgentConfig,
   files: MemberFiles,

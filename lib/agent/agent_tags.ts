@@ -23,7 +23,10 @@ export interface TagsListener extends Pick<ServicesContext, "record" | "onUndrai
   onChanged(): void;
 }
 
-/** @throws {ConfigError} if a check is invalid, or if its tags conflict with the agent's own tags. */
+/**
+ * Parses and validates the configured health checks.
+ * @throws {ConfigError} if a check is invalid, or publishes a tag that conflicts with the user-defined tags (`own`).
+ */
 export async function readChecks(
   { checks, protocol }: Pick<AgentConfig, "checks" | "protocol">,
   own: Tags,
@@ -46,11 +49,12 @@ export class AgentTags {
   /** `#serf` and `#listener` are undefined until {@linkcode start} is called. */
   #serf: Serf | undefined = undefined;
   #listener: TagsListener | undefined = undefined;
-  /** `#sent` settles when the latest tag broadcast ends. `#sentNews` is the service state it carried, as JSON. */
+  /** Settles when the latest tag broadcast finishes. */
   #sent = Promise.resolve();
+  /** The service state that was last broadcast, as JSON. */
   #sentNews = "";
 
-  /** @param config set its `snapshotPath` to "" to avoid saving any files next to the snapshot. */
+  /** @param config if `config.snapshotPath` is empty, no state files are saved next to the snapshot. */
   constructor(own: Tags, config: TagsConfig, platform: Platform, disk: DiskWatch, logger: Logger) {
     this.#own = own;
     this.#config = config;
@@ -76,9 +80,10 @@ export class AgentTags {
   }
 
   /**
-   * Restores the saved health check results, so that the tags of passing checks are published from the start. Call this
-   * before {@linkcode start}. The results are loaded even if no checks are configured, so that the agent notices checks
-   * that were removed while it was down.
+   * Loads the saved health check results, so that passing checks can publish their tags immediately after a restart.
+   * Call this before {@linkcode start}.
+   *
+   * Results are loaded even if `specs` is empty, to detect checks that were removed while the agent was down.
    */
   async restore(specs: readonly CheckSpec[]): Promise<void> {
     const { snapshotPath } = this.#config;
@@ -102,9 +107,9 @@ export class AgentTags {
   /**
    * Removes the tags in `remove`, then adds or updates the tags in `set`. Writes the tags file before gossiping the
    * change.
-   * @throws {Error} `Encoded length of tags exceeds limit of 512 bytes`, `The tag 'web' belongs to the check ...` or
-   *   `Failed to write tags file: ...` if nothing was changed; `timeout waiting for update broadcast` if the change was
-   *   applied.
+   * @throws {Error} if the change is rejected: `Encoded length of tags exceeds limit of 512 bytes`,
+   *   `The tag 'web' belongs to the check ...` or `Failed to write tags file: ...`.
+   * @throws {Error} `timeout waiting for update broadcast`. The change still takes effect.
    * @throws {StateError} after leave or shutdown. The change to the tags file is not rolled back.
    */
   set(set: Tags, remove: readonly string[]): Promise<void> {
@@ -132,8 +137,9 @@ export class AgentTags {
   }
 
   /**
-   * @param change computes the agent's new tags, apart from those that health checks publish. It is called after all
-   *   earlier changes have been written, so that concurrent changes don't overwrite each other.
+   * Updates the user-defined tags, and optionally the health checks. Updates run one at a time, so they can't overwrite
+   * each other.
+   * @param change returns the new user-defined tags. Called after all earlier updates have been written.
    * @param specs the new health checks, or undefined to keep the current ones.
    */
   async #change(change: () => Tags, specs?: readonly CheckSpec[]): Promise<void> {
@@ -174,8 +180,8 @@ export class AgentTags {
   }
 
   /**
-   * Broadcasts the state of this host's services and its failed deployments. Skips the broadcast if the same state was
-   * already sent successfully.
+   * Broadcasts this host's service states and failed deployments, unless the same information was already sent
+   * successfully.
    */
   #publish(): Promise<void> {
     const isSame = JSON.stringify(this.services.news) === this.#sentNews;
@@ -186,7 +192,7 @@ export class AgentTags {
     const { all, services: { news } } = this;
     this.#sentNews = JSON.stringify(news);
     this.#sent = finished((done) => this.#serf!.setTags(all, done, news.copies, news.failedRuns));
-    // The listener may take services out of DNS or put them back. That is unsafe during a tag change, so call it later.
+    // Defer the callback. It may add or remove services in DNS, which is unsafe in the middle of a tag change.
     queueMicrotask(() => this.#listener?.onChanged());
     return this.#sent;
   }

@@ -10,8 +10,8 @@ import type { Serf } from "../serf/serf.ts";
 import { type JoinAddressOptions, resolveJoinAddress } from "./resolver.ts";
 
 /**
- * How long to wait for other DNS lookups before contacting the addresses resolved so far. The wait usually lets a
- * single join cover all addresses. That limits the number of connections, and Serf broadcasts only one `join` message.
+ * How long to collect DNS results before contacting the resolved addresses. Batching the addresses into one join limits
+ * the number of connections and avoids duplicate `join` broadcasts.
  */
 const GATHER_MS = 100;
 
@@ -48,10 +48,10 @@ interface Found {
 }
 
 /**
- * Resolves the strings in `contacts` and joins the resulting addresses. A DNS lookup can hang for 20 s, so joining
- * starts without waiting for all lookups to finish.
- * @param ignoreOld true to ignore the user events that were sent before the join.
- * @returns the number of addresses reached, plus any failures, each with its index in `contacts`.
+ * Joins a cluster through `contacts`, resolving any hostnames. Starts joining before all DNS lookups finish, because a
+ * lookup can hang for 20 s.
+ * @param ignoreOld true to ignore user events sent before the join.
+ * @returns the number of addresses reached and a list of failures. Each failure includes an index into `contacts`.
  * @throws {JoinError} if no address was reached. The error has one cause for each failed address or name.
  * @throws {StateError} after leave or shutdown.
  */

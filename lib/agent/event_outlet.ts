@@ -5,7 +5,7 @@ import type { SerfEvent, UserEvent } from "../serf/events.ts";
 import { MemberCoalescer } from "../serf/events/member_coalescer.ts";
 import { UserCoalescer } from "../serf/events/user_coalescer.ts";
 
-/** Limits how fast events are logged: the maximum burst of lines, and the average number of lines per second. */
+/** The rate limit for logging events: the burst size and the sustained rate. */
 const LINES_BURST = 1_000;
 const LINES_PER_SECOND = 10;
 
@@ -35,7 +35,10 @@ export class EventOutlet {
     return this.#listeners.size;
   }
 
-  /** Calls `listener` for every later event. @returns a function that removes the listener. */
+  /**
+   * Calls `listener` for each event from now on.
+   * @returns a function that removes the listener.
+   */
   subscribe(listener: EventListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

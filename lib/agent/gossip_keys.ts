@@ -14,8 +14,8 @@ export async function createKeyring(keys: readonly Uint8Array[]): Promise<Keyrin
   if (!keys.every((key) => isKeyLength(key.length))) {
     throw new Error(`Failed to create memberlist: ${KEY_SIZE_TEXT}`);
   }
-  // A 24-byte key needs the AES-192 library, so load it now if there is such a key. If there isn't, the library is
-  // loaded after startup, in case a user installs one later.
+  // Only 24-byte keys need the AES-192 library. With other key sizes, loading can wait until after startup (see
+  // supportAes192Soon).
   const needsAes192 = keys.some((key) => key.length === 24);
   return new Keyring(keys, needsAes192 ? await loadAes192() : undefined);
 }

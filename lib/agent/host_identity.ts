@@ -1,7 +1,9 @@
 /**
- * Detects whether an agent's files were cloned from another host's disk image. A host counts as a clone if both its
- * node name and its machine ID have changed since the last startup. One change is not enough: renaming a host changes
- * only the name, and attaching a volume to a new container changes only the ID.
+ * Detects whether this host was cloned from another host's disk image. The host counts as a clone if both the node name
+ * and the machine ID changed since the last startup.
+ *
+ * Either value can change on its own for other reasons. Renaming a host changes the name, and attaching a volume to a
+ * new container changes the ID.
  */
 import { attempt } from "../base/attempt.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
@@ -22,8 +24,8 @@ const MACHINE_ID = /^[0-9a-f]{32}$/m;
 
 export class HostIdentity {
   /**
-   * True if this host was cloned from a disk image. A clone starts as a new member, so it forgets which services the
-   * original host had drained and which events it had missed.
+   * True if this host was cloned from a disk image. A clone starts as a new member, without the original host's record
+   * of drained services and missed events.
    */
   readonly isFromImage: boolean;
   readonly #extras: ExtraFile;
@@ -58,9 +60,9 @@ export class HostIdentity {
   }
 
   /**
-   * Saves this host's identity. Once it is saved, the host is no longer recognized as a clone. A clone therefore first
-   * writes its new `positions` (which user events it has received) to disk. If the agent crashes between the two
-   * writes, the next startup detects the clone again.
+   * Saves this host's node name and machine ID, so that the next startup doesn't treat the host as a clone.
+   * @param positions the journal of received user events. On a clone, the journal is flushed first, so that a crash
+   *   can't leave the new identity paired with the original host's journal.
    */
   save(positions: Pick<EventJournal, "sync"> | undefined): void {
     const save = (error?: Error) => {

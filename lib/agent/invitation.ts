@@ -13,8 +13,8 @@ import type { AgentConfig } from "./config/agent_config.ts";
 import { literalJoinAddress, SRV_NAME } from "./resolver.ts";
 
 /**
- * Maximum number of DNS names, and of member addresses, in an invitation. A new host needs only one that responds, and
- * a long list would make the encoded invitation hard to paste.
+ * An invitation lists at most this many DNS names and this many member addresses. The limit keeps the join secret short
+ * enough to paste. A new host needs only one working address.
  */
 const ADDRESSES_MAX = 3;
 
@@ -60,8 +60,8 @@ export function invitationOf(
 }
 
 /**
- * Builds an invitation. DNS names from `retry_join` come first, because they outlive individual members. IP addresses
- * from `retry_join` are omitted, because most were just copied from an earlier invitation.
+ * Builds an invitation. DNS names from `retry_join` are listed first, because they stay valid as members come and go.
+ * IP addresses from `retry_join` are omitted, because they are usually leftovers from an earlier invitation.
  */
 export function invitationTo(
   key: Uint8Array,
@@ -83,7 +83,8 @@ export function invitationTo(
 }
 
 /**
- * Appends `port` to addresses that lack one, because the joining agent would otherwise assume its own port.
+ * Appends `port` to addresses that have no port. Without an explicit port, the joining agent would connect to
+ * `ownPort`.
  * @param ownPort the joining agent's gossip port.
  */
 export function withPort(addresses: readonly string[], port: number, ownPort = DEFAULT_PORT): string[] {

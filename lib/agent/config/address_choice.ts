@@ -33,8 +33,11 @@ export async function resolveHostPort(
 }
 
 /**
- * Resolves the configured advertise address. If the agent listens on that address, the port defaults to the bind port.
- * Otherwise it defaults to {@linkcode DEFAULT_PORT}, because another host may be forwarding that port to the agent.
+ * Resolves the configured advertise address. If `text` has no port, the default is:
+ *
+ * - The bind port, if the agent listens on the advertised IP address.
+ * - Otherwise {@linkcode DEFAULT_PORT}, because the address may belong to a host that forwards traffic to the agent.
+ *
  * @param bind the address of the gossip sockets.
  * @throws {Error} the same errors as {@linkcode resolveHostPort}.
  */
@@ -144,12 +147,14 @@ export async function chooseAdvertised(
 }
 
 /**
- * Keeps a member from switching to a labeled address, such as one on `eth0:1`, which may be a floating IP. Versions
- * before 1.8.0 preferred unlabeled addresses, so an upgrade would otherwise change the member's address.
+ * Decides whether to keep advertising the address from before a restart. Returns the previous address if the host still
+ * has it and `chosen` has an interface label, such as `eth0:1`. Otherwise, returns `chosen`.
+ *
+ * A labeled address may be a floating IP. Also, versions before 1.8.0 preferred unlabeled addresses, and an upgrade
+ * should not change a member's address.
  * @param chosen the result of {@linkcode chooseAdvertised}.
- * @param earlier returns this member's address from the snapshot.
- * @param notice called if `chosen` is overridden, or if it is labeled and there is no earlier address to keep.
- * @returns the earlier address if `chosen` is labeled and the host still has the earlier one; otherwise `chosen`.
+ * @param earlier reads the previous address from the snapshot.
+ * @param notice receives a message that explains the decision when `chosen` is a new, labeled address.
  */
 export function keepEarlierAddress(
   { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
@@ -199,8 +204,8 @@ export async function bridgeFault(
 }
 
 /**
- * Returns advice that names the best address to advertise, ignoring container bridges. The agent doesn't use that
- * address automatically, because it may be public.
+ * Returns a message that suggests an address to advertise. Container bridges are never suggested. The choice is left to
+ * the user, because the suggested address may be public.
  */
 function adviceOnAddress(
   interfaces: readonly InterfaceAddress[],
@@ -248,12 +253,12 @@ export function choosePrivate(
 }
 
 /**
- * Sorts addresses by preference:
+ * Sorts addresses from best to worst, applying these rules in order:
  *
- * 1. the interface of the default route, then other interfaces;
- * 2. IPv4, then IPv6;
- * 3. larger networks, then smaller ones;
- * 4. the order in which the system lists them.
+ * 1. Prefer the interface with the default route.
+ * 2. Prefer IPv4 to IPv6.
+ * 3. Prefer larger subnets.
+ * 4. Keep the order reported by the OS.
  */
 function inOrder(
   interfaces: readonly InterfaceAddress[],

@@ -43,7 +43,7 @@ export interface ReloadResult {
 
 /** An IP address and a port. */
 export interface HostPort {
-  /** An IP address without brackets. "" means every network interface, for example in `:7946`. */
+  /** An IP address without brackets, or "" for all interfaces. For example, `:7946` has an empty host. */
   readonly host: string;
   readonly port: number;
 }

@@ -1,9 +1,12 @@
 /** Types and a helper function for declaring agent options. */
 
 /**
- * An option's value type, which determines its syntax and how values from multiple config files are merged (see
- * config_layer.ts). `positive` is an integer that is treated as unset if it is 0 or less. `handlers` is a list of event
- * handlers (handler_spec.ts), and `checks` is a list of health checks (check_spec.ts).
+ * The type of an option's value. The type determines how values are parsed and merged (see config_layer.ts). The less
+ * obvious types are:
+ *
+ * - `positive`: an integer. Zero or a negative value means unset.
+ * - `handlers`: a list of event handlers (see handler_spec.ts).
+ * - `checks`: a list of health checks (see check_spec.ts).
  */
 export type OptionType =
   | "text"
@@ -25,7 +28,7 @@ export interface AgentOption {
   /** The text after the flag's name in the help, such as `=127.0.0.1:7373` or ` key=value`. */
   readonly hint?: string;
   readonly type: OptionType;
-  /** The default value (in milliseconds for durations). Undefined means "", 0, false, or an empty list or object. */
+  /** The default value. Durations are in milliseconds. If omitted, the default is empty, 0 or false. */
   readonly default?: string | number | true;
   /** The unit of a number, such as `bytes`. */
   readonly unit?: string;
@@ -37,13 +40,13 @@ export interface AgentOption {
   readonly reload?: true;
   readonly secret?: true;
   /**
-   * The first version of HashiCorp's agent that accepts the option. False if HashiCorp's agent doesn't support it.
-   * Undefined if it was already supported in 0.9.4.
+   * The version of HashiCorp's agent that introduced this option. Omit for 0.9.4 or earlier. Use false if HashiCorp's
+   * agent doesn't have the option.
    */
   readonly since?: string | false;
   /**
-   * The user-facing description. If the option has a flag, this text appears in `serf agent -h`. In that case, refer to
-   * other options by their flags where possible.
+   * The user-facing description. Descriptions of flags appear in `serf agent -h`, so they should refer to other options
+   * by flag name where possible.
    */
   readonly about: string;
 }

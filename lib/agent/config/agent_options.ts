@@ -204,8 +204,8 @@ const ENCRYPTION = {
   ),
 };
 
-// Do not reorder the duration options from here on. If a file has several invalid durations, decodeConfig() reports
-// only the first one in table order. This order makes the error match the one from HashiCorp's agent.
+// Keep the duration options below in this order, so that errors match those from HashiCorp's agent. If a file has
+// several invalid durations, decodeConfig() reports only the one that comes first in this table.
 const MEMBERS = {
   reconnectIntervalMs: option(
     { key: "reconnect_interval", type: "duration", default: SERF_DEFAULTS.reconnectIntervalMs, reload: true },

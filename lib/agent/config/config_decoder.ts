@@ -40,7 +40,7 @@ export interface ConfigFault {
   readonly key: string;
   /** What the value must be, such as `a string`. Undefined if the key is unknown. */
   readonly wanted: string | undefined;
-  /** What is wrong with the value, when `wanted` is not enough to explain it. */
+  /** An optional, more detailed explanation of what is wrong with the value. */
   readonly reason?: string;
   /** The error message that HashiCorp's agent would print. All unknown keys in a JSON object share one message. */
   readonly text: string;
@@ -143,8 +143,8 @@ class ConfigDecoder {
   }
 
   /**
-   * Converts a JSON value to the option's type. An invalid value is recorded in `faults`, in which case the result must
-   * not be used.
+   * Converts a JSON value to the option's type. If the value is invalid, adds an error to `faults` and returns a
+   * placeholder that must not be used.
    */
   #decodeValue(type: OptionType, name: string, value: unknown): ConfigValue {
     if (type === "list" || type === "handlers" || type === "checks") {
@@ -210,7 +210,7 @@ function durationFault(text: string): string {
   return `${shown} is not a duration. The units are h, m, s and ms, as in "1m30s"`;
 }
 
-/** The keys of one JSON object that have not been decoded yet. Keys that are left at the end are unknown options. */
+/** Tracks which keys of a JSON object have not been decoded yet. Any leftover keys are reported as unknown. */
 class KeySet {
   readonly left: Set<string>;
   readonly #object: JsonObject;

@@ -13,7 +13,7 @@ import { hasSecret, isWorldReadable, readableSecretText } from "./secrets.ts";
  */
 const ENDING = /\.(?:json|serf)$/;
 
-/** Also matches near misses, such as `KEY.JSON`, or `a.json.txt` as saved by Windows Notepad. */
+/** Like `ENDING`, but also matches misnamed files, such as `KEY.JSON` or `a.json.txt` (Notepad adds `.txt`). */
 const SIMILAR_ENDING = /\.(?:json|serf)(?:\.txt)?$/i;
 
 /**
@@ -25,7 +25,7 @@ const LEFTOVER = /^\.[_#]/;
 /** Matches the start of a snapshot. Snapshots are often named `*.serf`, but must not be read as config files. */
 const SNAPSHOT = /^(?:(?:alive|not-alive|clock|event-clock|query-clock|coordinate): |leave(?:\n|$))/;
 
-/** Matches the start of a history file. Users may name that file `*.json` or `*.serf`, but it is not a config file. */
+/** Matches the start of a history file. History files are skipped even if they are named `*.json` or `*.serf`. */
 const HISTORY = /^serf-history \d+\n/;
 
 /** Matches an empty snapshot file. NUL bytes count as empty, because a power failure can leave a file full of them. */

@@ -16,7 +16,10 @@ interface ValueTypes {
   duration: number;
   list: readonly string[];
   handlers: readonly HandlerSpec[];
-  /** Raw JSON. Parsing is deferred so that an agent without health checks never has to load the code for them. */
+  /**
+   * Health check definitions, as raw JSON. They are parsed later, so that the health check code is loaded only when
+   * needed.
+   */
   checks: readonly JsonObject[];
   map: ReadonlyMap<string, string>;
 }

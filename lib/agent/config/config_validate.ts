@@ -28,7 +28,7 @@ export type Notice = (line: string) => void;
 /** Minimum for `retry_interval` and `broadcast_timeout`. Lower values are raised to this one. */
 const INTERVAL_MS_MIN = 1_000;
 
-/** Maximum length of `dns_domain`. A full DNS name is limited to 253 characters. */
+/** Maximum length of `dns_domain`. Leaves room for subdomains within the 253-character limit on DNS names. */
 const DOMAIN_CHARS_MAX = 128;
 
 /**
@@ -118,9 +118,11 @@ function requireClusterName(name: string): string {
 }
 
 /**
- * Checks that `snapshot_path` differs from the paths of the agent's other files. A clash with the tags file or keyring
- * file causes only a warning: earlier releases allowed it, and the snapshot won't overwrite the other file.
- * @throws {ConfigError} if the history file uses the snapshot's path.
+ * Checks that no other file is configured with the same path as the snapshot.
+ *
+ * A conflict with the tags file or keyring file is only a warning, because earlier releases allowed it. The snapshot
+ * never overwrites either file.
+ * @throws {ConfigError} if `history_path` and `snapshot_path` refer to the same file.
  */
 function checkSnapshotPath(
   { snapshotPath, historyPath, tagsFile, keyringFile }: AgentSettings,
@@ -183,7 +185,7 @@ function parseMode(text: string): number {
   return parseInt(text, 8);
 }
 
-/** False for an empty address, which is what `-join=$PEER` produces when the variable is unset. */
+/** True if the address is not blank. For example, `-join=$PEER` gives a blank address if `PEER` is unset. */
 function isGiven(address: string): boolean {
   return address.trim() !== "";
 }

@@ -1,13 +1,13 @@
 /**
- * Recognizes network bridges created by container engines, such as `docker0`. Such a bridge typically has the same
- * address on every host, so other hosts can't use that address to reach this one.
+ * Detects container bridges, such as `docker0`. A bridge's IP address is typically the same on every host, so it is
+ * useless for communication between hosts.
  */
 import { parseIp, sameIp } from "../../base/address.ts";
 import type { InterfaceAddress } from "../../platform/platform.ts";
 
 /**
- * Default names of container bridges. The name is the only way to tell them apart from a bridge that carries the host's
- * own network, such as `br0` or `vmbr0`.
+ * Default interface names for container bridges. Detection has to rely on names, because ordinary LAN bridges (such as
+ * `br0` or `vmbr0`) look the same in every other way.
  */
 const NAMES = [
   /^docker(?:\d+|_gwbridge)$/,

@@ -1,6 +1,11 @@
 /**
- * Finds mistakes in a config file that HashiCorp's agent silently accepts. These are text after the first JSON value,
- * duplicate keys, empty secrets, invalid UTF-8, and numbers that get truncated or ignored.
+ * Finds config file mistakes that HashiCorp's agent silently accepts:
+ *
+ * - Text after the first JSON value.
+ * - Duplicate keys.
+ * - Empty secrets.
+ * - Invalid UTF-8.
+ * - Numbers that get truncated or ignored.
  */
 import type { AgentOption } from "./agent_option.ts";
 import type { OptionField } from "./agent_options.ts";
@@ -82,8 +87,9 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
 }
 
 /**
- * True if `rest` (the ignored text after the JSON object) sets the option, and its value differs from the one in
- * `first` (the object itself).
+ * True if the ignored text at the end of a config file would have changed the option's value.
+ * @param first the JSON object that the agent reads.
+ * @param rest the ignored text after that object.
  */
 function isLost(option: AgentOption, first: string, rest: string): boolean {
   const dropped = valueOf(option, rest);
@@ -91,8 +97,8 @@ function isLost(option: AgentOption, first: string, rest: string): boolean {
 }
 
 /**
- * Extracts an option's value from text that may not be valid JSON. The option may be named by its config key or its
- * flag, and quotes are optional. Returns "" if no value is found.
+ * Extracts an option's value from text that might be invalid JSON. Searches for both the config key and the flag name,
+ * with or without quotes. Returns "" if no value is found.
  */
 function valueOf({ key, flag }: AgentOption, text: string): string {
   const names = [key, flag].flatMap((name) => name?.replace(/[-_]/g, "[-_]?") ?? []).join("|");

@@ -189,8 +189,9 @@ const DEFAULTS: EventHandler = {
 
 /**
  * Parses an event handler definition from the configuration.
- * @throws {ConfigError} For a string: `Invalid event script: Event 'foo' invoking 'x'`. For an object:
- *   `Invalid event handler 'x': unknown key 'tag'. Did you mean 'tags'?`
+ * @throws {ConfigError} if the definition is invalid. Example messages:
+ *   `Invalid event script: Event 'foo' invoking 'x'` and `Invalid event handler 'x': unknown key 'tag'. Did you mean
+ *   'tags'?`
  */
 export function parseEventHandler(spec: HandlerSpec): EventHandler {
   return typeof spec === "string" ? parseString(spec) : parseObject(spec);
@@ -226,8 +227,8 @@ export function findHandlerMistake(spec: HandlerSpec): string | undefined {
   if (split >= 0 && spec.slice(split + 1).trim() === "") {
     return `'${spec}' has no command after the equals sign`;
   }
-  // Event names may contain spaces. However, a space followed by a path or flag probably means that part of the command
-  // ended up in the filter.
+  // Warn about suspicious spaces in the filter, even though event names may contain spaces. For example, a space before
+  // a path or flag suggests that part of the command ended up in the filter.
   if (/\s(?:,|$|-|\S*\/)|(?:^|[,:])\s/.test(filters)) {
     return `the filter '${filters}' has a space, so it matches only events with a space in their name`;
   }
@@ -235,7 +236,7 @@ export function findHandlerMistake(spec: HandlerSpec): string | undefined {
 }
 
 /**
- * Detects a list of events that would be parsed as a single name, such as `user:deploy,stop` or
+ * Detects a list of events that would be misread as one event name. Examples: `user:deploy,stop` and
  * `user:deploy;user:stop`.
  */
 function findListInName(filters: readonly EventFilter[]): string | undefined {
@@ -286,8 +287,8 @@ function parseObject(spec: JsonObject): EventHandler {
 }
 
 /**
- * Parses an `events` entry, which may be a comma-separated list of filters, as in the string form of a handler. If it
- * is not a valid list, the commas are treated as part of the event name.
+ * Parses one entry in a handler's `events` array. First tries to read the entry as a comma-separated list of filters.
+ * If that fails, treats the commas as part of a single event name.
  */
 function filtersOf(value: unknown): EventFilter[] {
   const text = String(value);

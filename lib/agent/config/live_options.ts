@@ -22,8 +22,8 @@ export function resolveLiveOptions(
 }
 
 /**
- * Fills in unset timings from the profile. If the probe interval is shorter than the profile's, the default probe
- * timeout is scaled down proportionally.
+ * Fills in unset timings with the profile's defaults. If the user shortens the probe interval, the default probe
+ * timeout shrinks by the same factor.
  * @param settings the configured timings, where 0 means unset.
  * @throws {ConfigError} if the probe timeout is not shorter than the probe interval.
  */

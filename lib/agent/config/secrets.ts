@@ -7,7 +7,7 @@ import { readSecretFile } from "../../access/secret_file.ts";
 import { ConfigError, orExplain } from "../../support/config_error.ts";
 import { type ConfigLayer, type ConfigValues, OPTION_ENTRIES } from "./config_layer.ts";
 
-/** The token options. In the validated configuration, they are replaced by {@linkcode Secrets.access}. */
+/** The options that define access tokens. Validation combines them into {@linkcode Secrets.access}. */
 export type TokenField = "rpcAuth" | "rpcAuthFile" | "readTokens" | "writeTokens" | "adminTokens";
 
 type SecretValues = Pick<ConfigValues, TokenField | "encryptKey" | "encryptKeyFile" | "keyringFile">;
@@ -16,9 +16,7 @@ export interface Secrets {
   /** The encryption key in base64; "" if no key is configured. */
   readonly encryptKey: string;
   readonly access: AccessTokens;
-  /**
-   * The names of the options whose secrets came from systemd credentials. Changing those secrets requires a restart.
-   */
+  /** Names of the options that were loaded from systemd credentials. Changing a credential requires a restart. */
   readonly credentials: readonly string[];
 }
 
@@ -76,7 +74,7 @@ function readTokens(rpcAuth: string, { readTokens, writeTokens, adminTokens }: S
   return new AccessTokens(tokens);
 }
 
-/** The HTTP headers of a health check are assumed to contain secrets, except for these. */
+/** Health check HTTP headers that are not secret. All other headers are assumed to contain secrets. */
 const PUBLIC_HEADERS = ["host", "x-forwarded-proto"];
 
 /** True if any option contains a secret. The path to a secret file does not count. */

@@ -5,9 +5,9 @@ import type { Platform } from "../../platform/platform.ts";
 import { ConfigError } from "../../support/config_error.ts";
 
 /**
- * Warns about problems with the handlers' `signers` files. A broken file doesn't stop the agent from starting, but the
- * handlers that use it reject every deployment until it is fixed.
- * @throws {ConfigError} on Windows.
+ * Warns about invalid `signers` files. The agent still starts, but the affected handlers reject every deployment until
+ * the file is fixed.
+ * @throws {ConfigError} if a handler sets `signers` on Windows.
  */
 export function checkSigners(
   handlers: readonly EventHandler[],

@@ -19,16 +19,24 @@ export function parseTagTimeouts(entries: ReadonlyMap<string, string>): TagTimeo
 }
 
 /**
- * Matches signs that a tag value was not meant literally: list separators, pattern characters, quotes, an operator
- * (`a=~b` or `a==b`), or a second `TAG=VALUE`.
+ * Matches a tag value that is probably a mistake. Examples:
+ *
+ * - A list: `role=web,db`.
+ * - A glob or regex: `role=web*`.
+ * - Quotes: `role="web"`.
+ * - An unsupported operator: `role=~web` or `role==web`.
+ * - Two rules in one: `role=web zone=a`.
  */
 const UNLIKELY_VALUE = /[,;|*?^$[\](){}"']|^[=~]|\s\S+=/;
-/** Matches suspicious syntax in a tag name: list separators, pattern characters, quotes or the `!` in `a!=b`. */
+/**
+ * Matches characters that are probably a mistake in a tag name, such as commas, quotes and regex metacharacters.
+ * Includes `!` to catch the unsupported `!=` operator.
+ */
 const UNLIKELY_TAG = /[,;|*?^$[\](){}"'!~]/;
 
 /**
- * Rules match tags literally, so this returns a warning if a rule looks like a list or pattern. The rule is still
- * accepted, because a tag could really have that value.
+ * Returns a warning if a `TAG=VALUE` rule looks like a list or regex, since only exact matches are supported. This is
+ * not an error, because tags may contain special characters.
  */
 export function findRuleMistake({ tag, value }: TagTimeout): string | undefined {
   if (!UNLIKELY_TAG.test(tag) && !UNLIKELY_VALUE.test(value)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Runs a full diagnosis for an agent: examines its cluster, and checks whether any `retry_join` address leads to a
- * separate cluster.
+ * Runs a full diagnosis of the cluster. Also checks whether any `retry_join` address belongs to an agent in a different
+ * cluster.
  */
 import type { Address } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
@@ -36,8 +36,8 @@ const JOIN_MS = 5_000;
 /** Maximum number of addresses to query. */
 const ADDRESSES_MAX = 32;
 /**
- * Some agents don't report their name, so we identify them by trying each member's name in turn. If the cluster has
- * more live members than this, we skip those agents instead.
+ * Maximum number of names to try when identifying an agent that doesn't report its name. Each live member's name is a
+ * candidate, so identification is skipped in larger clusters.
  */
 const GUESSES_MAX = 32;
 
@@ -117,8 +117,8 @@ async function findOutsiders(
 }
 
 /**
- * Returns the agent at `address`, unless it is a member of this cluster. Members are recognized by name, because one
- * member may have several addresses.
+ * Looks for a non-member agent at `address`. Membership is checked by name, because a member can have several
+ * addresses.
  */
 async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<Outsider | undefined> {
   const ask = (name: string) =>
@@ -127,8 +127,8 @@ async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<O
   if (report === null || report !== undefined && isOfMember(report, serf, clock)) return undefined;
   if (report !== undefined && report.writtenAtMs - report.startedAtMs < JOIN_MS) return undefined;
   if (report === undefined) {
-    // The peer sent no report, so it is a HashiCorp agent or a program that uses the library. Such a peer answers only
-    // pings that carry its own name. To find out whether it is a member, ping it with each member's name.
+    // HashiCorp's agents and embedded nodes don't send reports, so we don't know this peer's name. However, a peer only
+    // answers pings addressed to the right name. Try each member's name to see whether the peer is a member.
     const live = serf.members().filter(({ name }) => serf.memberlist.liveNode(name) !== undefined);
     if (live.length > GUESSES_MAX) return undefined;
     for (const { name } of live) if (await ask(name) !== null) return undefined;

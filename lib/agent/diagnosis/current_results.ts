@@ -6,13 +6,14 @@ import { isFaulty } from "../../doctor/report_index.ts";
 const UNDERWAY_MS = 3_000;
 
 /**
- * Removes data that is irrelevant to this diagnosis: old link tests, old pings, and tests of members not in `names`.
+ * Returns a copy of the report without outdated link tests and pings. Also removes tests of members not in `names`.
  *
- * An old ping is kept if it came from a member that was already marked as failed. That member may be able to send but
- * not receive. If so, it soon considers all its peers failed and stops pinging them, so there will be no newer ping.
+ * As an exception, an old ping is kept if the sender had already been marked as failed. Such a ping suggests that the
+ * sender can send packets but not receive them. A member in that state soon stops pinging, so no newer evidence will
+ * arrive.
  * @param names the members covered by this diagnosis.
  * @param elapsedMs the time since the diagnosis started.
- * @param graceMs how long before the diagnosis a successful test may have run and still be kept.
+ * @param graceMs successful tests are kept if they ran up to this long before the diagnosis.
  */
 export function newPartOf(
   report: AgentReport,
@@ -21,7 +22,7 @@ export function newPartOf(
   graceMs: number,
 ): AgentReport {
   const isNew = (atMs: number) => report.writtenAtMs - atMs <= elapsedMs;
-  // An agent won't retest a link that it tested in the last second, so accept a success from just before the diagnosis.
+  // Accept a successful test from just before the diagnosis, because agents test each link at most once per second.
   const isValid = (test: LinkTest) => isNew(isFaulty(test) ? test.atMs : test.atMs + graceMs);
   const isHeard = ({ status, statusAtMs, heardAtMs }: MemberReport) =>
     isNew(heardAtMs) || status === "failed" && heardAtMs - statusAtMs > UNDERWAY_MS;
@@ -33,10 +34,10 @@ export function newPartOf(
 }
 
 /**
- * Merges the two rounds of tests, keeping the better result for each link. One success proves that a link works,
+ * Merges two rounds of link tests, keeping the better result for each link. One success proves that a link works,
  * whereas one failure may just be a lost packet.
  * @param earlier the reports from the first round.
- * @param elapsedMs how far into the diagnosis those reports arrived. Tests that predate the diagnosis are ignored.
+ * @param elapsedMs the duration of the first round. Used to exclude tests that ran before the diagnosis.
  */
 export function withBestTests(
   report: AgentReport,

@@ -32,14 +32,13 @@ const TARGETS_MAX = 32;
 /** The maximum number of members that are asked to test links. */
 const HELPERS_MAX = 16;
 /**
- * How many links each agent tests in the first round, unless the caller asks for all links. This covers every link in a
- * cluster of up to 11 members. With a higher limit, the pings could fill the socket buffer of a member whose process is
- * paused.
+ * Default number of links that each agent tests in the first round. This is enough to test every link in an 11-member
+ * cluster. More pings could overflow the socket buffer of a stalled agent.
  */
 const LINKS_PER_HELPER = 10;
 /**
- * In the second round, every agent tests the members with the most failed links, up to this many. The same limit
- * applies when checking whether other agents have taken over the addresses of unreachable members.
+ * Maximum number of suspects, which are the members with the most failed links. Every agent tests the suspects in the
+ * second round. Also limits how many members {@linkcode findAnswerers} checks.
  */
 const SUSPECTS_MAX = 8;
 /** How long to wait for link test results, excluding {@linkcode Peers.slackMs}. A test takes at most 1.5 s. */
@@ -50,7 +49,7 @@ const TEST_MS = 1_800;
  */
 const FIRST_ROUND_END_MS = 4_400;
 const SECOND_ROUND_END_MS = 8_800;
-/** If a TCP ping takes longer than this, requests may time out even though the link works. */
+/** The longest TCP ping time that counts as fast. On a slower link, requests may time out even though it works. */
 const PROMPT_MS = 500;
 
 /** The functions of the local agent that a diagnosis needs. */
@@ -76,7 +75,7 @@ export class FactCollector {
   /** The members whose reachability is tested, keyed by name. */
   readonly #targets: ReadonlyMap<string, MemberReport>;
   readonly #newest = new Map<string, AgentReport>();
-  /** How long before this diagnosis a successful link test may have run and still count. See {@linkcode newPartOf}. */
+  /** Successful link tests are accepted if they ran up to this long before the diagnosis. See {@linkcode newPartOf}. */
   #graceMs = REPEAT_MS;
 
   /** @param all whether each participating agent should test its links to all targets. */
@@ -167,8 +166,8 @@ export class FactCollector {
   }
 
   #assign(name: string, links: readonly string[], isRetried: boolean): Assignment {
-    // If a member doesn't answer over UDP, its round-trip time is missing or stale. To be safe, assume that no member
-    // is faster than the median.
+    // Use the cluster's median round-trip time as a lower bound. The member's own measurement may be missing or stale
+    // if UDP isn't working.
     const typicalMs = median([...this.#targets.values()].flatMap(({ roundTripMs }) => roundTripMs ?? []));
     const roundTripMs = Math.max(this.#targets.get(name)?.roundTripMs ?? 0, typicalMs);
     return { name, links: [...new Set(links)], roundTripMs, isRetried };
@@ -196,8 +195,8 @@ export class FactCollector {
 }
 
 /**
- * Picks the members to test at random, skipping any that left the cluster. If possible, at least half are healthy.
- * Without healthy members to compare against, we could not tell which end of a broken link is at fault.
+ * Picks a random sample of members to test, excluding members that left. If possible, at least half of the sample is
+ * healthy. The healthy members provide a baseline that shows which end of a broken link is at fault.
  */
 function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Random): MemberReport[] {
   const others = members.filter((member) => member.name !== name && member.status !== "left");
@@ -211,8 +210,8 @@ function chooseTargets({ name, members, writtenAtMs }: AgentReport, random: Rand
 }
 
 /**
- * Maps each agent's name to the members it has trouble reaching: either a link test failed, or several regular pings
- * were lost in the last minute. Agents with no such trouble are omitted.
+ * Lists the members that each agent has trouble reaching, keyed by agent name. A member is listed if it failed a link
+ * test or missed several routine pings in the last minute. Empty lists are omitted.
  */
 function failedLinksOf(reports: readonly AgentReport[]): ReadonlyMap<string, readonly string[]> {
   const links = reports.map(({ name, checks: tests, pings = [] }) => {
@@ -232,8 +231,8 @@ function suspectsOf(failed: ReadonlyMap<string, readonly string[]>): string[] {
 }
 
 /**
- * Finds unreachable members whose address is now used by a different agent. Maps each member's name to that agent's
- * name.
+ * Checks whether another agent has taken over the address of an unreachable member.
+ * @returns the name of the agent now at each such address, keyed by the unreachable member's name.
  */
 async function findAnswerers(
   agent: DiagnosingAgent,

@@ -1,6 +1,5 @@
 /**
- * Lists the cluster's services. If the caller asks about one service, this also fetches the reason for each failing
- * instance from the member that runs it.
+ * Lists the cluster's services. When looking up a single service, also asks members why their instances are failing.
  */
 import type { AgentReport } from "../../report/report.ts";
 import { clusterServices, type ListedCopy, type Services } from "../../report/services.ts";
@@ -10,6 +9,7 @@ import type { Peers } from "./peers.ts";
 const ASKED_MAX = 32;
 
 /**
+ * Lists all services, or one service along with the reasons for any failures.
  * @param own this agent's report.
  * @param name the service to look up, or "" to list all services without querying other members.
  */

@@ -57,11 +57,9 @@ export class Inquiries {
   tryStart = (): Promise<NextStart | undefined> => Promise.resolve(undefined);
   /** Returns any configuration warnings. Set by the code that loaded the configuration. */
   findWarnings = (): Promise<ConfigWarning[]> => Promise.resolve([]);
-  /**
-   * Set when the DNS server starts. `unknownNames` lists nonexistent names that clients keep looking up, and
-   * `silentNames` lists names that clients recently stopped looking up.
-   */
+  /** Returns nonexistent DNS names that clients keep looking up. Set when the DNS server starts. */
   unknownNames = (): UnknownName[] => [];
+  /** Returns DNS names that clients recently stopped looking up. Set when the DNS server starts. */
   silentNames = (): SilentName[] => [];
   /** Tests whether the agent could start again. The result is undefined if the configuration cannot be reread. */
   readonly nextStart: PacedTrial<NextStart | undefined>;
@@ -103,8 +101,8 @@ export class Inquiries {
   }
 
   /**
-   * Returns what this agent knows about itself and the cluster. First asks any new members for their software versions.
-   * If there are several callers, their reports are built one at a time.
+   * Returns what this agent knows about itself and the cluster, after fetching the software versions of any new
+   * members. Reports are built one at a time.
    */
   async report(): Promise<AgentReport> {
     await waitAtMost(this.#platform.clock, this.reporter.peers.learnVersions(), VERSIONS_MS);

@@ -7,13 +7,13 @@ import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { sleep, waitAtMost } from "../../support/timing.ts";
 
 /**
- * Minimum time from the start of one run to the start of the next. This must stay below 1.8 s, which is how long a
- * diagnosis waits before it collects the result.
+ * Minimum interval between the start times of two runs. Must be under 1.8 s, because a diagnosis collects the result
+ * 1.8 s after requesting a run.
  */
 const PAUSE_MS = 1_000;
 /**
- * `runBriefly` waits for at most PAUSE_MS plus this long. The total must stay below the query timeout, which is only
- * 1.6 s with the `local` profile.
+ * How long `runBriefly` waits for a result, in addition to PAUSE_MS. The sum must be less than the query timeout, which
+ * is only 1.6 s with the `local` profile.
  */
 const BRIEF_MS = 250;
 /** How long a result stays valid. This covers the longest possible diagnosis. */
@@ -67,8 +67,7 @@ export class PacedTrial<Result> {
     const pauseMs = this.#beganMs + PAUSE_MS - this.#clock.nowMs();
     if (pauseMs > 0) await sleep(this.#clock, pauseMs);
     this.#waiting = undefined;
-    // A result's age is measured from `#beganMs`. Drop an expired result now, or the next line would make it look
-    // fresh.
+    // Discard an expired result first. Otherwise, updating `#beganMs` would make the result look fresh again.
     this.#result = this.recent;
     this.#beganMs = this.#clock.nowMs();
     this.#result = await this.#attempt();

@@ -9,19 +9,19 @@ import { decodeReport, encodeRequest } from "./report_exchange.ts";
 /** Maximum number of links tested per call to {@linkcode Peers.testLinks}. */
 const LINK_TESTS_MAX = 32;
 /**
- * Maximum number of stored link test results. A diagnosis collects its results a few seconds after requesting the
- * tests. Other agents may request more tests in the meantime, so there is room for several batches.
+ * Maximum number of stored link test results. There is room for several batches, so that overlapping diagnoses don't
+ * evict each other's results.
  */
 const RESULTS_MAX = 4 * LINK_TESTS_MAX;
 /** Maximum number of members queried per call to {@linkcode Peers.learnVersions}. */
 const VERSIONS_MAX = 64;
 /** Timeout for connecting to another agent and fetching its report, excluding {@linkcode Peers.slackMs}. */
 const REPORT_MS = 1_500;
-/** The default timeouts assume that a round trip takes at most this long. A TCP request needs two round trips. */
+/** The longest round-trip time that the default timeouts allow for. Each TCP request takes two round trips. */
 const ROUND_TRIP_MS = 500;
 /**
- * Timeouts grow with the network's round-trip time, but only until it reaches this value. Longer timeouts could push a
- * diagnosis past the 9.5 s limit of `serf doctor`.
+ * Upper limit on the round-trip time used to calculate timeouts. Keeps a diagnosis from exceeding the 9.5 s timeout in
+ * `serf doctor`.
  */
 const ROUND_TRIP_MS_MAX = 800;
 
@@ -70,8 +70,8 @@ export class Peers {
 
   /**
    * Requests a report from another agent.
-   * @param test the members that the other agent should test after it replies. The results appear in its next report.
-   * @param onEnd receives the error, or undefined if the member answered.
+   * @param test names of members for the other agent to test. The results appear in a later report, not this one.
+   * @param onEnd called with the error, or with undefined on success.
    * @returns undefined if the member is unknown or sends no report.
    */
   async askFor(

@@ -1,12 +1,12 @@
 /**
- * Tracks tests that other agents requested and that are still running. Reports include this information, so the
- * requesting agent knows whether to wait for more results.
+ * Tracks unfinished tests that this agent is running for other agents. This information goes into reports, so the
+ * requester knows whether to wait for more results.
  */
 import type { Clock } from "../../base/ports.ts";
 
 /**
- * Unfinished work is forgotten after this long, because no diagnosis waits any longer. An agent answers at most ten
- * requests per second, so the expiry also keeps the list short.
+ * How long to track unfinished work. Every diagnosis ends within this time. Expiry also bounds the size of the list,
+ * because the agent accepts at most ten requests per second.
  */
 const MEMORY_MS = 10_000;
 

@@ -9,8 +9,8 @@ import { ANSWER_BYTES_MAX, ASK_BYTES_MAX } from "../../memberlist/messages/messa
 import { decodeText, encodeText } from "../../wire/text.ts";
 
 /**
- * Maximum number of health checks in an encoded report. This many checks fill less than half a message, even with the
- * longest names, tags and reasons.
+ * Maximum number of health checks in an encoded report. Even in the worst case, the checks take up less than half the
+ * maximum message size.
  */
 const FAILING_MAX = 16;
 
@@ -31,8 +31,10 @@ export function decodeRequest(bytes: Uint8Array): readonly string[] {
 }
 
 /**
- * Encodes a report for another agent. To save space, the members' tags and service instances are omitted. So are health
- * checks that pass consistently or are allowed to fail.
+ * Encodes a report for another agent. To save space, the encoding omits:
+ *
+ * - Each member's tags and service instances.
+ * - Health checks that pass consistently or are allowed to fail.
  */
 export function encodeReport(report: AgentReport): Uint8Array {
   const members = report.members.map(({ copies: _, failedRuns: _runs, ...member }) => ({
@@ -44,8 +46,10 @@ export function encodeReport(report: AgentReport): Uint8Array {
 }
 
 /**
- * Selects the health checks to report: first those that are failing or flapping, then those that recently recovered.
- * Without the second group, a host that was failing moments ago would look like proof that its deployed version works.
+ * Selects the health checks to report. Failing and flapping checks come first.
+ *
+ * Recently recovered checks are included too. Otherwise, `serf doctor` could conclude that a deployed version is
+ * healthy even though it was failing moments ago.
  */
 function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceCheck[] {
   const counted = checks.filter(({ isExcused, isStarting }) => !isExcused || isStarting);
@@ -55,10 +59,12 @@ function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceChec
 }
 
 /**
- * Encodes a report, shrinking it until it fits in a message. First, the explanations of health check failures are
- * dropped. Then the long lists are halved repeatedly. Each list keeps its second half, which is where the newest link
- * tests are.
- * @returns an empty array if the report cannot be made to fit.
+ * Encodes a report. If the result is too large for a message, shrinks the report in two steps:
+ *
+ * 1. Drop the explanations of health check failures.
+ * 2. Drop the first half of each long list, and repeat until the report fits. This keeps the newest link tests.
+ *
+ * @returns an empty array if the report still doesn't fit.
  */
 function encodeWithin(report: AgentReport): Uint8Array {
   const bytes = encodeText(JSON.stringify(report));

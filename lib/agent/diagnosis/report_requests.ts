@@ -6,8 +6,8 @@ import type { Peers } from "./peers.ts";
 export class ReportRequests {
   readonly #peers: Pick<Peers, "askFor">;
   /**
-   * The errors from requests to each member, cleared when that member replies. The map stays small, because a diagnosis
-   * contacts only a few dozen members, a few times each.
+   * Request errors, keyed by member name. An entry is removed when the member replies. No size limit is needed, because
+   * a diagnosis sends only a few requests to a few dozen members.
    */
   readonly #errors = new Map<string, readonly string[]>();
 
@@ -37,8 +37,8 @@ export class ReportRequests {
   }
 
   /**
-   * Repeats the request to each member that refused the connection but answered a TCP ping. Its agent may have started
-   * during the diagnosis, and the refused connection would wrongly suggest that it had exited.
+   * Retries requests that failed with "connection refused", if the member answered a TCP ping. The member may have
+   * started up during the diagnosis. Without a retry, the error would suggest that the member is down.
    * @param tests this agent's link tests.
    */
   async repeatRefused(tests: readonly LinkTest[]): Promise<void> {

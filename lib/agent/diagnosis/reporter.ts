@@ -124,8 +124,8 @@ export class Reporter {
     const nowMs = this.#sources.clock.nowMs();
     pauses.unshift({ atMs: nowMs, lengthMs: Math.round(lengthMs) });
     if (pauses.length <= STANDSTILLS_MAX) return;
-    // Normally, drop the oldest pause. If that one is the longest and is still recent, drop the second oldest instead.
-    // This way, a series of short pauses cannot push a long one out of the list.
+    // Evict the oldest pause, but skip over the longest pause while it is still recent. This stops a series of short
+    // pauses from hiding a long one.
     const oldest = pauses.at(-1)!;
     const isKept = nowMs - oldest.atMs <= STANDSTILL_MEMORY_MS &&
       pauses.every((pause) => pause === oldest || pause.lengthMs < oldest.lengthMs);
@@ -141,8 +141,8 @@ export class Reporter {
   }
 
   /**
-   * A join can take many seconds, so record "no answer yet" as its result for now. If this is a retry of a failed join,
-   * keep the previous error instead, because it is more informative.
+   * Records that a join has started. Joining can take many seconds, so the report shows "no answer yet" in the
+   * meantime. During a retry, the report keeps showing the previous error, which is more useful.
    */
   onJoinBegun(addresses: readonly string[]): void {
     const isRepeated = this.#joinFault?.addresses.join() === addresses.slice(0, 8).join();
@@ -161,8 +161,9 @@ export class Reporter {
   }
 
   /**
-   * Records why addresses could not be joined. Does nothing once the agent has seen another member. Call this after
-   * successful joins too: a join counts as successful even if the only address that answered was the agent's own.
+   * Records the error for each address that could not be joined. Does nothing once the agent has seen another member.
+   *
+   * Call this even if the join succeeded, because the agent may have reached only itself.
    */
   onAddressesFailed(failures: readonly JoinFailure[]): void {
     if (failures.length === 0 || this.#hasMet || !this.#isAlone()) return;
@@ -172,8 +173,8 @@ export class Reporter {
   }
 
   /**
-   * Clears the join error when another member appears. If the agent later loses all its peers, the old error would be a
-   * misleading explanation.
+   * Clears the join error when another member appears. Otherwise, the stale error could be blamed if the agent becomes
+   * isolated later.
    */
   onEvent({ type }: SerfEvent): void {
     if (type !== "member-join" || this.#isAlone()) return;

@@ -1,7 +1,8 @@
 /**
- * Runs link tests on behalf of other agents, with rate limits to prevent abuse. In an unencrypted cluster, an attacker
- * could otherwise announce fake members at a victim's address, and have the agents flood it with test packets. See
- * protocol.md C.15.
+ * Runs link tests on behalf of other agents. See protocol.md C.15.
+ *
+ * The tests are rate-limited to prevent abuse. In an unencrypted cluster, an attacker could register fake members at a
+ * victim's address and flood the victim with test packets.
  */
 import { ipText } from "../../base/address.ts";
 import type { Clock } from "../../base/ports.ts";
@@ -12,8 +13,8 @@ import type { Peers } from "./peers.ts";
 /** The maximum number of members that are tested within {@linkcode REPEAT_MS}. `serf doctor -all` requests 32. */
 const MEMBERS_MAX = 32;
 /**
- * Minimum interval between tests of the same member. Requests that arrive sooner are ignored. A diagnosis waits 1.8 s
- * before repeating a request, so it is not affected.
+ * Minimum interval between tests of the same member. More frequent requests are ignored. A normal diagnosis stays
+ * within this limit, because its rounds are at least 1.8 s apart.
  */
 export const REPEAT_MS = 1_000;
 
@@ -22,9 +23,12 @@ export class RequestedTests {
   readonly #peers: Peers;
   readonly #clock: Clock;
   /**
-   * Recently tested members, keyed by name. If a member has never answered a probe from this agent, the value is its IP
-   * address. Otherwise, the value is "". Each entry stays for {@linkcode REPEAT_MS} or until its test finishes,
-   * whichever is longer. At most MEMBERS_MAX entries.
+   * Tracks recent tests for rate limiting. Holds at most MEMBERS_MAX entries.
+   *
+   * - Key: the name of the tested member.
+   * - Value: the member's IP address, or "" if the member has ever answered a probe from this agent.
+   *
+   * An entry is removed once the test has finished and {@linkcode REPEAT_MS} has elapsed.
    */
   readonly #recent = new Map<string, string>();
 

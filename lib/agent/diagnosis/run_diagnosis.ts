@@ -18,9 +18,9 @@ const LIMIT_MS = 9_000;
 
 /**
  * Looks for problems in the cluster. Selects a sample of members and tests the network links between them.
- * @param all whether each participating agent tests its links to all selected members, or only to some.
- * @param view redacts a report, so that the findings can't quote anything the caller is not allowed to see.
- * @param surveyed resolves to what each member has deployed. That data is fetched while the diagnosis runs.
+ * @param all if true, each participating agent tests every member in the sample instead of a subset.
+ * @param view redacts a report, so that findings don't reveal anything the caller is not allowed to see.
+ * @param surveyed the members' deployment status, which is fetched in parallel with the diagnosis.
  */
 export async function runDiagnosis(
   agent: DiagnosingAgent,

@@ -1,4 +1,4 @@
-/** Converts the members' answers about what they have deployed into the format that the `serf doctor` rules expect. */
+/** Converts the deployment status reported by members into input for the `serf doctor` rules. */
 import type { SurveyedDeployment } from "../../doctor/causes/surveyed.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import type { Deployed } from "../../deploy/model/inventory.ts";

@@ -6,7 +6,7 @@ import type { ReportRequests } from "./report_requests.ts";
 
 /** Delay before querying an agent again. Agents answer at most ten requests per second. */
 const REPEAT_MS = 400;
-/** Two hosts that time the same period may disagree by this much, because of rounding and clock drift. */
+/** Allowance for rounding and clock drift when comparing durations measured on different hosts. */
 const TOLERANCE_MS = 50;
 
 export interface Assignment {
@@ -67,8 +67,8 @@ export class TestRound {
     const sentMs = clock.nowMs();
     if (await this.#ask(assignment, links) === undefined) return;
     const answeredMs = clock.nowMs();
-    // The other agent started its tests when it sent its reply. That reply and our next request together spend two
-    // round trips in transit, so we can send the request that much earlier.
+    // Time the next request to arrive just as the other agent finishes its tests. Subtract two round trips to allow for
+    // network latency.
     const dueMs = Math.max(sentMs, answeredMs - 2 * roundTripMs) + testMs;
     await sleep(clock, Math.max(0, dueMs - answeredMs));
     for (;;) {
@@ -78,7 +78,8 @@ export class TestRound {
       this.#reports.set(name, report);
       // If the agent restarted in the meantime, its test results are lost.
       if (report.writtenAtMs - report.startedAtMs < elapsedMs) return;
-      // The agent is done unless it still has work that dates back to our request. Newer work is for another diagnosis.
+      // Check whether our tests have finished. Ignore work that started after our request, since that work belongs to
+      // another diagnosis.
       if ((report.pendingMs ?? -Infinity) < elapsedMs) return void this.#finished.add(name);
       await sleep(clock, REPEAT_MS);
     }

@@ -1,6 +1,6 @@
 /**
- * Finds services whose tag publishes a port that nothing listens on, for example because the service moved to another
- * port. The search opens no connections.
+ * Finds services that advertise a port with no listening socket. This can happen when a service moves to another port
+ * but its tag is not updated. No connections are opened.
  */
 import { type Address, parseIp, sameIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";
@@ -12,9 +12,9 @@ import type { CheckSpec } from "../../checks/check_spec.ts";
 import { endpointOf } from "../../checks/probes.ts";
 
 /**
- * Returns the published ports that nothing on this host listens on.
- * @param advertised the agent's advertised address. If it is not local, the agent is behind NAT. The ports then belong
- *   to another host, so the result is empty.
+ * Returns the published service ports that have no listening socket on this host. Behind NAT, the published ports
+ * belong to another host, so the result is empty.
+ * @param advertised the agent's advertised address. A non-local address indicates NAT.
  */
 export async function findUnboundCopies(
   { specs, copies }: { readonly specs: readonly CheckSpec[]; readonly copies: readonly ServiceCopy[] },
@@ -23,8 +23,8 @@ export async function findUnboundCopies(
 ): Promise<UnboundCopy[]> {
   const ownIps = attempt(() => platform.interfaces())?.flatMap(({ host }) => parseIp(host) ?? []) ?? [];
   if (!isLoopback(advertised.ip) && !ownIps.some((ip) => sameIp(ip, advertised.ip))) return [];
-  // A port can work without a listening socket if a firewall forwards it. If a health check connects to the port, trust
-  // the check instead of looking for a socket.
+  // Skip ports that a health check already connects to. The check is more reliable, because a port forwarded by a
+  // firewall works without a listening socket.
   const isChecked = ({ service, port }: UnboundCopy) =>
     specs.some((spec) => spec.kind !== "command" && spec.tags.has(service) && endpointOf(spec).port === port);
   const unproven = copies.filter(({ state }) => state === "passing")

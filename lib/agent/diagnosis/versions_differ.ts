@@ -8,7 +8,7 @@ import type { Deployed, Deployment } from "../../deploy/model/inventory.ts";
 import { identityOf, isCompatible } from "../../deploy/model/version_identity.ts";
 import { type DefaultFiles, installsSameFiles } from "../../deploy/status/default_files.ts";
 
-/** A new version may be running on only a few hosts on purpose, as a canary. Wait this long before warning about it. */
+/** How long to wait before warning about a version mismatch that could be a deliberate canary deployment. */
 const CANARY_MS = 600_000;
 const FINDINGS_MAX = 16;
 const EVIDENCE_MAX = 8;
@@ -16,8 +16,8 @@ const EVIDENCE_MAX = 8;
 /**
  * Returns a finding for each deployment whose version differs between hosts. Skips rollouts in progress and recent
  * canaries.
- * @param findings the findings so far. A deployment is skipped if it already has a finding, such as a failed handler or
- *   a bad release. That finding explains the mismatch and suggests a fix.
+ * @param findings the results of earlier rules. Used to skip mismatches that are already explained, for example by a
+ *   failed handler or a bad release.
  */
 export function versionsDiffer(
   { deployments, rollouts }: Pick<Deployed, "deployments" | "rollouts">,
@@ -62,8 +62,8 @@ function unfinishedRollback(
 }
 
 /**
- * True if the hosts might be running different versions on purpose. That is ruled out if the last rollout was
- * interrupted. It is also ruled out if the rollout targeted all hosts and has finished.
+ * True if a version mismatch could be intentional, as in a canary deployment. False if the last rollout was
+ * interrupted, or was a cluster-wide rollout that has already ended.
  */
 function mayBeCanary({ lastRelease, runs }: Deployment): boolean {
   if (lastRelease === undefined || lastRelease.isTakenBack) return true;
@@ -83,13 +83,13 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
-  // Find the most recently deployed version. Prefer hosts that didn't get theirs by catching up on a missed deployment,
-  // because a new host may have only just installed an old version that way.
+  // Find the most recently deployed version. Ignore catch-up runs if possible, because a new host may have just caught
+  // up to an old version.
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0) return [];
-  // Don't warn about a recent deployment if it may be a canary, or if it used `-retain`. With that flag, the remaining
-  // hosts will install the new version by themselves.
+  // Don't warn yet if a recent deployment may be a canary. The same goes for a deployment made with `-retain`, because
+  // the remaining hosts will catch up automatically.
   if (newest.ageMs < CANARY_MS && (mayBeCanary(deployment) || lastRelease?.isRetained)) return [];
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;
@@ -98,8 +98,8 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   const finishText = finish === undefined
     ? "To finish, repeat the roll-out with -skip-current."
     : advise`To finish, run \`${finish}\`.`;
-  // A host that joins after a rollout installs the last version deployed with `-retain`, which may be an older one. If
-  // that explains the whole mismatch, don't suggest a rollback.
+  // Don't suggest a rollback if the only outdated hosts joined after the rollout. New hosts install the last version
+  // deployed with `-retain`, which is not always the newest version.
   const isNewHost = lastRelease?.isSelection === false &&
     others.every(({ way, ageMs }) => way === "catch-up" && ageMs < newest.ageMs);
   const versions = [...new Set(groups.map(({ version }) => `'${version}'`))];

@@ -33,10 +33,7 @@ import {
 const HOUR_MS = 3_600_000;
 /** The maximum number of restarts in a report. */
 const RESTARTS_MAX = 16;
-/**
- * The history records that the process was paused only if the pause lasted at least this long. Shorter pauses are
- * normal on a busy host.
- */
+/** The shortest process pause that is recorded in the history. Shorter pauses are normal on a busy host. */
 const PAUSE_MS_MIN = 1_000;
 
 /** A finding reported by `serf doctor`. */
@@ -48,7 +45,7 @@ export class AgentHistory {
   readonly #journal: Journal;
   readonly #members: MemberRecorder;
   readonly #tally: Tally;
-  /** Problems that a diagnosis found and that are not yet known to be resolved, keyed by {@linkcode problemId}. */
+  /** Open problems from earlier diagnoses, keyed by {@linkcode problemId}. */
   #problems: Map<string, Problem>;
   /** The last reload that changed something. Its timestamp uses the monotonic clock. */
   #lastReload: AgentReport["lastReload"];
@@ -145,8 +142,8 @@ export class AgentHistory {
   /** Records that the process was paused for `lengthMs`. */
   onStall(lengthMs: number): void {
     if (lengthMs < PAUSE_MS_MIN) return;
-    // Repeated pauses are merged into one history entry. Group them by length, so that a long pause among many short
-    // ones gets its own entry and timestamp.
+    // Merge only pauses of similar length into one history entry. That way, an unusually long pause gets its own entry
+    // and timestamp.
     const magnitude = Math.floor(Math.log2(lengthMs / PAUSE_MS_MIN) / 2);
     this.#tally.count("paused", "", durationText(lengthMs), `${magnitude}`, lengthMs);
   }
@@ -203,8 +200,8 @@ export class AgentHistory {
   }
 
   /**
-   * Records which findings appeared or were resolved since the previous diagnosis.
-   * @param isIncomplete true if the diagnosis timed out, in which case problems it did not find may still exist.
+   * Records which problems appeared or were resolved since the previous diagnosis.
+   * @param isIncomplete true if the diagnosis timed out and may have missed problems.
    */
   onDiagnosis(findings: readonly Finding[], isIncomplete = false): void {
     const before = this.#problems;
@@ -236,8 +233,8 @@ export class AgentHistory {
   }
 
   /**
-   * Returns the history entries for a period. A request may be about a single member, but entries about other members
-   * help to reveal network partitions. They are therefore included too, as long as they fit in the reply.
+   * Returns the history entries for a period. The `member` filter is applied only if the reply would otherwise be too
+   * large. Entries about other members are useful for detecting network partitions.
    */
   partOf({ beginAgeMs, endAgeMs, member }: HistoryPeriod): HistoryPart {
     const writtenAtMs = this.#clock.wallMs();
@@ -253,8 +250,8 @@ export class AgentHistory {
     };
     const whole = limitPart({ ...part, entries });
     if (member === "" || !whole.isCut) return whole;
-    // Also keep each `started` entry and the entry before it. The gap between them shows when this agent was down and
-    // could not observe the member.
+    // Keep each `started` entry and the preceding entry too. Together, they show when this agent was down and not
+    // recording anything.
     const isNeeded = (entry: Entry, i: number) =>
       isWanted(entry) || entry.kind === "started" || entries[i + 1]?.kind === "started";
     return limitPart({ ...part, entries: entries.filter(isNeeded) });

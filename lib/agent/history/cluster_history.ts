@@ -22,11 +22,11 @@ const WITNESSES_MAX = 15;
  * report.
  */
 const ANSWER_MS = 4_000;
-/** How much to widen the period to allow for imprecise timestamps from other hosts. */
+/** Extra time added to the end of the requested period, because timestamps from other hosts are imprecise. */
 const CLOCK_ERROR_MS = 1_500;
 /**
- * How much extra history to request before and after the period. The earlier part reveals agents that had only just
- * started. The later part covers members that were slow to notice something that happened near the end.
+ * How much extra history to fetch on each side of the requested period. Earlier entries show whether an agent had just
+ * started. Later entries are needed because members can take a while to notice an incident.
  */
 const MARGIN_MS = LEARNING_MS;
 
@@ -44,8 +44,8 @@ export async function findClusterHistory(
   const others = members.filter(({ name, status }) => name !== self && status === MemberStatus.alive)
     .map(({ name }) => name);
   shuffle(others, random);
-  // If the request is about one member, be sure to ask that member. No one else records its pauses, handler failures
-  // and restarts.
+  // Always query the member that the request is about. Pauses, handler failures and restarts appear only in a member's
+  // own history.
   const asked = others.sort((a, b) => Number(b === member) - Number(a === member)).slice(0, WITNESSES_MAX);
   const wider = { beginAgeMs: beginAgeMs + MARGIN_MS, endAgeMs: Math.max(0, endAgeMs - MARGIN_MS), member };
   const ownPart = own.partOf(wider);

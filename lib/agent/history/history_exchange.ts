@@ -13,7 +13,7 @@ import { fittingCount } from "../../base/fitting_count.ts";
 const OVERHEAD_BYTES = 160;
 /** Maximum number of entries in a reply. This bounds the time spent merging histories. */
 const ENTRIES_MAX = 1_500;
-/** User events may take up at most this many entries, and this many bytes, in a reply. */
+/** Limits on the number and total size of user events in a reply. */
 const EVENTS_MAX = 256;
 const EVENT_BYTES_MAX = ANSWER_BYTES_MAX / 3;
 
@@ -100,8 +100,8 @@ export function witnessOf(
     return undefined;
   }
   const aheadMs = writtenAtMs - (askedMs + answeredMs) / 2;
-  // The estimated clock offset can be wrong by up to half the round-trip time. Most clocks are more accurate than that,
-  // so treat an offset within this margin as zero.
+  // Ignore a clock offset that is within the measurement error (half the round-trip time). Most clocks are well
+  // synchronized, so such an offset is probably noise.
   const isKnown = Math.abs(aheadMs) > (answeredMs - askedMs) / 2 + 1;
   return {
     name,

@@ -15,11 +15,12 @@ const AGE_PART =
 const DAY_MS = 86_400_000;
 
 /**
- * Parses a time range. If one end is just a time of day, its date is inferred from the other end. For example,
- * `2026-12-23 01:30` to `06:00` ends on the same morning.
- * @param since defaults to 24 hours ago. If `until` is earlier than that, the default is 24 hours before `until`.
- * @param until defaults to now.
- * @returns both ends as parsed by {@linkcode pointInTime}, with the end capped at the current time.
+ * Parses a time range. If only one argument includes a date, the other date is inferred. For example,
+ * `2026-12-23 01:30` to `06:00` ends on December 23.
+ * @param since the start time. Defaults to 24 hours ago. If the range ended more than a day ago, defaults to 24 hours
+ *   before `until`.
+ * @param until the end time. Defaults to now.
+ * @returns the start and end, as parsed by {@linkcode pointInTime}. The end is never in the future.
  */
 export function periodOf(
   since: string | undefined,
@@ -44,9 +45,13 @@ export function periodOf(
 }
 
 /**
- * @param text an age such as `90m`, `5min` or `7d`; a time within the last 24 hours such as `01:40`; or a date such as
- *   `2026-12-24` or `yesterday`, optionally followed by a time. Times without a zone are local times.
- * @returns whole milliseconds since the Unix epoch, or NaN if the text is none of these.
+ * Parses a time in one of these formats, using the local time zone by default:
+ *
+ * - A relative time, such as `90m`, `5min` or `7d`.
+ * - A time of day within the last 24 hours, such as `01:40`.
+ * - A date with an optional time, such as `2026-12-24` or `yesterday 01:40`.
+ *
+ * @returns whole milliseconds since the Unix epoch, or NaN if the text is invalid.
  */
 export function pointInTime(text: string, nowMs: number): number {
   const written = text.trim();

@@ -16,8 +16,8 @@ import { outsiderFilter } from "./outsiders.ts";
 /** How often to check the member list. Also the initial retry delay for a member with no peers. */
 const TICK_MS = 1_000;
 /**
- * The initial and maximum delay between searches for new members. Even at the maximum, the cluster learns of a new
- * member within two minutes, including the time for gossip to spread.
+ * Initial and maximum delay between searches for new members. The maximum is low enough for the whole cluster to learn
+ * about a new member within two minutes.
  */
 const SEARCH_PAUSE_MS = 5_000;
 const SEARCH_PAUSE_MS_MAX = 60_000;
@@ -27,22 +27,19 @@ const SEARCH_PAUSE_MS_MAX = 60_000;
  */
 const ADDRESS_SEARCH_MS = 15 * 60_000;
 /**
- * A join address can lead back to our own cluster even though no member advertises it. Examples are a public IP or a
- * load balancer. Each search for new members rechecks at most this many such addresses, taking them in turn.
+ * Maximum number of aliases to recheck in each search for new members. An alias is an unadvertised address that reaches
+ * this cluster, such as a public IP or a load balancer. Aliases are rechecked round-robin.
  */
 const REPEATS_MAX = 3;
-/** Maximum size of `#answered`, the set of addresses that answered a join but that no member advertises. */
+/** Maximum number of addresses stored in `#answered`. */
 const ANSWERED_MAX = 4_096;
-/**
- * Rate limit for logging failed joins. A member may run without peers indefinitely, perhaps on purpose, and should not
- * flood the log.
- */
+/** Rate limit for logging failed joins. Keeps a member that runs alone for a long time from flooding the log. */
 const LINES_BURST = 5;
 const LINES_PER_SECOND = 1 / 600;
 
 /** What to join, and how often. */
 export interface JoinPlan {
-  /** DNS names and IP addresses to join. Any member that answers there is accepted, whatever its name. */
+  /** DNS names and IP addresses to join. The names of the nodes that answer are not checked. */
   readonly addresses: readonly string[];
   /** Returns additional addresses. May be slow, and may fail. */
   readonly command?: (() => Promise<readonly string[]>) | undefined;
@@ -76,8 +73,8 @@ export interface JoiningMember {
    */
   onAttempt(listed: Promise<JoinResult>, all: Promise<JoinResult>): void;
   /**
-   * Resolves to true if this member should search for new members itself. It doesn't need to if another member already
-   * searches using the same DNS names and command.
+   * Resolves to true if this member is responsible for searching for new members. When several members use the same DNS
+   * names and join command, only one needs to search.
    */
   isInCharge?(): Promise<boolean>;
   /** Called when a search finds new members at these addresses. */
@@ -111,7 +108,7 @@ export class JoinLoop {
   /** Configured IP addresses that have never answered and don't belong to a member. */
   readonly #unanswered: Set<string>;
   /**
-   * Addresses that answered a join even though no member advertises them, such as load balancers. Oldest first, at most
+   * Addresses that reach this cluster indirectly, such as those of load balancers. Oldest first, with at most
    * ANSWERED_MAX entries.
    */
   readonly #answered = new Set<string>();
@@ -191,12 +188,14 @@ export class JoinLoop {
     return pauseMs;
   }
 
-  /** @param isRetry true if `retryAtMs` triggered this attempt. The code that scheduled it then logs any failure. */
+  /**
+   * Tries to join a cluster while this member has no peers, and logs any failure.
+   * @param isRetry true if `retryAtMs` triggered this attempt. In that case, failures are logged elsewhere.
+   */
   async #attemptAlone(isRetry: boolean): Promise<void> {
     const pauseMs = this.#pause(this.#plan.pauseMaxMs);
     const number = ++this.#attempts;
-    // Look at the failures rather than the number of addresses reached, because this member may have reached only
-    // itself.
+    // Ignore the number of addresses reached, because this member may have reached only itself.
     const { failures } = await this.#attempt(this.#plan.whenAlone(this.#hasHadOthers));
     // Several attempts can be waiting on the same slow lookup or command, and then fail together. Log only the latest.
     if (isRetry || number !== this.#attempts || failures.length === 0) return;
@@ -236,8 +235,8 @@ export class JoinLoop {
     const before = serf.memberlist.aliveCount;
     const isOutsider = outsiderFilter(serf);
     const joined: Address[] = [];
-    // A join without `replay` ignores all user events sent before it. If we are already in a cluster, some of those
-    // events may still be on their way to us, so always set `replay`.
+    // Always set `replay` if we are already in a cluster. Otherwise, the join would make us discard user events that
+    // are still in transit.
     const result = await this.#member.contact(contacts, this.#plan.replay || this.#hasCluster, {
       isWanted: (address) => isOutsider(address) && !this.#answered.has(String(address)),
       onContacted: (address) => joined.push(address),
@@ -252,8 +251,8 @@ export class JoinLoop {
   }
 
   /**
-   * Starts separate joins for the IP addresses, for each DNS name and for the command, and combines the results. If one
-   * of these joins is already in progress, it is reused. Never rejects.
+   * Runs several joins in parallel and combines the results. There is one join per DNS name, one for the join command,
+   * and one for all the IP addresses. Reuses any join that is already in progress. Never rejects.
    */
   async #joinEach(
     purpose: string,
@@ -282,8 +281,8 @@ export class JoinLoop {
     contacts: readonly Contact[],
     join: (contacts: readonly Contact[]) => Promise<JoinResult>,
   ): Promise<JoinResult> {
-    // A search skips the addresses of known members, and throws a JoinError if all the other addresses fail. Catch that
-    // error, so that the skipped addresses are still removed from `#unanswered`.
+    // Update `#unanswered` even after a JoinError. The join may have skipped addresses that belong to known members,
+    // and those addresses no longer need to be retried.
     const result = await join(contacts).catch((error) => {
       if (error instanceof JoinError) return failedJoin(error);
       throw error;
