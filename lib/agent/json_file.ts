@@ -5,7 +5,7 @@ import { syntaxAdvice } from "../base/json_fault.ts";
 import type { Files } from "../platform/platform.ts";
 import { StorageError } from "../base/errors.ts";
 
-/** New files are accessible only to their owner, because keys and tags may be secret. */
+/** Permissions for new files. Only the owner has access, because keys and tags may be secret. */
 const MODE = 0o600;
 
 /**

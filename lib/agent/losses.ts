@@ -1,4 +1,4 @@
-/** Counts events that an agent missed or failed to deliver. The counts appear in its report, metrics and history. */
+/** Counts events that an agent missed or failed to deliver. The counts are used in diagnostics, metrics and history. */
 import type { Clock } from "../base/ports.ts";
 import { wallMsAt } from "../base/wall_time.ts";
 import { ARRIVED_LATE } from "../history/entry.ts";
@@ -9,13 +9,13 @@ import type { DroppedRun, DroppedRuns } from "../handlers/dropped_runs.ts";
 import type { AgentHistory } from "./history/agent_history.ts";
 
 /**
- * Lost events stay in the agent's report until this long after the most recent loss. They cannot be recovered, so
- * operators need time to notice.
+ * How long the agent keeps reporting lost events, measured from the latest loss. Lost events cannot be recovered, so
+ * the report must last long enough for an operator to notice.
  */
 const BREAK_MS = 3_600_000;
 /**
- * Maximum number of senders whose lost events are counted separately, for each kind of loss. This bounds the number of
- * metric labels and history entries.
+ * Maximum number of senders to track for each kind of event loss. This bounds the number of metric labels and history
+ * entries.
  */
 const SENDERS_MAX = 16;
 
@@ -26,7 +26,10 @@ const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
   discarded: "had not begun when the snapshot was replaced",
 };
 
-/** A series of event losses of the same kind, at most BREAK_MS apart. Timestamps use the monotonic clock. */
+/**
+ * A series of event losses of the same kind. The series ends after BREAK_MS without a loss. Timestamps use the
+ * monotonic clock.
+ */
 interface Series {
   readonly beginMs: number;
   atMs: number;
@@ -36,7 +39,7 @@ interface Series {
 }
 
 export class Losses {
-  /** Totals since startup. If an event is counted as missed and then arrives late, it stays in `events-missed`. */
+  /** Event counts since startup. `events-missed` is not decremented if a missed event arrives later. */
   readonly totals: Record<LossKind | "late", number> = {
     "events-missed": 0,
     "runs-dropped": 0,
@@ -69,8 +72,8 @@ export class Losses {
   }
 
   /**
-   * Calls `listener` whenever the agent finds that it missed user events. The call comes before the agent delivers any
-   * later events from the same sender.
+   * Registers a listener that is called when the agent detects missed user events. The listener runs before any later
+   * event from the same sender is delivered.
    * @returns a function that removes the listener.
    */
   onGap(listener: () => void): () => void {
@@ -123,7 +126,7 @@ export class Losses {
     if (series === undefined) return;
     const name = nameIn(series, sender);
     const counts = series.senders.get(name);
-    // There may be no count to correct, because the counts start over after an hour without losses.
+    // The sender's count of missed events may be gone, because counts are reset after an hour without losses.
     if (counts === undefined || counts.count === 0) return;
     const late = Math.min(count, counts.count);
     counts.count -= late;
@@ -141,7 +144,7 @@ export class Losses {
   }
 }
 
-/** Returns the key for a sender's counts. This is its name, or "" if too many senders are already being tracked. */
+/** Returns the map key for a sender: the sender's name, or "" if there is no room to track another sender. */
 function nameIn({ senders }: Series, sender: string): string {
   return senders.has(sender) || senders.size - Number(senders.has("")) < SENDERS_MAX ? sender : "";
 }

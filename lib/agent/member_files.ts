@@ -1,6 +1,6 @@
 /**
- * Opens the state files next to the snapshot. They record which user events the member has received, which payloads it
- * retains for other hosts, and which deployments it has run.
+ * Opens the state files that are stored next to the snapshot. These files record received user events, payloads
+ * retained for other hosts, and past deployments.
  */
 import type { Address } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
@@ -12,7 +12,7 @@ import { addressIn } from "../serf/snapshot/snapshot_lines.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
 
-/** Files that Serf does not close. After a successful start, the code that started the member must close them. */
+/** The files that store deployment state. Serf does not close them, so the caller must do so if startup succeeded. */
 export interface DeployFiles {
   readonly retainedStorage: Storage | undefined;
 }
@@ -20,7 +20,7 @@ export interface DeployFiles {
 export interface MemberFiles {
   readonly forSerf: Pick<SerfPorts, "storage" | "eventStorage">;
   readonly forDeploy: DeployFiles;
-  /** False if there is no snapshot, or if the snapshot path points to some other kind of file. */
+  /** True if a snapshot path is configured and the file there can be used as a snapshot. */
   readonly isUsable: boolean;
   /**
    * Returns the address that the snapshot recorded for a member, even if that member later left the cluster. Call this
@@ -37,8 +37,9 @@ export interface MemberFiles {
 }
 
 /**
- * Opens the member's state files and passes them to `start`. Closes them all if `start` fails. If the file at the
- * snapshot path is not a snapshot, the path is probably a mistake, so no files are created next to it.
+ * Opens the member's state files and passes them to `start`. Closes the files if `start` fails.
+ *
+ * No state files are created if the snapshot path points to an unrelated file, because the path is probably wrong.
  */
 export async function withMemberFiles<T>(
   snapshot: Storage | undefined,
@@ -77,8 +78,8 @@ export async function withMemberFiles<T>(
 }
 
 /**
- * Opens a file next to the snapshot. A failure causes only a warning: earlier versions needed just the snapshot itself
- * to be writable, and those setups must keep working.
+ * Opens a file in the snapshot's directory. On failure, logs a warning instead of throwing. Earlier versions didn't
+ * need write access to that directory, and existing setups must keep working.
  */
 async function openBeside(
   path: string,

@@ -12,17 +12,18 @@ export const SRV_NAME = /^_[^.:]+\._(tcp|udp)\./i;
 export interface JoinAddressOptions {
   /** The port to use when an address doesn't specify one. */
   readonly defaultPort: number;
-  /** The preferred address family. If a host has addresses in this family, its other addresses are ignored. */
+  /** The preferred address family. If a host has both IPv4 and IPv6 addresses, only this family is used. */
   readonly family: AddressFamily | undefined;
 }
 
 /**
- * Resolves `host`, `host:port`, `ip`, `ip:port`, `[v6]`, `[v6]:port`, a bare `v6`, or an SRV name
- * (`_serf._tcp.example.com`). An optional `node-name/` prefix is ignored.
- * @param onFound called with the addresses of each host, as soon as they are known.
- * @returns the addresses of the host, in the resolver's order. For SRV records: the addresses of at most
- *   {@linkcode SERVERS_MAX} servers, lowest priority value first.
- * @throws {Error} `empty node name provided`, `lookup x: no such host`, ... The caller adds `text` to the message.
+ * Resolves a join address to IP addresses. Accepts `host`, `host:port`, `ip`, `ip:port`, `[v6]`, `[v6]:port`, a bare
+ * `v6`, or an SRV name (`_serf._tcp.example.com`). An optional `node-name/` prefix is ignored.
+ * @param onFound called as soon as each host is resolved.
+ * @returns the addresses, in the order that the resolver returned them. An SRV name yields up to
+ *   {@linkcode SERVERS_MAX} servers, with the lowest priority number first.
+ * @throws {Error} for example, `empty node name provided` or `lookup x: no such host`. The caller is expected to add
+ *   the join address to the message.
  */
 export async function resolveJoinAddress(
   text: string,
@@ -57,8 +58,8 @@ export function literalJoinAddress(text: string, defaultPort: number): Address |
 }
 
 /**
- * Resolves up to SERVERS_MAX targets of an SRV name.
- * @throws the first lookup error if none of them can be resolved.
+ * Resolves the servers listed in SRV records, up to SERVERS_MAX.
+ * @throws the first error if every lookup fails.
  */
 async function firstServers(
   servers: readonly ServiceTarget[],

@@ -1,4 +1,7 @@
-/** The tags file stores the agent's tags across restarts, as a JSON object of strings. See interfaces.md 2.9. */
+/**
+ * Reads and writes the tags file, which preserves the agent's tags across restarts. The file contains a JSON object
+ * with string values. See interfaces.md 2.9.
+ */
 import { SizeLimitError } from "../base/errors.ts";
 import { compareBytewise } from "../base/go_text.ts";
 import type { Files } from "../platform/platform.ts";
@@ -54,7 +57,8 @@ function exists(path: string, files: Files): boolean {
   try {
     return files.stat(path) !== undefined;
   } catch {
-    // As in HashiCorp's agent, the file is treated as missing if `stat` fails. The next write reports the cause.
+    // Treat the file as missing if `stat` fails, as HashiCorp's agent does. The underlying problem is reported the next
+    // time the file is written.
     return false;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Parses the environment variables in a `.env` file, using the dotenv package. That package silently skips malformed
- * lines and truncates values at `#`, so this module only gives it entries that it cannot misread.
+ * Parses the environment variables in a `.env` file, using the dotenv package. Entries are validated first, because
+ * dotenv silently skips malformed lines and truncates values at `#`.
  */
 import { parse } from "npm:dotenv@18.0.10";
 import { decodeSavedText, lineAt, lineError } from "./saved_text.ts";

@@ -1,7 +1,4 @@
-/**
- * Defines a shell function that checks whether the server on a given port is bound to an address that other hosts can
- * reach.
- */
+/** Defines a shell function that checks whether a server listens on a public address or only on loopback. */
 
 /**
  * Defines the shell function `reach PORT`. It prints `public`, `loopback`, or nothing if no process listens.

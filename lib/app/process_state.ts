@@ -1,4 +1,4 @@
-/** Determines the state of an application process from systemd's records, without using D-Bus. */
+/** Determines the state of an application process that runs under systemd. Does not require D-Bus. */
 import { attempt } from "../base/attempt.ts";
 import { encodeProcessLine, type ProcessFacts } from "../base/process_line.ts";
 import type { Platform } from "../platform/platform.ts";

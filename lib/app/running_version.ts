@@ -1,6 +1,6 @@
 /**
- * Reads the files of an application's running version on behalf of root. The application could plant symlinks to files
- * that only root may read, so all reads are performed as the application's user.
+ * Lets root safely read the files of a running application. All reads run as the application's user. Otherwise, the
+ * application could use a symlink to trick root into reading a protected file.
  */
 import { Buffer } from "node:buffer";
 import type { Platform } from "../platform/platform.ts";

@@ -1,9 +1,11 @@
 /**
  * Defines the socket protocol that an event handler uses to run a `serf app` step (`prepare`, `switch` or `logs`).
  *
- * The step sends text for the user, mixed with two control bytes. {@linkcode SEND} asks the handler for the next input:
- * first the request (one line of JSON), then the archive if needed. {@linkcode SUCCESS} is sent last, by the step's
- * systemd unit. The handler normally stays connected until the end, so an early disconnect tells the step that the
+ * 1. The step sends the control byte {@linkcode SEND}. The handler replies with the request, as one line of JSON.
+ * 2. If the step needs the archive, it sends {@linkcode SEND} again. The handler replies with the archive.
+ * 3. If the step succeeds, its systemd unit sends the control byte {@linkcode SUCCESS}.
+ *
+ * All other output from the step is shown to the user. If the connection closes early, the step assumes that the
  * handler was killed.
  */
 import { concatBytes } from "../base/bytes.ts";

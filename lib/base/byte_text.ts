@@ -1,7 +1,9 @@
 /**
- * Encodes strings as UTF-8. Names received from the network may contain invalid UTF-8, and must be forwarded unchanged.
- * To allow this, `wire/text.ts` decodes each invalid byte as a lone surrogate (U+DC80..U+DCFF), and these functions
- * convert it back to the original byte.
+ * Encodes strings as UTF-8, while preserving invalid bytes.
+ *
+ * Names received from the network must be forwarded unchanged, even if they are not valid UTF-8. The decoder in
+ * `wire/text.ts` represents each invalid byte as a lone surrogate (U+DC80..U+DCFF). This module converts those
+ * surrogates back to the original bytes.
  */
 
 const ENCODER = new TextEncoder();

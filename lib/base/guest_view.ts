@@ -1,6 +1,6 @@
 /**
- * Hides handler and health check output from guests (clients without a token), because it may contain secrets. Fields
- * that contain such output are marked in the schemas, and the servers redact those fields in every reply to a guest.
+ * Hides the output of handlers and health checks from guests (clients without a token). This output may contain
+ * secrets. The schemas mark the affected fields, and the servers redact those fields before replying to a guest.
  */
 import { listOf, type Schema, TEXT } from "./schema.ts";
 

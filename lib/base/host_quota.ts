@@ -1,7 +1,8 @@
 /**
- * Shares a limited resource, such as connections, among remote hosts. A single host may use all the spare capacity, but
- * when the resource runs out, **the host with the largest share loses its least recently active connection**. This
- * prevents one host from starving the others.
+ * Shares a limited resource, such as buffer memory, among remote hosts so that no host can starve the others.
+ *
+ * Any host may use all the spare capacity. When the resource runs out, the quota finds the host that uses the most, and
+ * closes that host's least recently active connection.
  */
 
 /** A connection that uses a part of a limited resource. */

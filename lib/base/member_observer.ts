@@ -1,6 +1,6 @@
 /**
- * The interface through which a node reports what it observes about other members. `serf status` and `serf doctor` use
- * these observations.
+ * Defines the interface for recording a node's observations of other members. `serf status` and `serf doctor` use these
+ * observations.
  */
 import type { Address } from "./address.ts";
 

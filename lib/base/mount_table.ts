@@ -1,6 +1,6 @@
 /**
- * Parses the Linux mount table, which is the only way to detect a bind mount within the same file system. See
- * proc_pid_mountinfo(5).
+ * Parses the Linux mount table to detect bind mounts. There is no other way to detect them when the source and target
+ * are on the same file system. See proc_pid_mountinfo(5).
  */
 
 export const MOUNT_TABLE_PATH = "/proc/self/mountinfo";

@@ -1,6 +1,6 @@
 /**
- * Types and helpers for services and their instances, which are called _copies_. Health checks publish services as
- * tags: in `web=5001`, the name `web` identifies the service and the value `5001` identifies one copy. See checks.md.
+ * Types and helpers for services. An instance of a service is called a _copy_. Health checks publish services as tags.
+ * For example, the tag `web=5001` describes copy `5001` of the `web` service. See checks.md.
  */
 import { groupBy } from "./group_by.ts";
 

@@ -1,9 +1,9 @@
 /**
- * Builds the shell commands suggested in messages. Safe quoting matters: users paste these commands, often as root, and
- * the names in them can come from any member.
+ * Builds the shell commands that Serf suggests to users. Arguments must be quoted safely, because they can come from
+ * any member, and users often run the commands as root.
  *
- * Each command is a single line of visible characters with no backticks, so it can be displayed without escaping and
- * wrapped in backticks.
+ * A command never contains line breaks, invisible characters or backticks. Messages can therefore include it without
+ * further escaping.
  */
 import { unicodePattern } from "./unicode_pattern.ts";
 import { printableLine } from "./printable.ts";

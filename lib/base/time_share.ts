@@ -1,8 +1,10 @@
 /**
- * Limits the fraction of time spent on one kind of work, by delaying new work after a busy period.
+ * Throttles a task so that it runs for only a given fraction (`share`) of the time.
  *
- * Work that takes `t` ms adds `t / share` ms of debt, which is paid off in real time. New work must wait while the debt
- * exceeds `burstMs / share`. Time that the process spends suspended or waiting for a CPU does not count as work.
+ * Each `t` ms of work adds `t / share` ms of debt, and the debt shrinks as time passes. For example, with a share of
+ * 0.1, 10 ms of work takes 100 ms to pay off. New work is delayed while the debt exceeds `burstMs / share`.
+ *
+ * Time spent suspended or waiting for a CPU does not count as work.
  */
 import type { Clock } from "./ports.ts";
 

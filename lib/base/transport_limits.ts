@@ -1,9 +1,9 @@
 /**
- * Limits the streams and memory that peers can use. The real and simulated transports share these limits.
+ * Limits how many streams peers can open, and how much buffer memory those streams can use. The limits apply to both
+ * the real and the simulated transport.
  *
- * Two resources are limited: the number of streams, and the total size of their large buffers. When a limit is reached,
- * the host with the largest share loses its least recently active stream (host_quota.ts). Small requests, such as a
- * ping or a new member's join, do not need a large buffer, so they are never refused for lack of memory.
+ * When a limit is reached, one stream is closed: the least recently active stream of the host that uses the most. See
+ * host_quota.ts. Small buffers are exempt from the memory limit, so pings and joins from new members still get through.
  */
 import { type Address, isV4Mapped } from "./address.ts";
 import { HostQuota, type QuotaUser } from "./host_quota.ts";

@@ -1,6 +1,6 @@
 /**
- * Defines how to specify which services a drain or handler affects: all services, one service (`web`), or one instance
- * of a service (`web=5001`).
+ * Defines _targets_, which select the services to drain or deploy. A target can be all services, one service (`web`),
+ * or one instance of a service (`web=5001`).
  */
 
 export const ALL = "";

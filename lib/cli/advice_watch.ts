@@ -1,7 +1,7 @@
 /**
- * Reminds the user to add `-cluster` to any command suggested in the output. Suggestions often come from the agent,
- * which does not know that the user passed `-cluster`. Without the flag, a pasted command would act on the default
- * cluster.
+ * Prints a reminder about `-cluster` when the user passed that flag but a suggested command omits it. This happens
+ * because many suggestions come from the agent, which cannot see the user's flags. Without the flag, the suggested
+ * command would run against the default cluster.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../access/clusters.ts";
 import type { Ui } from "../platform/platform.ts";

@@ -1,6 +1,6 @@
 /**
- * Combines all CLI commands into a single program. The compiled executable does not use this module: it contains a
- * separate script for each group of commands in the `sets` folder.
+ * Combines all CLI commands into a single program. The compiled executable doesn't use this module, and instead has one
+ * script per command group. See the `sets` folder for the groups.
  */
 import type { Platform } from "../platform/platform.ts";
 import { type CommandEntry, commandTable } from "./command_table.ts";

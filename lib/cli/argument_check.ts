@@ -1,9 +1,9 @@
 /**
- * Detects arguments that are probably not parsed the way the user intended. In `agent -join A B -encrypt KEY`, for
- * example, flag parsing stops at `B`.
+ * Detects likely mistakes in command-line arguments. For example, in `agent -join A B -encrypt KEY`, flag parsing stops
+ * at `B`, so `-encrypt` is ignored.
  *
- * Existing scripts and service files contain such arguments, so they normally cause only a warning. If a security flag
- * would be ignored, however, the command fails. The messages never include an argument that might be a secret.
+ * If a mistake disables a security flag, the command fails. Other mistakes cause only a warning, so that existing
+ * scripts and service files keep working. Messages never quote an argument that might be a secret.
  */
 import { printableLine } from "../base/printable.ts";
 import { unicodePattern } from "../base/unicode_pattern.ts";

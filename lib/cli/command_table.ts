@@ -1,6 +1,6 @@
 /**
- * Lists all commands without importing their code. The modules in the `sets` folder load a command's code only when it
- * is needed, so that short-lived commands start quickly.
+ * Lists all commands without importing their code, so that the CLI starts quickly. The modules in the `sets` folder
+ * load each command on demand.
  */
 import { assert } from "../base/assert.ts";
 import type { ClientPlatform, Platform } from "../platform/platform.ts";

@@ -1,10 +1,10 @@
 /**
- * Stores each node's latest coordinate and its last few round-trip times.
+ * Stores each node's latest coordinate and recent round-trip times (RTTs). There is one row per node:
  *
  * ```
- * row    components, error, adjustment, height | number of all round-trip times so far | the latest round-trip times
+ * coordinate (vector, error, adjustment, height) | total number of RTT samples | most recent RTT samples
  * ```
- * All rows share one flat array of numbers, which uses a quarter as much memory as objects would.
+ * All rows share one flat array of numbers. Objects would use four times as much memory.
  */
 import type { Coordinate, MutableCoordinate } from "./coordinate.ts";
 import type { CoordinateOptions } from "./options.ts";

@@ -1,6 +1,6 @@
 /**
- * The Vivaldi algorithm as Serf uses it: with height vectors (section 5.4 of the paper), an adjustment term
- * and gravity. See protocol.md D.12.
+ * Implements the Vivaldi algorithm, which computes network coordinates from round-trip times. Serf uses three
+ * extensions: height vectors (section 5.4 of the paper below), an adjustment term and gravity. See protocol.md D.12.
  *
  * Dabek, Cox, Kaashoek, Morris: "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004.
  */

@@ -1,5 +1,5 @@
 /**
- * Formats the agent's startup banner. It matches the banner of HashiCorp's agent, but adds the HTTP and DNS addresses.
+ * Formats the agent's startup banner. The banner is the same as in HashiCorp's Serf, plus the HTTP and DNS addresses.
  * See interfaces.md 2.6.
  */
 import { hostPortText } from "../agent/config/address_choice.ts";

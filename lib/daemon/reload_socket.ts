@@ -1,8 +1,10 @@
 /**
- * Lets `systemctl reload` find out whether the agent accepted the new configuration. A signal cannot return a result,
- * and the systemd unit does not know the agent's `rpc_addr` or token. The agent therefore listens on a Unix socket that
- * accepts only the `reload` RPC command. Only root and the agent's user can connect. Both can already send SIGHUP, so
- * the socket grants no extra privileges.
+ * Provides a Unix socket that accepts only the `reload` RPC command, for use by `systemctl reload`.
+ *
+ * Unlike SIGHUP, the socket can report whether the reload succeeded. The regular RPC port is not an option, because the
+ * systemd unit doesn't know the address or token.
+ *
+ * The socket grants no extra privileges. Only root and the agent's user can connect, and both can already send SIGHUP.
  */
 import { AccessTokens } from "../access/access_tokens.ts";
 import { errorText } from "../base/error_text.ts";

@@ -1,9 +1,18 @@
 /**
  * Creates an agent's deployment components and wires them together. See "Deployment flow" in architecture.md.
  *
- * The subfolders form layers, and each may only import from lower layers. These files introduce the layers, from lowest
- * to highest: model/revision.ts, peers/cluster.ts, retained/retained_values.ts, records/record.ts, leases/lease.ts,
- * file_sets/local_set_manager.ts, host/host.ts, rollback/history.ts, leader/leader.ts, status/survey.ts.
+ * Each subfolder is a layer, and may only import from the layers listed before it. For an introduction to a layer, read
+ * the file shown here:
+ * 1. model/revision.ts
+ * 2. peers/cluster.ts
+ * 3. retained/retained_values.ts
+ * 4. records/record.ts
+ * 5. leases/lease.ts
+ * 6. file_sets/local_set_manager.ts
+ * 7. host/host.ts
+ * 8. rollback/history.ts
+ * 9. leader/leader.ts
+ * 10. status/survey.ts
  */
 import { SizeLimitError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";

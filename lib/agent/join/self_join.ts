@@ -1,7 +1,7 @@
 /**
- * Warns when an agent has joined only itself. If a join address has no port, the agent assumes its own port, as
- * HashiCorp's agent does. If you start a second agent on the same host with `-join=127.0.0.1`, it therefore connects to
- * itself and reports success.
+ * Warns when an agent has joined only itself. As in HashiCorp's agent, the port of a join address defaults to the
+ * agent's own port. For example, a second agent started with `-join=127.0.0.1` connects to itself instead of the first
+ * agent, and reports success.
  */
 import { type Address, joinHostPort } from "../../base/address.ts";
 import { splitJoinAddress } from "../../base/host_port.ts";
@@ -22,7 +22,7 @@ interface AgentParts {
 export class SelfJoinWarning {
   readonly #agent: AgentParts;
   readonly #platform: Pick<Platform, "interfaces">;
-  /** An agent with no peers keeps retrying the join, but should warn only once. */
+  /** True once the warning has been logged. Prevents a repeated warning each time the join is retried. */
   #hasWarned = false;
 
   constructor(agent: AgentParts, platform: Pick<Platform, "interfaces">) {
@@ -55,13 +55,13 @@ export class SelfJoinWarning {
 }
 
 /**
- * Returns the host in `text`, or undefined if `text` includes a port or is an SRV name.
- * @param text an address that was already resolved, and is therefore valid.
+ * Returns the host part of a join address. Returns undefined if the address includes a port or is an SRV name.
+ * @param text a join address that was already resolved, so it is known to be valid.
  */
 function hostWithoutPort(text: string): string | undefined {
   const address = text.slice(text.indexOf("/") + 1);
   if (SRV_NAME.test(address)) return undefined;
-  // Port 0 is a safe marker for "no port", because a join on port 0 never succeeds.
+  // Use 0 to mean that no port was given. The real port cannot be 0, because the join succeeded.
   const { host, port } = splitJoinAddress(address, 0);
   return port === 0 ? host : undefined;
 }

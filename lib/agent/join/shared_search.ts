@@ -12,20 +12,23 @@ import { keyFingerprint } from "../diagnosis/key_fingerprint.ts";
 import { parseJson } from "../diagnosis/report_exchange.ts";
 import { isName } from "./join_loop.ts";
 
-/**
- * How many random members to try when looking for one to run the search for this agent. Two others are tried first: the
- * member that was chosen last time, and the one whose name sorts just before this agent's.
- */
+/** Maximum number of random members that this agent asks to search on its behalf. */
 const OTHERS_MAX = 3;
-/** How long to wait for a member's reply. Up to five members are asked in turn, so the total can be five times this. */
+/** Timeout for one member's reply. Up to five members are asked, one at a time. */
 const ANSWER_MS = 2_000;
 
 type JoinList = Pick<AgentConfig, "retryJoin" | "joinCommand" | "keepJoining">;
 
 /**
- * Leaves the search for new members to another live member, called the deputy. The deputy must have the same join
- * settings, and a name that sorts before this agent's. It may have a deputy of its own, so only the last member in the
- * chain searches. The deputy is rechecked before every search, in case it has failed or changed its settings.
+ * Decides whether this agent searches for new members itself, or delegates the search to a "deputy".
+ *
+ * A deputy is a live member with the same join settings, whose name sorts before this agent's name. For example, `c`
+ * delegates to `b`, and `b` delegates to `a`, so only `a` searches.
+ *
+ * A deputy can fail or be reconfigured, so the choice is repeated before every search. Candidates are tried in order:
+ * 1. The previous deputy.
+ * 2. The member just before this agent, sorted by name.
+ * 3. A few random members.
  */
 export class SharedSearch {
   readonly #serf: Serf;
@@ -41,8 +44,8 @@ export class SharedSearch {
 
   /** Resolves to true if this agent must run the next search itself. */
   async isInCharge(): Promise<boolean> {
-    // The member that normally searches may lack credentials or see different DNS records. As a safeguard, each of the
-    // N members also searches with a probability of 1/N.
+    // Occasionally search without delegating, because the delegated member may lack credentials or see different DNS
+    // records. In a cluster of N members, the probability is 1/N.
     if (this.#random.below(this.#serf.memberlist.aliveCount) === 0) return true;
     for (const name of this.#candidates()) {
       if (!await this.#hasSameList(name)) continue;

@@ -8,7 +8,7 @@ import { decodeText, encodeText } from "../../wire/text.ts";
 import { shownLogLine } from "./log_format.ts";
 import { LogRing } from "./log_ring.ts";
 
-/** Maximum number of lines to buffer until {@linkcode AgentLogger.openGate}. On overflow, the oldest are dropped. */
+/** Maximum number of log lines to buffer during startup. When the buffer is full, the oldest lines are dropped. */
 const GATE_LINES_MAX = 4_096;
 
 /**
@@ -31,15 +31,15 @@ export class AgentLogger implements Logger {
   /** The lowest level that is shown. A reload can change it. */
   level: LogLevel;
   /**
-   * Called for each line at or above {@linkcode level}, even before {@linkcode openGate} or after the log is closed.
-   * `text` does not include the timestamp or level.
+   * Called for each line at or above {@linkcode level}, even while printing is delayed or stopped. `text` does not
+   * include the timestamp or level.
    */
   onShown: ((level: LogLevel, text: string) => void) | undefined = undefined;
   readonly #clock: Pick<Clock, "wallMs">;
   readonly #write: (text: string) => void;
   readonly #format: typeof shownLogLine;
   #isClosed = false;
-  // Lines waiting to be printed by openGate(), at most GATE_LINES_MAX. Undefined after that call.
+  // Lines buffered during startup, up to GATE_LINES_MAX. openGate() prints them and sets this field to undefined.
   #gated: string[] | undefined = [];
 
   /** @param write prints a line produced by `format`. */
@@ -103,8 +103,9 @@ function shortened(text: string): string {
 }
 
 /**
- * Copies a string to free the memory behind it. In V8, a substring keeps the whole original string alive. Similarly,
- * `replace()` returns a tree of fragments that can take 25 times as much memory as the text itself.
+ * Returns a copy of a string that uses less memory. Copying avoids two kinds of overhead in V8:
+ * - A substring keeps the whole original string alive.
+ * - The result of `replace()` is stored as a tree of fragments, which can be 25 times the size of the text.
  */
 function compact(text: string): string {
   const bytes = encodeText(text);

@@ -7,8 +7,8 @@ import type { Ui } from "../../platform/platform.ts";
 import { LOG_LEVEL_NAMES, type LogFormat, shownLogLine } from "./log_format.ts";
 
 /**
- * The systemd journal priority for each log level. Lines sent to the journal start with a prefix such as `<4>`, which
- * the journal strips and stores as the priority. {@linkcode AgentOutput.show} adds no prefix. See sd-daemon(3).
+ * The systemd journal priority for each log level. The journal reads the priority from a line prefix such as `<4>`. See
+ * sd-daemon(3).
  */
 const PRIORITIES: Readonly<Record<LogLevel, number>> = {
   [LogLevel.trace]: 7,

@@ -30,9 +30,7 @@ export function shownLogLine(wallMs: number, level: LogLevel, text: string): str
   return `    ${formatLogLine(wallMs, level, text)}\n`;
 }
 
-/**
- * Caches the last formatted timestamp and its Unix time in seconds, because a busy agent logs many lines per second.
- */
+/** The most recent timestamp, in Unix seconds and as text. Cached because a busy agent logs many lines per second. */
 let stampSecond = NaN;
 let stamp = "";
 

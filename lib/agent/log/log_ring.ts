@@ -50,8 +50,7 @@ export class LogRing {
   }
 
   /**
-   * Calls `listener` for every line at or above `level`: first the stored lines in order, then new lines as they
-   * arrive.
+   * Replays the stored lines to `listener`, oldest first, and then forwards new lines. Lines below `level` are skipped.
    * @returns a function that removes the listener.
    */
   subscribe(level: LogLevel, listener: (line: string) => void): () => void {

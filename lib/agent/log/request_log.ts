@@ -12,9 +12,12 @@ const LINES_PER_SECOND = 10;
 const KEPT_BYTES_MAX = 1024;
 
 /**
- * Logs client requests at debug level. Even when debug logging is off, the lines are stored for `serf monitor`.
- * However, escaping a binary payload takes several times as long as sending it. To save that time, the stored lines are
- * rate-limited, and short payloads are not escaped until someone reads the line.
+ * Logs client requests at debug level.
+ *
+ * Formatting a binary payload for the log takes several times as long as sending the payload. When debug logging is
+ * off, only `serf monitor` can show these lines, so this class saves time in two ways:
+ * - Logging is rate-limited.
+ * - Short payloads are formatted only when someone reads the line.
  */
 export class RequestLog {
   readonly #logger: AgentLogger;

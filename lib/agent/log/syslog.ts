@@ -28,7 +28,7 @@ const SEVERITIES: Readonly<Record<LogLevel, number>> = {
   [LogLevel.error]: 3,
 };
 
-/** Timeout for flushing the remaining lines on close. A stalled syslog daemon delays the agent's exit by this long. */
+/** How long to wait for queued lines to be sent on close. Keeps a stalled syslog daemon from blocking shutdown. */
 const CLOSE_MS = 500;
 
 /** A connection to the syslog daemon. */

@@ -26,11 +26,9 @@ export interface AgentReadings {
 }
 
 /**
- * Stores the agent's metrics in memory, and sends them to statsd and statsite if configured.
- *
- * When either server is configured, memory usage is sampled every second and gauge names include the hostname.
- * Otherwise there is no timer, and memory usage is sampled when the first metric of each interval is recorded (see
- * memory_metrics.ts).
+ * Stores the agent's metrics in memory, and optionally sends them to a statsd or statsite server.
+ * - With a server, memory usage is sampled every second, and gauge names include the hostname.
+ * - Without a server, memory usage is sampled at most once per 10 s interval, with no timer. See memory_metrics.ts.
  */
 export class AgentMetrics implements MetricsSink {
   readonly #platform: Platform;

@@ -9,14 +9,14 @@ const INTERVAL_MS = 10_000;
 /** The maximum number of past intervals that stay in memory. */
 const INTERVALS_MAX = 6;
 /**
- * The maximum total length of the metric names in one interval, in characters. Once it is reached, new metrics are
- * dropped. Metric names include event names, so without a limit, peers could create any number of metrics.
+ * Maximum combined length of all metric names in one interval, in characters. Metrics that don't fit are dropped. The
+ * limit is needed because peers can create new metrics just by sending events with new names.
  */
 const NAME_CHARS_MAX = 65_536;
 
 /**
- * To save CPU time, only every 16th value of a metric triggers a clock read, once its first 16 values are recorded. As
- * a result, up to 15 values may be counted in the wrong interval. Must be a power of 2.
+ * How many values a busy metric records between clock reads. Must be a power of 2. Skipping clock reads saves CPU time,
+ * but up to 15 values may be counted in the wrong interval.
  */
 const CLOCK_STRIDE = 16;
 
@@ -34,15 +34,15 @@ class Aggregate implements Metric {
   updatedWallMs = 0;
   updatedMs = 0;
   /**
-   * True if the metric's name is a constant in the source code. If so, this object is reset and reused when the
-   * interval ends.
+   * True if this object is reused across intervals. Only metrics with hard-coded names are reused, because callers keep
+   * references to them.
    */
   readonly isKept: boolean;
   readonly #onTime: (aggregate: Aggregate) => void;
 
   /**
-   * @param onTime reads the clock, and can reset this object if the interval has ended. Called before each of the first
-   *   16 values, then before every 16th value.
+   * @param onTime checks whether the interval has ended, and may reset this object. Called before a value is recorded.
+   *   After the first 16 values, only every 16th value triggers a call.
    */
   constructor(onTime: (aggregate: Aggregate) => void, isKept: boolean) {
     this.#onTime = onTime;
@@ -88,8 +88,8 @@ export class MemoryMetrics {
   readonly #originMs: number;
   readonly #onInterval: () => void;
   readonly #onTime = (aggregate: Aggregate) => this.#tellTime(aggregate);
-  // The current counters and samples, keyed by name. The maps are bounded: `add()` enforces NAME_CHARS_MAX, and
-  // `named()` is only called with a fixed set of names.
+  // The current counters and samples, keyed by name. NAME_CHARS_MAX limits the size of these maps. Metrics with
+  // hard-coded names are exempt, because there is a fixed number of them.
   readonly #added: Readonly<Record<CollectedKind, Map<string, Aggregate>>> = {
     counter: new Map(),
     sample: new Map(),
@@ -132,7 +132,8 @@ export class MemoryMetrics {
   }
 
   /**
-   * Returns a reusable handle for a metric with a fixed name. Unlike {@linkcode add}, it looks the name up only once.
+   * Returns a reusable handle for a metric with a hard-coded name. The handle avoids the name lookup that
+   * {@linkcode add} performs on every call.
    */
   named(kind: CollectedKind, name: string): Metric {
     const key = withoutSpaces(name);
@@ -144,7 +145,7 @@ export class MemoryMetrics {
     return kept;
   }
 
-  /** Formats the last minute of metrics, excluding the current interval, with one line per metric per interval. */
+  /** Formats the completed intervals of the last minute. Each line shows one metric in one interval. */
   dump(): string {
     const presentMs = startOf(this.#clock.wallMs());
     if (presentMs !== this.#startWallMs) this.#end();
@@ -229,8 +230,8 @@ function withoutSpaces(name: string): string {
 }
 
 /**
- * Formats a local time as Go does: `2026-11-23 03:54:50.25 +0000 UTC`. Outside UTC, the offset is printed in place of
- * the zone abbreviation, which JavaScript does not provide.
+ * Formats a local time as Go does: `2026-11-23 03:54:50.25 +0000 UTC`. JavaScript does not provide time zone
+ * abbreviations, so other zones repeat the offset instead: `+0100 +0100`.
  */
 function goTime(wallMs: number): string {
   const time = localTimeText(wallMs).replace("T", " ").replace(/\.?0+$/, "");

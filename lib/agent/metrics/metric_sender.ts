@@ -20,8 +20,8 @@ export type MetricType = "c" | "g" | "ms";
 
 /**
  * Returns a line such as `serf-agent.memberlist.udp.sent:150.000000|c`, with a trailing newline.
- * @param name the full name. `:`, `|`, spaces and control characters become `_`, because the name may include an event
- *   name chosen by a peer.
+ * @param name the full metric name. It may include text from a peer, so colons, pipes, spaces and control characters
+ *   are replaced with underscores.
  */
 export function metricLine(name: string, value: number, type: MetricType): string {
   return `${name.replace(UNFIT, "_")}:${value.toFixed(6)}|${type}\n`;
@@ -116,7 +116,10 @@ export class MetricSender {
     }
   }
 
-  /** This check is a separate method because TypeScript assumes that `#state` does not change during an `await`. */
+  /**
+   * Returns true if the sender has stopped. An inline check would not compile, because TypeScript assumes that `#state`
+   * cannot change during an `await`.
+   */
   #isStopped(): boolean {
     return this.#state === "stopped";
   }

@@ -3,7 +3,7 @@ import { parsePort, splitHostPort } from "../../base/host_port.ts";
 import type { DatagramSender, Platform, StreamConnection } from "../../platform/platform.ts";
 import type { MetricTarget, MetricTargetOptions } from "./metric_sender.ts";
 
-/** The maximum size of a datagram, so that it fits into one Ethernet packet. */
+/** Maximum size of a statsd datagram, chosen to fit in one Ethernet frame. */
 const STATSD_PACKET_BYTES_MAX = 1_400;
 /** How often to re-resolve the statsd server's hostname. */
 const STATSD_RESOLVE_MS = 60_000;
@@ -61,9 +61,10 @@ class DatagramTarget implements MetricTarget {
   }
 
   /**
-   * Resolves the hostname and opens a new socket. The old socket is kept only if there is just one address and it
-   * hasn't changed. With several addresses, the old socket may have failed over to one that silently drops datagrams. A
-   * new socket starts again with the preferred address.
+   * Resolves the hostname and opens a new socket. Keeps the old socket if the server has a single, unchanged address.
+   *
+   * If the server has several addresses, the socket is always reopened, to return to the preferred address. Otherwise,
+   * a failover could leave the socket stuck on an address that silently drops datagrams.
    */
   async connect(): Promise<void> {
     this.#resolvedMs = this.#platform.clock.nowMs();

@@ -1,6 +1,6 @@
 /**
- * Implements `serf app env`, which prints an application's environment variables. The command only works locally, so it
- * reveals nothing that root on this host cannot already read.
+ * Implements `serf app env`, which prints an application's environment variables. This is safe because the command
+ * works only for the local root user, who can already read them.
  */
 import { parseAppName } from "../../app/app.ts";
 import { agentUnitsOf } from "../../app/install.ts";

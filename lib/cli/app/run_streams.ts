@@ -1,10 +1,9 @@
 /**
- * Connects the standard streams of `serf app run` to the command that it runs.
+ * Relays standard input and output for the command started by `serf app run`.
  *
- * Opening `/dev/stdout` reopens the underlying file or pipe. If root owns that file or pipe, the application's user is
- * denied access. To avoid this, the command gets its own pipes, which it is allowed to reopen, and this process relays
- * the data. The application must never get root's terminal either, because it could then read whatever root types
- * later.
+ * The command runs as the application's user. It gets separate streams instead of inheriting root's, for two reasons:
+ * - Opening `/dev/stdout` would fail, because root owns the underlying file or pipe.
+ * - With access to root's terminal, the application could read whatever root types later.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Implements `serf app call` and `serf app serve`, which communicate over a socket to run an application's deployment
- * steps. An event handler runs `call` (the client), and a systemd unit runs `serve` (the server).
+ * Implements `serf app call` and `serf app serve`, the client and server for an application's deployment steps. An
+ * event handler runs the client, and a systemd unit runs the server. The two communicate over a socket.
  */
 import { parseApp, parseAppName, socketPath, stateDirectory, type Step, STEPS } from "../../app/app.ts";
 import { prepare, switchVersion } from "../../app/deploy_steps.ts";

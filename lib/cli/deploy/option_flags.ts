@@ -1,6 +1,4 @@
-/**
- * Derives the flags for `serf rollout` and `serf rollback` from the table of rollout options, and reads their values.
- */
+/** Defines and parses the flags of `serf rollout` and `serf rollback`, based on the table of rollout options. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { firstAgentVersionWith } from "../../deploy/model/capability.ts";
 import { flagOf, type Option, OPTIONS, type SentOptions } from "../../deploy/model/options.ts";

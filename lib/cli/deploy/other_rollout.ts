@@ -1,6 +1,6 @@
 /**
- * Implements `serf rollout -watch` and `serf rollout -stop`. Both act on an existing rollout, even one that was started
- * on another member.
+ * Implements `serf rollout -watch` and `serf rollout -stop`. These commands act on an existing rollout, regardless of
+ * which member started the rollout.
  */
 import { printableLine } from "../../base/printable.ts";
 import { deploymentText, requesterText } from "../../deploy/model/labels.ts";

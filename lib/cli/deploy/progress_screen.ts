@@ -1,6 +1,6 @@
 /**
- * Displays rollout progress. On a terminal, it updates a status line. Otherwise, it writes one line per step to
- * standard error.
+ * Displays rollout progress as a live status line. Without a terminal, writes one line per step to standard error
+ * instead.
  */
 import { printableLine } from "../../base/printable.ts";
 import { lineKey } from "../../deploy/model/log_lines.ts";

@@ -1,7 +1,4 @@
-/**
- * Generates the files for `serf init`. Before writing them, it checks that they are valid when combined with the
- * existing configuration.
- */
+/** Generates the files that `serf init` writes, and validates them together with the existing configuration. */
 import type { AgentConfig } from "../../agent/config/agent_config.ts";
 import type { ConfigLayer, ConfigValues } from "../../agent/config/config_layer.ts";
 import { DEFAULTS, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";

@@ -1,6 +1,6 @@
 /**
- * Works out which address the agent will advertise. On a host with multiple addresses, the agent's default choice may
- * be wrong.
+ * Predicts which address the agent will advertise. Also lists the host's other addresses, because the agent may pick
+ * the wrong one.
  */
 import {
   bridgeFault,

@@ -1,6 +1,6 @@
 /**
- * Implements `serf init -print`, which prints the join secret. It gets the details from the agent, or from the agent's
- * files if the agent is not running.
+ * Implements `serf init -print`, which prints the join secret. The command asks the agent for the cluster's settings.
+ * If the agent is not running, the settings are read from disk.
  */
 import { DEFAULT_CLUSTER } from "../../access/clusters.ts";
 import type { AgentConfig } from "../../agent/config/agent_config.ts";

@@ -1,15 +1,17 @@
 /**
- * Encodes and decodes join secrets. The basic format is `serf1:BODY:CHECKSUM`. The body is the base64-encoded JSON
- * array `[KEY, PROFILE, LABEL, ADDRESS...]`, and the checksum is the CRC-32 of the encoded body. The checksum only
- * detects accidental corruption, and nothing is encrypted.
+ * Encodes and decodes join secrets, which have the form `PREFIX:BODY:CHECKSUM`. The body is a base64-encoded JSON
+ * array, and is not encrypted. The checksum is a CRC-32, and only detects accidental corruption.
  *
- * `serf2:` has the same layout and is used for clusters with `-access=group`. Version 1.3.0 would set up the host with
- * unrestricted access, so the new prefix makes it reject the secret instead.
+ * The prefix identifies the format:
+ * - `serf1` is the basic format. The array is `[KEY, PROFILE, LABEL, ADDRESS...]`.
+ * - `serf2` is for clusters with `-access=group`. The array is the same as in `serf1`.
+ * - `serf3` is for named clusters. The array starts with three extra fields: `NAME, PORT, ACCESS`.
  *
- * `serf3:` is used for named clusters, and its array begins with `NAME, PORT, ACCESS`. Version 1.4.0 would add the
- * default `serf` service to the named cluster, so the new prefix makes it reject the secret instead. The default
- * cluster also uses this format, under the name `default`, if its port is not 7946. Version 1.5.0 ignores the port in
- * that case.
+ * The prefixes differ so that older versions reject secrets that they would mishandle. Version 1.3.0 would leave access
+ * unrestricted, and version 1.4.0 would add the default `serf` service to a named cluster.
+ *
+ * If the default cluster has a port other than 7946, it also uses `serf3`, with the name `default`. Version 1.5.0
+ * ignores the port in such a secret.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";

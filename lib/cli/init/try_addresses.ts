@@ -1,6 +1,6 @@
 /**
- * Tests whether the agents listed in a join secret accept its encryption key. The test uses a TCP ping, so this host
- * does not join the cluster.
+ * Tests the encryption key from a join secret against each agent that the secret lists. Uses a TCP ping to avoid
+ * actually joining the cluster.
  */
 import { createKeyring } from "../../agent/gossip_keys.ts";
 import type { Invitation } from "../../agent/invitation.ts";

@@ -1,9 +1,11 @@
 /**
- * The commands that shell scripts tend to call in loops. Keep this set small: every module added here increases the
- * startup time of all these commands. The imports are static because V8 parses lazily loaded code twice.
+ * Lists the commands that must start fastest, because shell scripts often call them in loops.
  *
- * The bundle for this set omits the modules that shared code loads on demand (see scripts/build/executable/bundle.ts).
- * As a result, these commands cannot use `RpcClient.ask`, `openInput`, or any `files` method that creates something.
+ * When editing this file:
+ * - Keep the list short. Each extra module slows down all of these commands.
+ * - Use static imports. V8 parses lazily loaded code twice.
+ * - Don't add commands that use `RpcClient.ask`, `openInput`, or any `files` method that creates something. Those
+ *   functions load modules that are left out of this bundle. See scripts/build/executable/bundle.ts.
  */
 import type { ClientPlatform } from "../../platform/platform.ts";
 import type { CommandSet } from "../command_table.ts";

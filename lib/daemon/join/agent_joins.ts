@@ -1,5 +1,5 @@
 /**
- * Keeps a running agent connected to its cluster. Joins through the configured addresses, and watches for changes to
+ * Keeps a running agent connected to its cluster. Contacts the configured join addresses, and watches for changes to
  * the host's IP address.
  */
 import { type AddressMoves, AddressWatch } from "../../agent/address_watch.ts";

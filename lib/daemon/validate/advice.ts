@@ -1,6 +1,6 @@
 /**
- * Suggests how to fix invalid settings. The error messages themselves, many of which match HashiCorp's Serf, only say
- * what is wrong.
+ * Suggests fixes for invalid settings. These suggestions supplement the error messages, which only state the problem
+ * and often match those of HashiCorp's Serf.
  */
 import type { OptionField } from "../../agent/config/agent_options.ts";
 import { EVENT_KINDS, parseEventFilter } from "../../handlers/event_filter.ts";

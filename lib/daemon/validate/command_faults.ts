@@ -1,6 +1,6 @@
 /**
- * Checks that the shell can run the configured scripts, so that problems show up before a script is needed to handle an
- * event or join a cluster.
+ * Checks in advance that the shell can run the configured scripts. Otherwise, a broken script would go unnoticed until
+ * the agent needs it.
  */
 import { shellCommand } from "../../base/shell_command.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";

@@ -1,6 +1,6 @@
 /**
- * Warns about settings that behave differently here than in HashiCorp's Serf, even though both programs accept them
- * without complaint. See "What can break your setup" in compatibility.md.
+ * Warns about valid settings that behave differently than they do in HashiCorp's Serf. See "What can break your setup"
+ * in compatibility.md.
  */
 import { DEFAULT_PORT } from "../../agent/config/address_choice.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";

@@ -1,4 +1,4 @@
-/** Helps users switch back to HashiCorp's agent by warning about options that it would ignore or reject. */
+/** Warns about options that HashiCorp's agent would ignore or reject. This helps users who want to switch back. */
 import type { AgentOption } from "../../agent/config/agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "../../agent/config/agent_options.ts";
 import { SRV_NAME } from "../../agent/resolver.ts";

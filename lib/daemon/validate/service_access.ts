@@ -1,6 +1,6 @@
 /**
- * Finds files that the administrator can access but the agent cannot when it runs as the packaged systemd service.
- * Files created with `umask 077` are one example.
+ * Finds files that the agent cannot access when running as the packaged systemd service. For example, an administrator
+ * may have created the files with `umask 077`.
  */
 import { shellCommand } from "../../base/shell_command.ts";
 import type { Files } from "../../platform/platform.ts";

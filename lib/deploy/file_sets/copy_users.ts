@@ -1,6 +1,6 @@
 /**
- * Tracks which handler process is using each private copy of a deployment's files. A handler may keep running after the
- * agent is killed, so the restarted agent needs to know which files it must not delete.
+ * Tracks which deployment files are in use by running handlers. A handler can outlive an agent that was killed. After a
+ * restart, the agent must not delete the files that the handler is still using.
  */
 import { listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,8 +1,8 @@
 /**
- * Defines the empty set of files. A rollback uses it to restore a version that was deployed before the handler had a
- * `files` setting. The handler then receives an empty directory.
+ * Defines the empty file set, which is used to roll back to a version that had no files. In such a rollback, a handler
+ * that now expects files receives an empty directory.
  *
- * The empty set is never saved in a deployment record, and Serf 1.5.0 ignores it as invalid.
+ * The empty set is never saved in deployment records. Serf 1.5.0 considers an empty set invalid and ignores it.
  */
 import type { FileSet } from "../../transfer/file_set.ts";
 

@@ -1,6 +1,8 @@
 /**
- * Manages _claims_, which mark a set of deployment files as needed on this host. While a set is claimed, the host keeps
- * it on disk and downloads any missing pieces. Claims survive a restart. lib/transfer is loaded on first use.
+ * Tracks which deployment files this host needs. Code that needs a set of files registers a _claim_. The host then
+ * downloads any missing files and keeps them on disk. Claims survive a restart.
+ *
+ * The download code (lib/transfer) is loaded on first use.
  */
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";

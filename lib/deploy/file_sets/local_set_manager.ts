@@ -1,10 +1,9 @@
 /**
- * The code in this folder manages _file sets_: the groups of files that are sent with deployments. It decides which set
- * a deployment uses, when to download the set, and how long to keep it. lib/transfer does the actual storing and
- * downloading.
+ * Manages this host's _file sets_. A file set is a group of files sent with a deployment. See files.md.
  *
- * This file is the entry point both for the hosts being updated and for the agent that coordinates the rollout. The
- * decision logic is in set_policy.ts. See files.md.
+ * This module is the entry point to the folder, both for coordinating a rollout and for taking part in one. The code in
+ * this folder decides which files to use, when to download them and how long to keep them (see set_policy.ts). Storage
+ * and downloads are implemented in lib/transfer.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Downloads a rollout's files before it is this host's turn to deploy. The files are kept until the rollout ends, so
- * that other hosts can download them from this one.
+ * Downloads a rollout's files before this host starts deploying. The host keeps the files until the rollout ends, so
+ * that it can serve them to other hosts.
  */
 import type { Clock } from "../../base/ports.ts";
 import type { Of } from "../../base/schema.ts";

@@ -1,6 +1,6 @@
 /**
- * Decides how often to poll the hosts in a rollout for their download progress. Polling is limited because each poll
- * requires a new connection.
+ * Decides how often a rollout polls hosts for their download progress. Frequent polling is expensive, because each poll
+ * opens a new connection.
  */
 
 /** The short pause is a tenth of the time without progress, within these limits. */

@@ -1,7 +1,8 @@
 /**
- * Keeps a backup record of which files each deployment used, in the directory where the files are stored. The primary
- * record, in `SNAPSHOT.extra`, can be lost if the disk is full or corrupted. Without the backup, the files would then
- * appear unused and be deleted.
+ * Backs up the list of files that each deployment used. The backup is stored alongside the files.
+ *
+ * The original list is in `SNAPSHOT.extra`, and can be lost if the disk is full or corrupted. Without a backup, the
+ * agent would then delete files that are still needed.
  */
 import { attempt } from "../../base/attempt.ts";
 import { listOf, NUMBER, objectOf, readStored, TEXT } from "../../base/schema.ts";

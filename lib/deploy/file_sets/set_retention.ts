@@ -1,6 +1,6 @@
 /**
- * Keeps the files that this host may need later: those of retained versions, and those needed for a rollback. If a
- * handler is removed from the configuration, its files expire after a grace period.
+ * Keeps the deployment files that may be needed later, either for a rollback or to let a host catch up. If a handler is
+ * removed from the configuration, that handler's files are deleted after a grace period.
  */
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { NUMBER } from "../../base/schema.ts";

@@ -1,6 +1,8 @@
 /**
- * Remembers which files belong to each retained value (the version that new and returning hosts install). This needs
- * separate storage, because the value has no field for files and old deployment records are eventually discarded.
+ * Maps each retained value to its files. A retained value is the version that new and returning hosts install.
+ *
+ * The mapping is stored separately because retained values have no field for files. Deployment records do list the
+ * files, but old records are eventually discarded.
  */
 import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";

@@ -1,6 +1,6 @@
 /**
- * Manages all deployments on this host. Whenever the state changes, it starts any deployments that are due (see
- * verdict.ts), and updates the list of services that must stay out of DNS.
+ * Manages all deployments on this host. After every state change, the deployer starts any deployments that are due (see
+ * verdict.ts). The deployer also tracks which services must stay out of DNS.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { LogLevel } from "../../base/ports.ts";

@@ -1,6 +1,6 @@
 /**
- * Uses the handler settings to determine which events count as deployments, and which services a deployment must drain
- * and health-check.
+ * Interprets the handler settings that relate to deployments. These settings determine which events count as
+ * deployments, which services to drain, and which health checks to wait for.
  */
 import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import { ALL } from "../../checks/targets.ts";

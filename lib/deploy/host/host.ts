@@ -1,10 +1,14 @@
 /**
- * The code in this folder carries out deployments on this host. Each one is called a _run_, and is triggered by a
- * rollout, a missed retained value or an event.
+ * Defines the shared dependencies of the modules in this folder, which carry out deployments on this host.
  *
- * verdict.ts decides whether a handler should start, run_steps.ts performs the steps of a run, and deployer.ts manages
- * all runs. target.ts handles requests from the agent that coordinates a rollout. This file defines the dependencies
- * that these modules share.
+ * A single deployment on a host is called a _run_. A run is triggered by a rollout, by an event, or by the host
+ * catching up on a missed version.
+ *
+ * The main modules are:
+ * - verdict.ts: decides whether a handler should start.
+ * - run_steps.ts: performs the steps of a run.
+ * - deployer.ts: manages all runs.
+ * - target.ts: handles requests from the agent that coordinates a rollout.
  */
 import type { Clock, Logger } from "../../base/ports.ts";
 import type { EventHandlers } from "../../handlers/event_handlers.ts";

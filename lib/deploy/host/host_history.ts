@@ -1,6 +1,6 @@
 /**
- * A read-only view of this host's deployment history, for the agents that coordinate rollouts. It also determines
- * whether a deployment is a release (a change of version) for this host.
+ * Gives rollout coordinators read-only access to this host's deployment history. Also determines whether a deployment
+ * changes this host's version, and therefore counts as a release.
  */
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";

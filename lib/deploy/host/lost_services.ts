@@ -1,7 +1,7 @@
 /**
- * Detects services whose health check disappeared during a deployment. This can happen when an application registers
- * its own check and removes it on shutdown. Such a service counts as down, so the deployment fails. The host remembers
- * the service, and the next deployment only succeeds if it comes back.
+ * Detects services whose health check disappeared during a deployment. For example, an application may remove its own
+ * check on shutdown and never register it again. The service then counts as down, and the deployment fails. The next
+ * deployment also fails unless the check is restored.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { HostServices } from "../../checks/host_services.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps watching this host's health checks after a deployment finishes. If they later fail or recover, it updates the
- * deployment's result.
+ * Keeps watching this host's health checks after a deployment finishes. Updates the deployment's result if a check
+ * later fails or recovers.
  */
 import { versionIn } from "../model/entry.ts";
 import { causeOf, type Failure, relapseOf } from "../model/failure.ts";

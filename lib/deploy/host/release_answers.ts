@@ -1,7 +1,4 @@
-/**
- * Records a release or rollback on this member when the coordinating agent asks it to. The member reports these records
- * back when later rollouts are planned.
- */
+/** Handles requests to record a release or rollback on this member. The records are used to plan later rollouts. */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { NAME_BYTES_MAX } from "../model/entry.ts";
 import {

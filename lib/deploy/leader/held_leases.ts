@@ -1,6 +1,6 @@
 /**
- * Groups the two leases (locks) that protect a rollout from conflicting deployments. If the rollout fails, it can hand
- * both leases over to its automatic rollback.
+ * Groups the two leases (locks) that protect a rollout from conflicting deployments. When a failed rollout is rolled
+ * back automatically, the rollback can take over both leases.
  */
 import { BatchLease } from "../leases/batch_lease.ts";
 import { RolloutLease } from "../leases/rollout_lease.ts";

@@ -1,6 +1,6 @@
 /**
- * Implements `-keep-files`, which reuses an earlier version's files unless they are replaced on the command line. This
- * module chooses that earlier version, called the _base_.
+ * Implements `-keep-files`, which reuses files from an earlier version. This module chooses that version, called the
+ * _base_. Files given on the command line override the files in the base.
  */
 import { attempt } from "../../base/attempt.ts";
 import { listNames } from "../../base/human_text.ts";

@@ -1,10 +1,12 @@
 /**
- * The code in this folder runs on the _leader_: the agent that coordinates a rollout or rollback. planner.ts finds the
- * hosts to update, and fleet.ts collects their state. next_step.ts chooses each step, and rollout_controller.ts carries
- * it out. target_tracker.ts tracks a single host.
+ * Manages the rollouts and rollbacks that this agent coordinates. The coordinating agent is called the _leader_.
  *
- * This file manages the rollouts that this agent leads. It loads the rest of the folder on demand, because few agents
- * ever lead a rollout.
+ * Few agents ever become a leader, so the rest of this folder is loaded on demand. The main modules are:
+ * - planner.ts: finds the hosts to update.
+ * - fleet.ts: collects the state of the hosts.
+ * - next_step.ts: chooses each step.
+ * - rollout_controller.ts: carries out each step.
+ * - target_tracker.ts: tracks a single host.
  */
 import { type Logger, LogLevel } from "../../base/ports.ts";
 import { listNames } from "../../base/human_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Works out which files a past deployment used, if the host has lost that information. Otherwise, the deployment would
- * appear to have had no files, and rolling back to it would give the handler an empty directory.
+ * Recovers the file list of a past deployment when a host has lost that list. Without the list, a rollback to that
+ * deployment would give the handler an empty directory.
  */
 import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

@@ -1,7 +1,7 @@
 /**
- * Safety checks for `-keep-files`, which reuses the files of an earlier version. These pure functions prevent two
- * mistakes: undoing a newer change, and deploying one version with files that belong to another. A file belongs to a
- * version if it was passed with `-file` when that version was released.
+ * Safety checks for `-keep-files`, which reuses files from an earlier version. These pure functions catch two mistakes:
+ * - Accidentally undoing a newer change.
+ * - Mixing versions, such as redeploying v1 with a file that was uploaded with `-file` for v2.
  */
 import { isFileName } from "../../transfer/file_set.ts";
 import { listNames } from "../../base/human_text.ts";

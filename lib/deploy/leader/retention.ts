@@ -1,6 +1,6 @@
 /**
- * Prepares the hosts before a rollout's version is retained (saved for hosts that missed it). Hosts that already had
- * the version are told that they are up to date. Otherwise, they would all redeploy it at the same time.
+ * Prevents needless redeployments when a version is retained (saved so that hosts can catch up). Hosts that already run
+ * the version are first marked as up to date. Without this step, those hosts would all redeploy simultaneously.
  */
 import { listNames } from "../../base/human_text.ts";
 import type { OrderedEvent } from "../model/entry.ts";

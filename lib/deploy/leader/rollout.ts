@@ -1,7 +1,7 @@
 /**
- * The object through which clients interact with a rollout or rollback on the coordinating agent. It owns the leases
- * that lock out conflicting rollouts, and releases them at the end. The steps themselves are carried out by
- * rollout_controller.ts. See deploy.md.
+ * Represents a rollout or rollback on the coordinating agent, and provides the API that clients use. Holds the leases
+ * (locks) that block conflicting rollouts until this one ends. See rollout_controller.ts for the steps, and deploy.md
+ * for an overview.
  */
 import { errorText } from "../../base/error_text.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";

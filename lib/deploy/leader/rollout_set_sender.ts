@@ -1,6 +1,8 @@
 /**
- * Delivers a rollout's files to the hosts being updated. With `-keep-files`, some files are reused from an earlier
- * version, so they may change while this rollout waits for another one to finish.
+ * Delivers a rollout's files to the hosts being updated.
+ *
+ * With `-keep-files`, delivery may have to be repeated. While this rollout is waiting to start, another rollout can
+ * change the files that are being reused.
  */
 import type { FileDistribution } from "../file_sets/file_distribution.ts";
 import type { Revision } from "../model/revision.ts";

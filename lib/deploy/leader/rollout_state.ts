@@ -1,7 +1,4 @@
-/**
- * Holds a rollout's plan, targets and per-host results, and presents them to clients as progress updates or a status
- * view.
- */
+/** Stores a rollout's plan, target hosts and results. Builds the progress and status reports that clients see. */
 import type { OrderedEvent } from "../model/entry.ts";
 import { excerptOf } from "../model/log_lines.ts";
 import { type Outcome, outcomeOf } from "../model/outcome.ts";

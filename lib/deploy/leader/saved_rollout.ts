@@ -1,10 +1,9 @@
 /**
- * Saves a rollout's state when the deployment is about to restart the coordinating agent, and restores the state
- * afterwards.
+ * Saves and restores a rollout's state, so that a deployment can restart the coordinating agent.
  *
- * The agent may come back as version 1.4.0, for example after Serf itself is rolled back. That version discards a saved
- * rollout that contains unknown fields. The deployment records therefore store only the fields that 1.4.0 understands,
- * and the full state goes into `SNAPSHOT.extra`.
+ * The state is saved in two places, because the deployment might downgrade the agent to Serf 1.4.0:
+ * - The deployment records contain only the fields that 1.4.0 knows. Any other field would make it discard the rollout.
+ * - `SNAPSHOT.extra` contains the full state.
  */
 import { attempt } from "../../base/attempt.ts";
 import {

@@ -1,7 +1,8 @@
 /**
- * Implements the batch lease, a lock that a rollout must hold before it takes a batch of hosts out of DNS or reboots
- * them. Competing rollouts may update entirely different hosts, so those hosts cannot grant the lease. Instead, every
- * rollout asks the same _arbiters_: the first few cluster members, sorted by name. See protocol.md D.15.
+ * Implements the batch lease. A rollout must hold this lock before draining or rebooting a batch of hosts.
+ *
+ * The lease is granted by the _arbiters_, which are the first few cluster members sorted by name. All rollouts ask the
+ * same arbiters, so conflicts are detected even between rollouts that update different hosts. See protocol.md D.15.
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";

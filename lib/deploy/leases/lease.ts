@@ -1,23 +1,25 @@
 /**
- * A _lease_ is a lock that keeps conflicting deployments from running at the same time. Members grant it to the agent
- * that coordinates a rollout (the leader). Each lease reserves resources, such as an event name or a service. A member
- * refuses a new lease if any of its resources is already reserved. See protocol.md D.15.
+ * Defines _leases_, the locks that keep conflicting deployments from running at the same time. See protocol.md D.15.
  *
- * A leader holds two kinds of lease: one for the whole rollout (rollout_lease.ts) and one per batch (batch_lease.ts).
- * granted_leases.ts implements the granting side.
+ * A lease reserves resources, such as an event name or a service. The agent that coordinates a rollout (the leader)
+ * requests the lease from the members. A member refuses if any of the resources is already reserved. The leader holds
+ * one lease for the whole rollout (rollout_lease.ts) and one for each batch (batch_lease.ts).
  *
- * A lease ends in one of four ways:
- * 1. The leader releases it. `Rollout.#end` releases both kinds when the rollout finishes, unless it hands them over to
- *    an automatic rollback. `RolloutController` releases them earlier: after a batch, when yielding to another rollout,
- *    or when a stopped rollout is only waiting for its last hosts. Catch-ups release their lease in catch_up_lease.ts.
- *    If one member refuses a lease, the leader also releases it on all the others.
- * 2. It is abandoned: another leader wants it, it has not been renewed for {@linkcode LEASE_MS}, and the holder
- *    confirms that it is no longer needed. See `GrantedLeases.#endIfAbandoned`.
- * 3. It expires: as in case 2, but the holder does not reply. A leader that announced a restart gets extra time.
- * 4. `serf rollout -stop` revokes it while the holder is unreachable. See `GrantedLeases.revoke`.
+ * Normally, the leader releases a lease when:
+ * - The rollout finishes, unless an automatic rollback takes over (`Rollout.#end`).
+ * - A batch finishes, or the rollout yields to another rollout (`RolloutController`).
+ * - A stopped rollout is only waiting for its last hosts (`RolloutController`).
+ * - Any member refuses to grant the lease.
  *
- * A lease never ends just because time has passed. In cases 3 and 4 the lease is _lost_: the member refuses to renew
- * it, and the leader cannot use it to deploy to any more hosts.
+ * A host that is catching up releases its own lease (catch_up_lease.ts).
+ *
+ * A lease never times out on its own. Instead, a member checks with the leader when another rollout wants a lease that
+ * has not been renewed for {@linkcode LEASE_MS} (granted_leases.ts):
+ * - If the leader no longer needs the lease, the lease is dropped as _abandoned_.
+ * - If the leader does not reply, the lease _expires_. A leader that announced a restart gets extra time.
+ *
+ * `serf rollout -stop` can also revoke the lease of an unreachable leader. An expired or revoked lease is _lost_: it
+ * cannot be renewed or used to deploy to more hosts.
  */
 import type { LeaseMessage } from "../peers/calls.ts";
 

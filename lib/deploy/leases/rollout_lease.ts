@@ -1,6 +1,6 @@
 /**
- * Acquires, renews and releases a rollout's lease: a lock on the hosts being updated, which makes conflicting rollouts
- * wait. See protocol.md D.15.
+ * Acquires, renews and releases a rollout's lease. The lease locks the hosts being updated, so that conflicting
+ * rollouts must wait. See protocol.md D.15.
  */
 import { compareBytewise } from "../../base/go_text.ts";
 import { Timer } from "../../base/timer_heap.ts";

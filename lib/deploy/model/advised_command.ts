@@ -1,6 +1,6 @@
 /**
- * Builds the command lines that are suggested to users. The basic rollback command is built in
- * lib/report/deployments.ts.
+ * Builds the deployment commands that Serf suggests to users. See also lib/report/deployments.ts, which builds the
+ * basic `serf rollback` command.
  */
 import { attempt } from "../../base/attempt.ts";
 import { decodeGoBase64 } from "../../base/go_base64.ts";

@@ -1,11 +1,11 @@
 /**
- * Defines the capability level: a number that indicates which deployment features an agent supports. Agents include it
- * in their replies, so that other members know which features they can rely on.
+ * Defines capability levels. An agent includes its level in replies, to tell other members which deployment features it
+ * supports. Each level adds to the previous one:
  *
- * 1. Version 1.3.0 leads and runs rollouts, and retains values.
- * 2. Version 1.4.0 keeps records, grants leases, monitors updated hosts, and resumes a run after a restart.
- * 3. Version 1.5.0 supports rollbacks, records failures seen by the leader, and tells a leader when its lease is lost.
- * 4. Version 1.6.0 records releases, and which releases each rollback undoes.
+ * 1. Serf 1.3.0: rollouts and retained values.
+ * 2. Serf 1.4.0: deployment records, leases, monitoring updated hosts, and resuming after a restart.
+ * 3. Serf 1.5.0: rollbacks, recording failures detected by the coordinating agent, and reporting lost leases.
+ * 4. Serf 1.6.0: recording releases, and tracking which releases each rollback undoes.
  */
 export const Capability = { rollouts: 1, records: 2, rollbacks: 3, releases: 4 } as const;
 export const OWN_CAPABILITY: number = Capability.releases;

@@ -1,7 +1,7 @@
 /**
- * Defines an entry in the table of retained values (event payloads that the cluster keeps for hosts that missed them).
- * An entry is either a value or a tombstone that marks its deletion. The same format is used in memory, on the wire and
- * on disk.
+ * Defines an entry in the table of retained values. A retained value is an event payload that is kept for hosts that
+ * missed the event. Deleted values are represented by tombstone entries. Entries have the same format in memory, on the
+ * wire and on disk.
  */
 import { Buffer } from "node:buffer";
 import { isTextWithin } from "../../base/byte_text.ts";

@@ -1,7 +1,4 @@
-/**
- * Formats short labels for a deployment's payload and for the user who requested it. The labels appear in logs and on
- * screen.
- */
+/** Formats short labels that show what was deployed and by whom. The labels appear in logs and on screen. */
 import { requesterText } from "./run_text.ts";
 import { identityOf, labelOf, type Versioned } from "./version_identity.ts";
 

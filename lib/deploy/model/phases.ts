@@ -1,6 +1,6 @@
 /**
- * Defines the phases of a _run_ (a deployment on one host). This is the only place that maps them to their wire and
- * stored representations.
+ * Defines the phases of a _run_ (a deployment on one host). Also defines how each phase is represented on the wire
+ * and on disk.
  *
  * ```text
  * starting --> fetching --> draining --> waiting --> running --> restarting --> checking --> ok
@@ -10,13 +10,17 @@
  * skipped                                    rechecking ----------------------> failed <-----+
  * ```
  *
- * Only runs with files enter `fetching`, and they fail in that phase if the files are unavailable. If a handler sets
- * `prepare`, the drain is preceded by a `preparing` phase, which can also fail. Most runs need no restart and go
- * straight from `running` to `checking`. Plain events skip the drain and the health checks. If the host refuses a run,
- * it goes from `starting` to `failed`. The `PHASES` table includes these transitions too.
+ * The diagram is simplified. The `PHASES` table also covers these cases:
+ * - A run without files skips `fetching`. A run fails in `fetching` if its files are unavailable.
+ * - If a handler has a `prepare` command, a `preparing` phase comes before `draining`. This phase can also fail.
+ * - Most runs need no restart, and skip `restarting`.
+ * - A run triggered by an ordinary event skips `draining` and `checking`.
+ * - A run that the host refuses goes directly from `starting` to `failed`.
  *
- * The leader tracks four additional phases for a target: `pending` before its run, `returning` and `observing` after
- * the host reports `ok`, and `unknown` if no result arrived.
+ * The agent that coordinates a rollout tracks four more phases for each host:
+ * - `pending`: before the run starts.
+ * - `returning` and `observing`: after the host reports `ok`.
+ * - `unknown`: the host never reported a result.
  */
 import { type Of, oneOf } from "../../base/schema.ts";
 
