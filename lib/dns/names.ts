@@ -1,16 +1,18 @@
 /**
- * Defines the DNS names for a member. Names omit the domain and use the same format as in {@link ./query.ts}.
+ * Defines the DNS names that are stored for each member. The names omit the domain. See {@link ./query.ts} for their
+ * format.
  *
  * ```
- * NAME.node          its address
- * HEX.addr           its address, for SRV records that cannot name the member
- * KEY.service        its address, for each tag
- * VALUE.KEY.tag      its address, for each tag
- * _KEY._tcp          an SRV record for each port in the value of a tag
+ * NAME.node          the member's address
+ * HEX.addr           the member's address (SRV records point here if NAME is not a valid hostname)
+ * KEY.service        the member's address (one name per tag)
+ * VALUE.KEY.tag      the member's address (one name per tag)
+ * _KEY._tcp          one SRV record for each port in the tag's value
  * ```
  *
- * Other names under `service` are not stored. Instead, {@linkcode readingsOf} maps them to the names above. Special
- * characters are left unchanged, because replacing them could give two different values the same name.
+ * Any other name that ends in `.service` is translated to the names above by {@linkcode readingsOf}.
+ *
+ * Special characters are never replaced, because two different values could then end up with the same DNS name.
  */
 import { isV4Mapped } from "../base/address.ts";
 import { encodeText } from "../base/byte_text.ts";

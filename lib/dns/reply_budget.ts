@@ -1,7 +1,8 @@
 /**
- * Prevents the DNS server from being used in amplification attacks, in which an attacker spoofs the source address of
- * UDP queries to flood a victim with replies. When a reply is larger than its query, the extra bytes count against a
- * budget.
+ * Rate-limits DNS replies to prevent amplification attacks. In such an attack, small UDP queries with a spoofed source
+ * address make the server flood a victim with large replies.
+ *
+ * Only the amplification counts toward the limit. For example, a 200-byte reply to a 50-byte query costs 150 bytes.
  */
 import { slotOf } from "../base/bytes.ts";
 import type { Clock } from "../base/ports.ts";

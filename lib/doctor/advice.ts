@@ -1,6 +1,6 @@
 /**
- * Builds the advice that `serf doctor` gives for each problem. In advice, unlike in other text, backticks mark commands
- * and options.
+ * Builds the advice that `serf doctor` gives for each problem. Commands and options in the advice are enclosed in
+ * backticks. Backticks have no special meaning in the rest of the output.
  */
 import { shellCommand } from "../base/shell_command.ts";
 

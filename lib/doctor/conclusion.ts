@@ -1,6 +1,6 @@
 /**
- * Defines the result of a rule that diagnoses network problems. The result lists the problems found and the symptoms
- * that they explain, so that later rules can ignore those symptoms.
+ * Defines the result of a rule that diagnoses network problems. The result lists the problems that the rule found. It
+ * also lists the symptoms of those problems, so that later rules do not report the same symptoms again.
  */
 import type { LinkState } from "./culprits.ts";
 import type { Finding } from "./finding.ts";

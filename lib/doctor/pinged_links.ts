@@ -1,4 +1,4 @@
-/** Groups the failure detector's recent pings by link (a pair of members). Covers the last few minutes. */
+/** Groups the failure detector's pings from the last few minutes by link. A link is a pair of members. */
 import type { AgentReport } from "../report/report.ts";
 
 /** The pings between two members, in both directions. Each number is the age of one ping, in seconds. */

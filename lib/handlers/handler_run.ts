@@ -1,6 +1,11 @@
 /**
- * Runs a handler for one event: `only_if`, the signature check, `prepare`, and then the script. All commands go through
- * {@linkcode runCommand}, which refuses to run them if a required signature has not been verified.
+ * Runs a handler for one event, in up to four steps:
+ * 1. Run the `only_if` command.
+ * 2. Verify the signature.
+ * 3. Run the `prepare` command.
+ * 4. Run the handler's script.
+ *
+ * Every command goes through {@linkcode runCommand}, which ensures that any required signature has been verified.
  */
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";

@@ -1,7 +1,8 @@
 /**
- * Decides which handler should process an event that was queued before a config reload or a restart. Handlers have no
- * IDs, so it is not always clear which new handler replaces an old one. These functions never guess if the choice would
- * affect which signature is required.
+ * Decides which handler should process an event that was queued before a config reload or a restart.
+ *
+ * Handlers have no IDs, so matching an old handler to its replacement can involve guessing. These functions refuse to
+ * guess when a wrong match could bypass a signature requirement.
  */
 import { type EventHandler, hasTags } from "./event_handler.ts";
 import type { TaggedNode } from "./script_input.ts";

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes queued user events for storage on disk. They are stored in the file that also tracks which events
- * the agent has received. See interfaces.md 5.
+ * Encodes and decodes queued user events for storage on disk. The queued events share a file with the agent's record of
+ * received events. See section 5 of interfaces.md.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";

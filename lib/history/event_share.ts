@@ -1,6 +1,6 @@
 /**
- * Limits how much of the history is taken up by user events. Older entries are merged and lose detail, but every event
- * is still counted.
+ * Prevents user events from filling up the history. When there are too many events, the older ones are merged into
+ * summary entries. The total event count stays accurate.
  */
 import { type Entry, lastMsOf, OTHER_NAMES } from "./entry.ts";
 

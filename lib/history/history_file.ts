@@ -1,7 +1,10 @@
 /**
- * Encodes and decodes history files. The first line gives the format version, and the second names the node that wrote
- * the file (early versions omit this line). Each remaining line is an entry. When an incident repeats, its entry is
- * appended again with a higher count, and the new line supersedes the old one.
+ * Encodes and decodes history files. A history file contains:
+ * - One line with the format version.
+ * - One line with the node's name. Older agents did not write this line.
+ * - One line per entry.
+ *
+ * When an incident recurs, its entry is appended again with a higher count. The new line supersedes the old line.
  */
 import { type Entry, fromArray, toArray } from "./entry.ts";
 import { fittingCount } from "../base/fitting_count.ts";

@@ -1,6 +1,6 @@
 /**
- * Merges the histories of several agents, called _witnesses_. Any witness may have been partitioned or overloaded, or
- * its clock may be wrong, so the result states how many witnesses agree on each incident.
+ * Merges the histories of several agents, called _witnesses_. A single witness can be wrong because of a network
+ * partition, overload or clock skew. The merged history therefore shows how many witnesses agree on each incident.
  */
 import { type EntryKind, isAlive, isOwn } from "./entry.ts";
 import { isEvent } from "./event_share.ts";

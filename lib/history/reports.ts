@@ -1,6 +1,6 @@
 /**
- * Normalizes one agent's history entries so that they can be compared with those of other agents, for example by
- * correcting for clock skew.
+ * Normalizes history entries so that entries from different agents can be compared. This includes correcting for clock
+ * skew.
  */
 import { type Entry, isAlive } from "./entry.ts";
 

@@ -5,9 +5,9 @@
  * | attack                                                 | defense                                              |
  * | ------------------------------------------------------ | ---------------------------------------------------- |
  * | a page on another site sends a request                 | the `Origin` header must name this server            |
- * | the DNS name of such a page changes to 127.0.0.1       | `Host` must be an IP address or a name of the server |
- * | a page contains a link or an image with our address    | GET changes nothing; POST needs a JSON body          |
- * | another user of the machine or network sends a request | the token, if one is configured                      |
+ * | a site points its domain at 127.0.0.1                  | `Host` must be an IP address or a name of the server |
+ * | a link or an image on a page points to this server     | GET changes nothing; POST needs a JSON body          |
+ * | another user of the machine or network sends a request | a token is required, if configured                   |
  */
 import type { AccessToken, AccessTokens } from "../access/access_tokens.ts";
 import { type AuditLog, refusalText } from "../access/audit_log.ts";

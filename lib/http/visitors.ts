@@ -1,9 +1,9 @@
 /**
- * Authenticates dashboard visitors whose token differs from the one that `serf ui` was started with. Only the agent
- * knows which tokens are valid, so `serf ui` checks a visitor's token by logging in with it.
+ * Authenticates _visitors_: dashboard users who log in with their own token instead of the token passed to `serf ui`.
+ * To validate a visitor's token, `serf ui` tries it in a login to the agent.
  *
- * All requests then share a single RPC connection, which may have more privileges than the visitor. Visitors are
- * therefore limited to read-only access.
+ * Visitors get read-only access. Their requests go through a shared RPC connection, which may have more privileges than
+ * the visitor's token grants.
  */
 import { type AccessToken, AccessTokens } from "../access/access_tokens.ts";
 import { errorText } from "../base/error_text.ts";

@@ -12,8 +12,8 @@ import type { LibraryPlatform } from "./library_platform.ts";
 import { onAbort } from "./signals.ts";
 
 /**
- * The delay before the first reconnect attempt. It doubles after each failure, up to `PAUSE_MS_MAX`. That limit is
- * below {@linkcode WAIT_MS_MAX}, so a waiting request cannot time out before the next attempt.
+ * The initial and maximum delays between reconnect attempts. The delay doubles after each failure. The maximum is
+ * shorter than {@linkcode WAIT_MS_MAX}, so at least one attempt is made before a waiting request times out.
  */
 const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 2_000;
@@ -33,15 +33,18 @@ export interface LinkListener {
   onReconnected(client: RpcClient): void;
   /** Called when the connection drops. */
   onLost(reason: Error): void;
-  /** Called when the reason for being disconnected changes. Requests fail with `text` as their error message. */
+  /** Called when the connection error changes. `text` is the error message that requests will now fail with. */
   onFault(text: string): void;
 }
 
 /**
  * A connection that reconnects automatically.
  * ```
- * connected --the connection ends--> pausing --> connecting --> connected, or pausing again
- * any state --close--> closed
+ * connected  --connection lost--> waiting
+ * waiting    --delay elapsed----> connecting
+ * connecting --success----------> connected
+ * connecting --failure----------> waiting
+ * any state  --close()----------> closed
  * ```
  */
 export class AgentLink {
@@ -106,8 +109,8 @@ export class AgentLink {
   }
 
   /**
-   * Sends a request. If the link is down, waits for it to reconnect first.
-   * @param signal if aborted before a connection is available, nothing is sent.
+   * Sends a request. If the connection is down, waits for a reconnect first.
+   * @param signal cancels the request if it has not been sent yet.
    * @throws {RpcError} if the agent returns an error.
    * @throws {SerfError} if the agent is unreachable or does not answer.
    */
@@ -232,8 +235,8 @@ export class AgentLink {
       if (this.isClosed) throw this.#lost();
       await this.#answer(client, async () => {
         await client.accepted;
-        // This request also verifies the login. If a required token is missing, the agent only reports an error when it
-        // receives the first request.
+        // Fetch the agent's name. This also verifies the login, because the agent does not complain about a missing
+        // token until the first request.
         this.name = (await client.stats()).get("agent")?.get("name") ?? "";
       });
       return client;

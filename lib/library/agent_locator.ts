@@ -5,13 +5,16 @@ import { agentOfCluster, clusterOfVariables, DEFAULT_RPC_ADDRESS } from "../rpc/
 import { SerfError } from "./errors.ts";
 
 /**
- * Returns the agent's address. Called before every connection attempt, because an agent selected with the `cluster`
- * option may have a different address after a restart.
+ * Returns the agent's address. Called before every connection attempt, because the address can change. With the
+ * `cluster` option, for example, the agent may restart on a different address.
  * @throws {SerfError} if the cluster is unknown or stopped.
  */
 export type AgentLocator = () => { readonly address: string; readonly host: TokenHost | undefined };
 
-/** @param host provides access to files and environment variables. Undefined if the client must not read files. */
+/**
+ * Creates a function that looks up the agent's address.
+ * @param host provides access to files and environment variables. Undefined if the client must not read files.
+ */
 export function agentLocator(
   { address, cluster: given }: {
     readonly address?: string | undefined;

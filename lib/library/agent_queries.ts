@@ -20,8 +20,8 @@ export class AgentQueries {
 
   constructor(clock: Clock, logger: Logger) {
     this.#logger = logger;
-    // Use the more generous limits for regular expressions, because the agent may be HashiCorp's, which accepts longer
-    // expressions than ours. Our agent enforces its own limits anyway.
+    // Validate regular expressions leniently, because HashiCorp's agent accepts longer expressions than our agent does.
+    // Our agent applies its stricter limits when it receives the query.
     this.#expressions = new FilterCheck(clock, CLIENT_LIMITS);
   }
 

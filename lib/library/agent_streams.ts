@@ -15,7 +15,7 @@ export interface RecordListener {
 }
 
 export class AgentStreams {
-  /** The subscriptions, keyed by filter (such as `query:load`). The application controls how many there are. */
+  /** The subscriptions, keyed by filter (such as `query:load`). The map only grows when the application subscribes. */
   readonly #wanted = new Map<string, RecordListener>();
   /** The current connection's active streams, keyed by filter. */
   readonly #open = new Map<string, Promise<Seq | undefined>>();

@@ -24,7 +24,8 @@ export interface Asker {
   respond(reply: Uint8Array): void | Promise<void>;
   /**
    * Signals that no answer will be sent.
-   * @param reason an explanation to send back if the call is a request. Pass "" if Serf already knows the reason.
+   * @param reason the error message for the sender. Only used for requests, not for queries. Pass "" after `respond`
+   *   fails, because Serf already knows about that error.
    */
   decline(reason: string): void;
 }
@@ -46,7 +47,7 @@ export class Answers {
 
   /**
    * Registers a handler.
-   * @returns a function that removes the handler. It returns false if the handler was already removed.
+   * @returns a function that unregisters the handler. Calling that function a second time returns false.
    * @throws {Error} if the name is reserved or already has a handler.
    */
   add(name: string, answer: Answering): () => boolean {

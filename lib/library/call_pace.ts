@@ -1,35 +1,38 @@
 /**
- * Limits how many calls (queries and requests) can be in flight. A call counts toward the limit only while it is
- * "fresh", meaning that its recipients have not acknowledged it yet. New calls therefore slow down when a member or the
- * network is overloaded, but not when a handler is slow to answer.
+ * Flow control for outgoing calls (queries and requests). Only a limited number of calls can be in flight at a time. A
+ * call is in flight ("fresh" in the code) until its recipients acknowledge it.
+ *
+ * An overloaded member or network delays the acks, which slows down new calls. A slow handler has no such effect,
+ * because acks are sent before the handler runs.
  */
 import { BURST_MEMBERS_MAX, type QueryParams } from "../serf/queries/query_sender.ts";
 import type { Load, Ticket } from "./call_queue.ts";
 
 /**
- * How long a call is assumed to be in flight if it does not ask for acks. This value allows 100 short queries per
- * second, a rate that gossip can handle.
+ * The estimated delivery time for a call that does not use acks. This value limits short queries to 100 per second, a
+ * rate that gossip can handle.
  */
 const FRESH_MS = 80;
 /**
- * The maximum time to wait for acks. A limit is needed because a failed member never sends its ack. If the limit were
- * lower, new calls would pile on top of retransmissions and keep overloaded members from recovering.
+ * The maximum time to wait for acks, since a failed member will never send one. The timeout is long so that overloaded
+ * members can recover. With a shorter timeout, new calls would start while old calls were still being retransmitted.
  */
 const ACKS_MS = 4_000;
 /** The maximum wait for acks in a large cluster, where lost acks are not retransmitted. */
 const GOSSIP_ACKS_MS = 1_000;
 /**
- * These constants determine a call's weight, an estimate of the network load that it causes. A request weighs 1. A
- * query weighs 4 for every 160 bytes, including its header. The weight is capped, because very large queries are sent
- * over TCP.
+ * These constants determine a call's _weight_, which is an estimate of its network load.
+ * - A request has a weight of 1.
+ * - A query has a weight of 4 per 160 bytes, including the header. The weight is capped at 32, because very large
+ *   queries are sent over TCP.
  */
 const QUERY_HEADER_BYTES = 120;
 const UNIT_BYTES = 160;
 const UNIT_WEIGHT = 4;
 const UNITS_MAX = 8;
 /**
- * The load that each recipient of a call causes by sending an ack and a response. The value is chosen so that the
- * replies to all in-flight calls fill half of a socket buffer.
+ * The estimated network load of one recipient's ack and response. With this value, the replies to all in-flight calls
+ * take up half of the socket's receive buffer.
  */
 const WEIGHT_PER_MEMBER = 0.5;
 /** A query counts as part of a burst if at least this many other queries are pending. */
@@ -46,8 +49,8 @@ export function loadOf(name: string, payload: Uint8Array | null, params: QueryPa
 }
 
 /**
- * Turns on acks if the call is part of a burst, so that the acks can control the sending rate.
- * @param others the number of other queued or running calls in the same lane.
+ * Enables acks when many calls are sent in a burst. The call queue uses the acks for flow control.
+ * @param others the number of other calls in the same queue, whether waiting or running.
  */
 export function paced(params: QueryParams, others: number): QueryParams {
   if (others < BURST_QUERIES_MIN) return params;

@@ -1,32 +1,32 @@
 /**
- * Queues an application's calls (queries and requests), because sending too many at the same time would cause answers
- * to be lost. In this file, a call is "fresh" while its packets are assumed to be in flight. See call_pace.ts.
+ * Queues an application's calls (queries and requests). Without a queue, a large burst of calls would cause answers to
+ * be lost.
+ *
+ * In this file, "fresh" means that a call's packets are still in flight. See call_pace.ts.
  */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 
 const FRESH_WEIGHT_MAX = 32;
 /**
- * The maximum number of running calls, per queue ("lane") and in total. Both are below the agent's limit of 512 per
- * client.
+ * The maximum number of running calls in one queue (a "lane"), and in all queues combined. Both limits are below 512,
+ * the number of calls that the agent allows per client.
  */
 const LANE_RUNNING_MAX = 256;
 const RUNNING_MAX = 448;
 
 /** The load that a call puts on the network. */
 export interface Load {
-  /**
-   * The name of the queue that the call waits in. Lanes are independent, apart from a shared limit on running calls.
-   */
+  /** The name of the call's queue. Queues are independent, except that they share one limit on running calls. */
   readonly lane: string;
   /**
-   * The call's relative cost. New calls must wait once the total weight in flight in their lane reaches
-   * {@linkcode FRESH_WEIGHT_MAX}.
+   * The call's estimated network load. A queue stops starting calls when the combined weight of its in-flight calls
+   * reaches {@linkcode FRESH_WEIGHT_MAX}.
    */
   readonly weight: number;
   /**
-   * The maximum time that the call counts as in flight. After that, it is assumed to be waiting for a slow handler, and
-   * no longer delays other calls.
+   * The maximum time that this call can hold up other calls. After this time, the queue assumes that the call was
+   * delivered and the handler is just slow.
    */
   readonly freshMs: number;
 }
@@ -36,8 +36,8 @@ export interface Ticket {
   /** Reports that the call has finished or will never start. */
   end(): void;
   /**
-   * Reports that the application is no longer waiting for the call. Its packets may still be in flight, so the call can
-   * count toward the limit for another `freshMs`.
+   * Reports that the application no longer wants the result. The call may hold up other calls for another `freshMs`
+   * milliseconds, because its packets may still be in flight.
    */
   cancel(): void;
   /**
@@ -50,7 +50,7 @@ export interface Ticket {
 }
 
 interface Lane {
-  /** One function per queued call, oldest first. Each function starts its call. The set has no size limit. */
+  /** The callbacks that start the queued calls, oldest first. The set has no size limit. */
   readonly waiting: Set<() => void>;
   running: number;
   freshWeight: number;
@@ -63,8 +63,8 @@ export class CallQueue {
   /** One timer per in-flight call. When the timer fires, the call stops counting toward the weight limit. */
   readonly #fresh = new Set<Timer>();
   /**
-   * Starts the next call from a timer. The previous call finishes inside a Serf callback, where it is not safe to start
-   * a new one.
+   * A zero-delay timer that starts the next call. The timer is needed because calls finish inside a Serf callback,
+   * where starting a new call is unsafe.
    */
   readonly #soon = new Timer(() => this.startNext());
   #running = 0;
@@ -105,8 +105,8 @@ export class CallQueue {
       begin(lane.running + lane.waiting.size - 1);
     };
     const cancel = () => {
-      // The timer may have been extended to wait for acks. A cancelled call receives no more acks, so go back to the
-      // original, shorter timeout.
+      // Stop waiting for acks, because a cancelled call no longer receives them. Reset the timer to the short default
+      // delay.
       keepFresh(weight, freshMs);
       if (isRunning) this.#count(lane, -1);
       if (isRunning || lane.waiting.delete(start)) this.#onRoom(key, lane);

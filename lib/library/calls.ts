@@ -35,7 +35,10 @@ export interface Results {
   onAck(from: string): void;
   /** @param payload a copy that the receiver may keep. */
   onResponse(from: string, payload: Uint8Array): void;
-  /** @param lost the members whose responses were lost, with the reason for each. */
+  /**
+   * Called when the call finishes.
+   * @param lost maps a member's name to the reason why that member's response was lost.
+   */
   onDone(lost?: ReadonlyMap<string, string>): void;
   onError(error: unknown): void;
 }
@@ -71,7 +74,7 @@ export class Calls {
 
   /**
    * Starts a query, or queues it if too many are running.
-   * @throws if sending fails right away. If the query was queued, the returned iterator throws the error instead.
+   * @throws if the query fails immediately. Later errors are thrown by the returned iterator.
    */
   query(
     name: string,
@@ -161,7 +164,7 @@ export class Calls {
       forget();
       running?.cancel();
       caller.onEnd(end);
-      // If the call was sent and cannot be cancelled, it keeps its slot in the queue until it actually finishes.
+      // Free the call's slot in the queue. A call that could not be cancelled keeps its slot until it finishes.
       if (running !== undefined || !isSent) ticket.cancel();
     };
     const results: Results = {

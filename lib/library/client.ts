@@ -76,9 +76,10 @@ export interface ClientOptions extends CallOptions {
 export let connectClient: (options: ClientOptions, platform: LibraryPlatform) => Promise<Client>;
 
 /**
- * A connection to a running agent, from either this project or HashiCorp's Serf. If the connection drops, the client
- * reconnects with exponential backoff, and each event stream resumes with a `members` event. Calls made while
- * disconnected wait up to 5 seconds for a connection.
+ * A connection to a running Serf agent. HashiCorp's agent is also supported.
+ *
+ * If the connection drops, the client reconnects with exponential backoff. In the meantime, calls wait up to 5 seconds
+ * for the connection. After a reconnect, each event stream resumes with a `members` event.
  *
  * @example
  * ```ts
@@ -245,8 +246,8 @@ export class Client implements ExtendedCluster, RetainingCluster {
    */
   async setTags(tags: Readonly<Record<string, string>>, options?: CallOptionsOrIndex): Promise<void> {
     const set = toTags(tags);
-    // An earlier setTags() call may still be running, so the agent may not list its tags yet. Collect their names, so
-    // that this call replaces those tags too.
+    // Collect the tag names from any setTags() calls that are still in progress. This call must replace those tags too,
+    // even if the agent has not applied them yet.
     const unread = [...this.#settingTags].flatMap((earlier) => [...earlier.keys()]);
     this.#settingTags.add(set);
     const forget = () => this.#settingTags.delete(set);
@@ -261,7 +262,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
   stats(options?: CallOptions): Promise<Stats> {
     return this.#call(options, async (client) => {
       const [sections, members] = await Promise.all([client.stats(), listMembers(client)]);
-      // Only ask our own agent for a status report. HashiCorp's agents would close the connection.
+      // Check that the agent supports status reports. A HashiCorp agent closes the connection if asked for one.
       const hasReport = sections.get("runtime")?.get("version")?.startsWith("deno");
       const hints = hasReport && isAlone(this.name, members) ? await readHints(client) : {};
       const traffic = {
@@ -307,7 +308,8 @@ export class Client implements ExtendedCluster, RetainingCluster {
     void this.#answers.handle(questionOf(record), {
       respond: (reply) => client.respond(id, reply),
       decline(reason) {
-        // Only agents that send the `Request` field support declining. Others would treat this as an empty answer.
+        // If the `Request` field is missing, the agent does not support declining a query. Send nothing, because the
+        // agent would mistake the message for an empty answer.
         if (!record.has("Request")) return;
         client.respond(id, NO_BYTES, reason).catch(() => {
           // Ignore the error. Either the query has finished or the connection was closed.
@@ -338,9 +340,9 @@ async function readHints(client: RpcClient): Promise<Hints> {
 }
 
 /**
- * Replaces all of the agent's tags. The RPC protocol can only set and remove individual tags, so this function first
- * reads the current tags to find out which ones to remove.
- * @param unread the names of tags that concurrent calls are setting, which the agent may not list yet.
+ * Replaces all of the agent's tags. The RPC protocol can only set and remove individual tags, so this function reads
+ * the current tags first.
+ * @param unread additional tag names to treat as current. These come from `setTags()` calls that are still in progress.
  */
 async function replaceTags(
   client: RpcClient,

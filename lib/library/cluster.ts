@@ -2,10 +2,10 @@
 import type { Stats } from "./stats.ts";
 
 /**
- * A received payload. It is backed by its own `ArrayBuffer`, so you can pass it directly to web APIs.
+ * The bytes of a received payload. Each payload has its own `ArrayBuffer`, so you can pass it directly to web APIs.
  *
- * Declaring it as `Uint8Array<ArrayBuffer>` would require TypeScript 5.7, and would prevent mocks from using an
- * ordinary `Uint8Array`.
+ * This type is not declared as `Uint8Array<ArrayBuffer>`, because that syntax requires TypeScript 5.7. The stricter
+ * type would also prevent mocks from using an ordinary `Uint8Array`.
  *
  * @example
  * ```ts
@@ -38,8 +38,8 @@ export interface CallOptions {
 }
 
 /**
- * Either {@linkcode CallOptions} or a number, which is ignored. This lets you use a method directly as the callback of
- * `map` or `forEach`, which pass the array index as an extra argument.
+ * Either {@linkcode CallOptions} or an array index. `map` and `forEach` pass the index to their callback as an extra
+ * argument. Methods that accept this type ignore the index, so you can use them directly as callbacks.
  *
  * @example
  * ```ts
@@ -49,8 +49,9 @@ export interface CallOptions {
  * ```
  */
 export type CallOptionsOrIndex =
-  // `{ toFixed(): string }` stands in for `number`, because spreading a number in `{ ...options }` would not compile.
-  // Overloads are not an option either: they would break mocks such as `{ setTags: async (tags, options) => {} }`.
+  // This type means `CallOptions | number`. It uses `{ toFixed(): string }` instead of `number` so that
+  // `{ ...options }` still compiles.
+  // Using method overloads instead would break mocks such as `{ setTags: async (tags, options) => {} }`.
   CallOptions | { toFixed(): string } & CallOptions;
 
 /**
@@ -74,15 +75,16 @@ export interface MemberInfo {
 }
 
 /**
- * The current member list. Every stream starts with this event, and repeats it whenever events may have been lost:
+ * An event that contains the current member list. Every stream starts with this event. The event is sent again, with
+ * `afterGap` set to true, whenever other events may have been lost:
  *
  * - Another member's messages did not arrive in time.
  * - Your program read events too slowly.
  * - The client reconnected.
  * - The process paused for so long that other members may have declared it failed.
  *
- * If the member uses a snapshot, even the first event can have `afterGap` set. This means that your program may have
- * left messages unread when it last exited.
+ * If the member uses a snapshot, `afterGap` can also be true in the first event. In that case, the previous run of your
+ * program may have exited before reading all its messages.
  *
  * @example
  * ```ts
@@ -97,7 +99,9 @@ export interface MemberInfo {
 export interface MembersEvent {
   readonly type: "members";
   readonly members: readonly MemberInfo[];
-  /** True if earlier events, possibly including messages, were lost. Clear any state that depends on them. */
+  /**
+   * True if events were lost before this one. User messages may be among them, so clear any state derived from events.
+   */
   readonly afterGap: boolean;
 }
 
@@ -218,7 +222,7 @@ export interface QueryOptions extends CallOptions {
   readonly timeoutMs?: number | undefined;
   /** The names of the members to query. An empty list selects no members. @default {all members} */
   readonly nodes?: readonly string[] | undefined;
-  /** Regular expressions, such as `{ role: "^web" }`. Only members with matching tags receive the query. */
+  /** Limits the query to members whose tags match these regular expressions, such as `{ role: "^web" }`. */
   readonly tags?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -258,21 +262,27 @@ export interface Cluster {
   members(options?: CallOptions): Promise<readonly MemberInfo[]>;
   /**
    * Streams cluster events, starting with the current member list. The stream ends when you exit the loop or call
-   * {@linkcode close}. If a member uses a snapshot, its first stream also includes the messages received since startup.
+   * {@linkcode close}.
+   *
+   * A member with a snapshot buffers the messages that arrive before your first call to `events()`. The first stream
+   * includes those messages.
    */
   events(options?: CallOptions): AsyncIterableIterator<ClusterEvent>;
   /**
    * Broadcasts a message to all members, including this one. Resolves once the message has been sent to another member,
-   * or immediately if no other member is reachable. If a member misses a message, it is notified by a `members` event
-   * in which `afterGap` is true.
-   * @param payload limited to 470 bytes, including the name. You can raise the limit to 9,170 bytes with the
-   *   `messageBytesMax` option of a `Member`, or an agent's `user_event_size_limit`.
+   * or immediately if no other member is reachable.
+   *
+   * A member that misses the message receives a `members` event with `afterGap` set to true.
+   * @param payload the message body. The name and payload together are limited to 470 bytes by default. To allow up to
+   *   9,170 bytes, set `messageBytesMax` on a `Member` or `user_event_size_limit` on an agent.
    */
   emit(name: string, payload?: string | Uint8Array, options?: CallOptionsOrIndex): Promise<void>;
   /**
-   * Sends a query to all members and yields their answers, until all have answered or the timeout expires. If the
-   * cluster includes HashiCorp agents, this may take the full timeout. Bursts of queries and requests are queued.
-   * @param payload limited to about 850 bytes, including the name and filters.
+   * Sends a query to all members and yields their answers. The iteration ends when every member has answered or the
+   * timeout expires. In a cluster with HashiCorp agents, the query may last for the full timeout.
+   *
+   * If you send many queries at the same time, some of them wait in a queue. The same applies to requests.
+   * @param payload the query body. The name, payload and filters together are limited to about 850 bytes.
    */
   query(name: string, payload?: string | Uint8Array, options?: QueryOptions): AsyncIterableIterator<Answer>;
   /**
@@ -310,12 +320,12 @@ export interface ExtendedCluster extends Cluster {
   /** This member's name. For a client, the name of its agent. */
   readonly name: string;
   /**
-   * Sends a request to one member and returns the result of its {@linkcode Cluster.answer} handler. The handler runs at
-   * most once.
-   * @param payload limited to 60,000 bytes. If a HashiCorp agent or an older agent is involved, the smaller size limit
-   *   for queries applies.
-   * @throws {SerfError} if there is no answer; `code` gives the reason. If the code is `SERF_TIMEOUT`, the handler may
-   *   still have run.
+   * Sends a request to one member and returns the answer. That member's {@linkcode Cluster.answer} handler runs at most
+   * once.
+   * @param payload the request body, up to 60,000 bytes. With a HashiCorp agent or an older agent, the limit is the
+   *   same as for {@linkcode Cluster.query}.
+   * @throws {SerfError} if there is no answer. The error's `code` gives the reason. If the code is `SERF_TIMEOUT`, the
+   *   handler may still have run.
    */
   request(
     member: string,

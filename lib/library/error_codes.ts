@@ -5,7 +5,7 @@ import { RpcError } from "../rpc/rpc_error.ts";
 import { RequestFault } from "../serf/queries/request_faults.ts";
 import { SerfError, type SerfErrorCode } from "./errors.ts";
 
-/** Maps error messages to codes, since agents send only the message. The patterns also match HashiCorp's messages. */
+/** Maps error messages to error codes, because agents do not send codes. Also covers HashiCorp's error messages. */
 const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
   [/^There is no live member /, "SERF_UNKNOWN_MEMBER"],
   [/exceeds .*limit of/, "SERF_TOO_LARGE"],
@@ -15,8 +15,8 @@ const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
 ];
 
 /**
- * Maps the beginning of a request's failure message to an error code. If no entry matches, it is unknown whether the
- * handler ran.
+ * Maps error message prefixes to error codes, for failed requests. Any other message is reported as `SERF_TIMEOUT`,
+ * which warns the caller that the handler may have run.
  */
 const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   [RequestFault.noHandler, "SERF_NO_HANDLER"],

@@ -58,9 +58,9 @@ export type SerfErrorCode =
  */
 export class SerfError extends Error {
   /**
-   * Makes `instanceof` check the error code instead of the class. This lets a `SERF_TOO_LARGE` error also be a
-   * `RangeError`, and lets two copies of the package recognize each other's errors.
-   * @internal Without this tag, TypeScript would declare the method twice.
+   * Makes `instanceof SerfError` true for any error whose code starts with `SERF_`. For example, a `RangeError` with
+   * the code `SERF_TOO_LARGE` counts as a `SerfError`. Errors from another installed copy of this package count too.
+   * @internal This tag stops TypeScript from emitting a duplicate declaration of the method.
    */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== SerfError) return super[Symbol.hasInstance](value);

@@ -15,7 +15,7 @@ const CHANGES: readonly string[] = [
 /** The filter for the `stream` RPC command. It selects the events that `events()` yields. */
 export const EVENT_FILTER = [...CHANGES, "user"].join(",");
 
-/** Returns a list, because a single record can report changes to several members. */
+/** Converts an RPC event record to library events. A record that lists several members yields one event per member. */
 export function eventsOf(record: EventRecord): (MemberChange | UserMessage)[] {
   const type = textOf(record.get("Event"));
   if (type === "user") return [{ type, ...questionOf(record) }];

@@ -3,10 +3,10 @@ import { AsyncQueue } from "./async_queue.ts";
 import type { ClusterEvent, MemberChange, MemberInfo, UserMessage } from "./cluster.ts";
 import { abortable, onAbort } from "./signals.ts";
 
-/** The maximum number of queued events per stream. A user message is at most 9 KiB. */
+/** The maximum number of queued events per stream. This bounds memory use, since a user message is at most 9 KiB. */
 export const WAITING_EVENTS_MAX = 1_024;
 
-/** A placeholder in the queue for a `members` event. The member list is only built when the application reads it. */
+/** A placeholder for a queued `members` event. The actual event is not built until the application reads it. */
 type ListRequest = "start" | "gap";
 
 /** A single event stream, which starts with the member list. */
@@ -14,7 +14,10 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
   readonly #queue = new AsyncQueue<MemberChange | UserMessage | ListRequest>();
   readonly #onReturn: () => void;
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
-  /** True while a `members` event is queued. Member changes are skipped meanwhile, since the list will reflect them. */
+  /**
+   * True while a `members` event is waiting in the queue. That event will contain the latest member list, so there is
+   * no need to queue individual member changes.
+   */
   #awaitsList = true;
   #isEnded = false;
   #signal: AbortSignal | undefined = undefined;
@@ -101,7 +104,7 @@ export class EventStreams {
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
   /** A stream opened in advance, to be returned by the next {@linkcode open} call. */
   #early: EventStream | undefined = undefined;
-  /** True if a message, or a notification about lost events, was discarded because nothing was reading. */
+  /** True if a user message or a warning about lost events was dropped because no stream was open. */
   #hasDropped = false;
 
   /** @param list returns the current members. */
@@ -113,7 +116,7 @@ export class EventStreams {
     return this.#streams.size;
   }
 
-  /** True if the application has not read every message and every notification about lost events. */
+  /** True if the application left a user message unread, or missed a warning about lost events. */
   get hasUnread(): boolean {
     return this.#hasDropped || [...this.#streams].some((stream) => stream.hasUnread);
   }

@@ -18,9 +18,9 @@ let platform: Promise<LibraryPlatform> | undefined;
 /** Returns the platform shared by all members and clients in this process. */
 export function hostPlatform(): Promise<LibraryPlatform> {
   platform ??= load().then((loaded) => {
-    // An exception in a timer or socket callback is a bug in the library. Network input could trigger such a bug, so
-    // log it instead of crashing the application. Use the default logger, because timers are shared and the error
-    // cannot be attributed to one member or client.
+    // Log exceptions from timer and socket callbacks instead of crashing the application. Such exceptions are library
+    // bugs, and network input could trigger them.
+    // Use the default logger, because all members and clients in the process share the same timers.
     const lines = new LogLimiter(loaded.clock, createLogger(), FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
     loaded.onFault((error) => lines.log(LogLevel.error, `library: internal error: ${faultText(error)}`));
     return { ...loaded, tokenHost: TOKEN_HOST };

@@ -8,13 +8,16 @@ import type { Log } from "./member_options.ts";
 const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLevel.error]: "error" } as const;
 
 /**
- * Matches the log lines that are printed by default:
+ * Matches the log messages that are printed by default. These report problems that the application has no other way to
+ * notice:
  *
- * - Application or config errors that happen in the background, and so cannot be thrown to a caller: the library's own
- *   errors, an unresolved name conflict, and a snapshot path that points to the wrong kind of file.
- * - Data loss that the application cannot detect: lost query responses, and changes not saved at shutdown.
+ * - Errors in the library's background work, which cannot be thrown to a caller.
+ * - An unresolved name conflict.
+ * - A snapshot path that points to the wrong kind of file.
+ * - Lost query responses.
+ * - Changes that were not saved at shutdown.
  *
- * Other engine errors are excluded because healthy applications see them too, for example when a member crashes.
+ * Other errors are not printed, because they also occur in healthy applications, for example when a peer crashes.
  */
 const MISTAKE =
   /^(?:error library: |warn (?:serf|library): (?=Lost the response)|warn serf: (?=No member answered which agent owns the name)|error serf: (?=The snapshot is not used)|error agent: (?=The last changes of))/;

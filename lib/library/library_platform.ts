@@ -19,8 +19,8 @@ export type LibraryPlatform =
   >
   & {
     /**
-     * True in a `TestNetwork`. Virtual time stands still while a test awaits a method such as `emit`, so the method
-     * must not wait for the network.
+     * True if the clock is simulated, as in a `TestNetwork`. The simulated clock does not advance while a test awaits a
+     * method such as `emit`. These methods would therefore hang if they waited for the network.
      */
     readonly isTimeVirtual?: boolean;
     /** Provides access to token files and environment variables. Undefined if the client must not read token files. */

@@ -88,7 +88,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
         },
       });
       member = new Member(started, joinOptions(join, options, started.transport.bound), platform, logger);
-      // Messages that this member missed while it was down arrive during the join. Open a stream now to buffer them.
+      // While joining, the member receives the messages that it missed during its downtime. Open a stream now to buffer
+      // those messages.
       if (options.snapshot !== undefined) member.#streams.openEarly(member.#unread?.wasSet ?? false);
       await member.#joins.start(started.rejoined).finally(onAbort(options.signal, () => member!.close()));
       return member;
@@ -96,9 +97,12 @@ export class Member implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Starts a member and joins the cluster, using the addresses in `join` or the `snapshot`. If no peer answers within 3
-   * seconds, the member starts alone and keeps retrying in the background, so members can start in any order. The
-   * member keeps the process alive until you call {@linkcode leave} or {@linkcode close}.
+   * Starts a member and joins the cluster. Peer addresses come from the `join` option or from the snapshot.
+   *
+   * Members can start in any order. If no peer answers within 3 seconds, the member starts alone and keeps retrying in
+   * the background.
+   *
+   * The member keeps the process alive until you call {@linkcode leave} or {@linkcode close}.
    * @throws {Error} if an option is invalid or the port is in use.
    */
   static async start(options: MemberOptions = {}): Promise<Member> {
@@ -121,9 +125,10 @@ export class Member implements ExtendedCluster, RetainingCluster {
   /** The port that this member advertises. */
   readonly port: number;
   /**
-   * Resolves once the member has closed and written its snapshot (waiting up to 5 seconds for the write). If the member
-   * was forced to shut down because another member has the same name, the promise resolves to an error. All
-   * {@linkcode events} iterators then throw that error.
+   * Resolves once the member has closed. Closing waits up to 5 seconds for the snapshot to be written.
+   *
+   * The result is normally undefined. If a name conflict forced the member to shut down, the result is an error. All
+   * {@linkcode events} iterators throw the same error.
    */
   readonly closed: Promise<Error | undefined>;
   readonly #serf: Serf;
@@ -202,8 +207,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
     return this.#call(options, async () => {
       checkName(name);
       const bytes = optionalPayload(payload);
-      // The `false` argument disables coalescing, so receivers do not skip a message when a newer one has the same
-      // name.
+      // Pass `false` to disable coalescing. Otherwise, receivers could drop this message in favor of a newer message
+      // with the same name.
       if (this.#isTimeVirtual) this.#serf.userEvent(name, bytes, false);
       else {
         this.#unsent++;
@@ -314,8 +319,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Leaves the cluster, unless the member is already closed. In a test network, it starts leaving and returns
-   * immediately.
+   * Leaves the cluster, unless the member is already closed. In a `TestNetwork`, this method does not wait for the
+   * member to finish leaving.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     const left = this.leave().catch(() => this.closed);
@@ -323,9 +328,10 @@ export class Member implements ExtendedCluster, RetainingCluster {
   }
 
   /**
-   * Closes the member without leaving the cluster, so other members see it as failed. First spends up to 2 seconds
-   * flushing unsent messages. With a snapshot, your program can later restart as the same member. Await
-   * {@linkcode closed} before exiting the process. Safe to call more than once.
+   * Closes the member without announcing that it is leaving, so other members will mark it as failed. With a snapshot,
+   * your program can later restart as the same member. Safe to call more than once.
+   *
+   * Flushing unsent messages can take up to 2 seconds, so await {@linkcode closed} before exiting the process.
    */
   close(): void {
     this.#close(undefined);
@@ -380,8 +386,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
     const send = () => this.#serf.query(name, payload, params, results);
     if ([...params.filterTags.values()].every(isLiteral)) return send();
     let running: RunningQuery | undefined;
-    // Validate the filters before sending. Otherwise, HashiCorp's agents would run the query even if this member
-    // rejected a filter as too large.
+    // Validate the tag filters before sending the query. If a filter is too large, this member rejects the query, but
+    // HashiCorp's agents would still run it.
     this.#expressions.check(params.filterTags).then(() => {
       if (!results.isOver) running = send();
     }).catch(results.onError);
@@ -396,15 +402,15 @@ export class Member implements ExtendedCluster, RetainingCluster {
     if (event.type === "query") {
       if (this.#answers.has(event.name)) this.#respond(event);
     } else if (event.type === "user") {
-      // Set the flag again, because shutdown may clear it and then deliver a few remaining messages.
+      // Record that there is an unread message. A message can arrive during shutdown, after the flag has been cleared.
       this.#unread?.set(true);
       this.#streams.push(userMessage(event, sourceOf(this.#serf, event)));
     } else for (const change of memberChanges(event)) this.#streams.push(change);
   }
 
   /**
-   * Passes a query to the application's handler. `claim()` signals that an answer is coming. It must be called
-   * synchronously, or the sender will not wait for the answer.
+   * Passes a query to the application's handler. First calls `claim()`, which tells the sender to wait for an answer.
+   * `claim()` only works if it is called synchronously.
    */
   #respond(query: QueryEvent): void {
     query.claim();

@@ -14,7 +14,11 @@ interface MemberFacts {
   readonly tags: Iterable<readonly [string, string]>;
 }
 
-/** @param status the member's status. `none`, which only occurs in a corrupt member list, is treated as `failed`. */
+/**
+ * Converts a member to the public `MemberInfo` type.
+ * @param status the member's status. A corrupt member list can contain the status `none`, which is reported as
+ *   `failed`.
+ */
 export function memberInfo({ name, ip, port, tags }: MemberFacts, status: string): MemberInfo {
   const isShown = status === "alive" || status === "leaving" || status === "left";
   return {

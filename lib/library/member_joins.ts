@@ -1,4 +1,4 @@
-/** Joins an embedded member to its cluster at startup, and rejoins later in the same way as an agent. */
+/** Connects a `Member` to its cluster at startup, and reconnects when needed. Uses the agent's retry logic. */
 import { AddressWatch } from "../agent/address_watch.ts";
 import { choosePrivate, DEFAULT_PORT, isWildcard } from "../agent/config/address_choice.ts";
 import { type AddressChoice, type Contact, contact } from "../agent/contact.ts";
@@ -22,8 +22,8 @@ const PAUSE_MS_MAX = 30_000;
 /** How many members from the snapshot are contacted on each retry. */
 const REMEMBERED_MAX = 3;
 /**
- * The number of consecutive closed connections (about 8 s of retries) after which a join counts as rejected. One is not
- * enough, because a proxy also closes connections while the member behind it is starting.
+ * A join is considered rejected after the peer closes the connection this many times in a row (about 8 s of retries). A
+ * single closed connection proves nothing, because a proxy also closes connections while its backend is starting.
  */
 const CLOSED_ATTEMPTS = 5;
 /** The maximum average rate of log lines about rejected joins. */
@@ -72,12 +72,12 @@ export class MemberJoins {
       contact: (contacts, replay, choice) => this.#contact(contacts, replay, choice),
       onAttempt: (_, all) => void all.then(({ failures }) => this.#reportRejections(failures)),
     };
-    // Stop trying the addresses in the snapshot once the member has found a peer, because they are then out of date.
+    // Only use the addresses from the snapshot until the first peer is found. After that, the addresses are stale.
     const whenAlone = (isReturn: boolean) => isReturn ? [] : this.#someRemembered();
     const plan = { addresses, whenAlone, pauseMaxMs: PAUSE_MS_MAX, replay: false, keepJoining };
     this.#loop = new JoinLoop(member, plan, platform.clock, logger);
     if (isAddressChosen) return;
-    // Use only the interface list, so that the application does not need permission to read the routing table.
+    // Choose the address from the list of network interfaces. Reading the routing table would need an extra permission.
     const host = { clock: platform.clock, interfaces: () => platform.interfaces() };
     this.#addressWatch = new AddressWatch(serf.memberlist, { choose: choosePrivate }, host, logger);
   }
@@ -85,9 +85,9 @@ export class MemberJoins {
   /**
    * Starts joining the cluster. Resolves after the first attempt, or after {@linkcode FIRST_JOIN_MS}. Never rejects.
    *
-   * Wait for this before sending messages. Until the member joins, its Lamport clocks are behind, so other members
-   * might drop its messages as too old.
-   * @param rejoined resolves once Serf has finished trying the members in the snapshot.
+   * Await this method before sending messages, because joining brings the member's Lamport clocks up to date. Other
+   * members might drop an earlier message as too old.
+   * @param rejoined resolves once Serf has finished contacting the peers listed in the snapshot.
    */
   async start(rejoined: Promise<void>): Promise<void> {
     this.#addressWatch?.start();
@@ -128,13 +128,16 @@ export class MemberJoins {
     return remembered.slice(0, REMEMBERED_MAX);
   }
 
-  /** @param replay true if the member should also receive messages sent before it joined. */
+  /**
+   * Tries to join the cluster through the given addresses.
+   * @param replay true if the member should also receive messages sent before it joined.
+   */
   #contact(addresses: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
     const options = { defaultPort: DEFAULT_PORT, family: undefined, choice };
     return contact(this.#serf, addresses, !replay, options, this.#platform, this.#logger);
   }
 
-  /** Logs an error if a peer responds but rejects the join. A peer that is not responding yet is not an error. */
+  /** Logs an error if a peer rejects the join. Unreachable peers are not logged, because they may still be starting. */
   #reportRejections(failures: readonly JoinFailure[]): void {
     this.fault = failures.length === 0 ? undefined : joinFaultText(new JoinError(failures));
     const unusable = failures.filter(({ cause }) => cause instanceof WireError);

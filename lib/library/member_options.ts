@@ -44,16 +44,18 @@ export interface MemberOptions extends CallOptions {
    */
   readonly bind?: string | undefined;
   /**
-   * The address that other members use to reach this one. Set it if it differs from `bind`, for example behind NAT.
+   * The address that other members use to reach this member. Only needed if they cannot use the `bind` address, for
+   * example because of NAT.
    * @default {the `bind` address if set, otherwise one of this host's private addresses}
    */
   readonly advertise?: string | undefined;
   /**
-   * Addresses of other members, such as `10.0.0.1`, `web1:7946` or `_serf._tcp.example.com`. Only one needs to respond.
-   * The default port is 7946. While the member is alone, it keeps retrying, and resolves hostnames again each time.
+   * Addresses of other members, such as `10.0.0.1`, `web1:7946` or `_serf._tcp.example.com`. The default port is 7946.
+   * Only one address needs to respond. The member retries until it finds a peer, and resolves hostnames on every
+   * attempt.
    *
-   * The cluster never contacts a member that has left. Every member, even the one that started the cluster, therefore
-   * needs a peer's address or a `snapshot` to rejoin after a restart.
+   * To rejoin after a restart, a member needs either this option or `snapshot`. That is true even for the cluster's
+   * first member, because the cluster never contacts a member that has left.
    */
   readonly join?: readonly string[] | undefined;
   /**
@@ -69,8 +71,8 @@ export interface MemberOptions extends CallOptions {
    * The cluster's encryption key, as printed by `serf keygen`. If you pass a list, the first key is used for encryption
    * and all keys are tried for decryption.
    *
-   * A running member applies changes made with `serf keys`, but does not save them. After `serf keys -install`, set
-   * this option to `[newKey, oldKey]` before your program restarts.
+   * Key changes made with `serf keys` are lost when your program restarts. After you run `serf keys -install`, update
+   * this option to `[newKey, oldKey]` before the next restart.
    */
   readonly encryptKey?: string | readonly string[] | undefined;
   /**
@@ -95,9 +97,11 @@ export interface MemberOptions extends CallOptions {
    */
   readonly packetSize?: number | undefined;
   /**
-   * Disables fast crash detection, which keeps idle TCP connections open and notices when they close. Set this if all
-   * of the member's traffic goes through a sidecar proxy that may restart. Other members then take a few seconds longer
-   * to notice when this process exits.
+   * Disables fast crash detection. Members normally keep idle TCP connections to each other, and treat a closed
+   * connection as a sign of a crash.
+   *
+   * Set this option if all traffic goes through a sidecar proxy that may restart. Other members will then take a few
+   * seconds longer to notice when this process exits.
    * @default {false}
    */
   readonly disableDeathWatch?: boolean | undefined;

@@ -35,8 +35,8 @@ export interface OpenedMember extends LaunchedSerf, DeployFiles {
 export interface MemberListener {
   onEvent(event: SerfEvent): void;
   /**
-   * Called when Serf has shut down because another member has the same name and the cluster voted to keep that member.
-   * See protocol.md D.10.
+   * Called when Serf shuts down after losing a name conflict. When two members have the same name, the cluster votes on
+   * which member stays. See protocol.md D.10.
    */
   onSelfShutdown(): void;
 }
@@ -85,8 +85,8 @@ export async function openMember(
 }
 
 /**
- * Appends the port to the name, unless it is the default port. An agent or member on the default port uses the plain
- * hostname, so other members on the same host need a different name.
+ * Appends the port to a name, as in `web1-7947`, so that members on the same host get different names. The default port
+ * is omitted.
  */
 function withPort(name: string, port: number): string {
   return port === DEFAULT_PORT ? name : `${name}-${port}`;
@@ -163,8 +163,8 @@ function startError(option: keyof MemberOptions, error: unknown): SerfError {
 }
 
 /**
- * Finds Deno's original permission error, which names the missing flag. The platform layer wraps it in a generic
- * "permission denied" error.
+ * Unwraps a generic "permission denied" error to find Deno's original error. The original is more useful, because it
+ * says which `--allow-*` flag is missing.
  */
 function missingPermission(error: unknown): Error | undefined {
   if (!(error instanceof Error)) return undefined;

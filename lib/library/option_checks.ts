@@ -70,7 +70,7 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
     memberlist: { name, profile, label, packetBytesMax: packetSize, deathWatch: !options.disableDeathWatch },
     tags,
     userEventBytesMax: messageBytesMax,
-    // Applications leave the cluster whenever they exit, but still need to find their peers on the next start.
+    // An application leaves the cluster every time it exits, so leaving must not stop it from rejoining at startup.
     rejoinAfterLeave: true,
   });
 }
@@ -80,7 +80,11 @@ function checkRange(option: keyof MemberOptions, value: number, least: number, m
   throw new RangeError(`${option} must be a whole number from ${least} to ${most}, not ${value}`);
 }
 
-/** @throws {TypeError} if `join` is not a list of addresses, for example if it is a string or contains `undefined`. */
+/**
+ * Validates the `join` option and returns its addresses.
+ * @throws {TypeError} if `join` is not an array of addresses. Typical mistakes are a single string or an `undefined`
+ *   element.
+ */
 export function toAddresses(join: readonly string[] | undefined): readonly string[] {
   if (join === undefined) return [];
   // Trim whitespace, because applications often build the list by splitting a string such as "10.0.0.1, 10.0.0.2".
@@ -89,8 +93,8 @@ export function toAddresses(join: readonly string[] | undefined): readonly strin
 }
 
 /**
- * Detects two mistakes in a join address: a URL, or several addresses in one string. In the form `NAME/ADDRESS`, commas
- * and spaces are allowed in the name.
+ * Matches two kinds of invalid join address: a URL, or several addresses separated by commas or spaces. Commas and
+ * spaces before a slash do not match, because they are valid in the name part of `NAME/ADDRESS`.
  */
 const NO_ADDRESS = /:\/\/|[,\s][^/]*$/;
 
@@ -99,7 +103,10 @@ function hasHost(address: string): boolean {
     !NO_ADDRESS.test(address.trim());
 }
 
-/** @throws {TypeError} if a JavaScript caller passes an array, a `Map`, or a non-string tag value. */
+/**
+ * Validates a tags object and converts it to a `Map`.
+ * @throws {TypeError} if a JavaScript caller passes an array, a `Map`, or a non-string tag value.
+ */
 export function toTags(tags: Readonly<Record<string, string>>): Map<string, string> {
   if (typeof tags !== "object" || tags === null || Symbol.iterator in tags) {
     throw new TypeError('Tags must be an object, such as { role: "api" }');
@@ -111,12 +118,12 @@ export function toTags(tags: Readonly<Record<string, string>>): Map<string, stri
 }
 
 /**
- * @returns the keys, starting with the one used for encryption.
+ * Decodes the `encryptKey` option into a list of keys. The first key is used for encryption.
  * @throws {Error} if a key is invalid. The message describes the expected format.
  */
 export function decodeKeys(encryptKey: MemberOptions["encryptKey"]): Uint8Array[] {
   if (encryptKey === undefined) return [];
-  // Reject an empty list. It could be caused by a missing secret, and must not silently disable encryption.
+  // Treat an empty list as an invalid key. Otherwise, a secret that failed to load could silently disable encryption.
   if (encryptKey.length === 0) return [decodeKey("")];
   return [encryptKey].flat().map(decodeKey);
 }

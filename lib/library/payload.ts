@@ -5,8 +5,8 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * The largest payload that the library tries to send. No member accepts more, regardless of its configuration, and a 1
- * MiB payload would make the agent disconnect the client.
+ * The maximum payload size. No member can be configured to accept a larger payload. The library checks the size before
+ * sending, because an agent disconnects any client that sends a 1 MiB payload.
  */
 const BYTES_MAX = 500_000;
 
@@ -16,6 +16,7 @@ export function checkName(name: string): void {
 }
 
 /**
+ * Validates a payload and converts it to bytes.
  * @throws {TypeError} if a JavaScript caller passes an unsupported type.
  * @throws {RangeError} if the payload exceeds {@linkcode BYTES_MAX}.
  */

@@ -14,12 +14,13 @@ export function checkQueryName(name: string): void {
   }
 }
 
-/** The maximum timeout, about 104 days. Queries encode it in nanoseconds, and a `number` is only exact up to 2^53. */
+/** The maximum timeout, about 104 days. Timeouts are sent in nanoseconds, and a `number` loses precision above 2^53. */
 const TIMEOUT_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1_000_000);
 
 /**
- * @returns undefined if `nodes` is empty. Such a query must not be sent, because Serf would treat the empty list as
- *   "all members".
+ * Validates the query options and converts them to Serf's query parameters.
+ * @returns undefined if `nodes` is empty. The caller must then skip the query, because Serf would treat an empty list
+ *   as "all members".
  * @throws {Error} if an option is invalid. The message names the option.
  */
 export function toQueryParams(options: QueryOptions): QueryParams | undefined {
@@ -35,8 +36,8 @@ export function toQueryParams(options: QueryOptions): QueryParams | undefined {
 }
 
 /**
- * The default request timeout. It is long enough to resend a lost packet several times, and to work through a full
- * queue of large requests.
+ * The default request timeout. It allows time for several retransmissions, or for a full queue of large requests to
+ * drain.
  */
 const REQUEST_TIMEOUT_MS = 10_000;
 

@@ -45,8 +45,9 @@ export interface RetainedEvent {
  */
 export interface RetainingCluster {
   /**
-   * Sends an event and stores it for members that join later. The event is coalesced, so receivers may skip it in favor
-   * of a newer one with the same name. Resolves once another member has received it.
+   * Sends an event and stores it for members that join later. Resolves once another member has received the event.
+   *
+   * Retained events are coalesced: if you send several with the same name, a receiver may see only the newest.
    */
   retain(name: string, payload?: string | Uint8Array, options?: CallOptions): Promise<void>;
   /** Lists the retained events, sorted by name. A new member receives them within about a second of joining. */

@@ -8,9 +8,12 @@ import type { CallOptions } from "./cluster.ts";
 const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Extracts the abort signal from a call's options. An argument that is not an options object is ignored. This lets
- * applications use methods such as `leave` as `process.on` listeners, which are called with unrelated arguments.
- * @throws {TypeError} if `signal` is not an `AbortSignal`, or if a bare signal is passed instead of an options object.
+ * Extracts the abort signal from a call's options.
+ *
+ * Values such as strings and numbers are ignored, so that a method like `leave` can be used as an event listener. For
+ * example, `process.on` passes the string "SIGTERM" where the options would be.
+ * @throws {TypeError} if `options.signal` is not an `AbortSignal`, or if the caller passed `signal` instead of
+ *   `{ signal }`.
  */
 export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
   const signal = options?.signal;
@@ -18,7 +21,9 @@ export function signalOf(options: CallOptions | undefined): AbortSignal | undefi
   throw new TypeError("Pass an AbortSignal as the option `signal`, such as { signal: controller.signal }");
 }
 
-/** Uses duck typing, because a test framework may supply its own `AbortSignal` class. */
+/**
+ * True if the value looks like an `AbortSignal`. Avoids `instanceof`, because test frameworks may replace the class.
+ */
 function isSignal(value: unknown): boolean {
   return typeof Object(value).aborted === "boolean" && typeof Object(value).addEventListener === "function";
 }
@@ -66,7 +71,7 @@ export function abortable<T>(
   });
 }
 
-/** Cleans up after an aborted start, by closing the member or client as soon as it is ready. */
+/** Closes a member or client as soon as it finishes starting. Used when the application aborts startup. */
 export function closeLater(starting: Promise<{ close(): void }>): void {
   starting.then((started) => started.close(), () => {});
 }

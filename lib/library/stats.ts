@@ -27,8 +27,8 @@ export interface Alone {
 }
 
 /**
- * The state of a member, or of a client's agent. In both cases, the counters cover only your program's activity since
- * it started.
+ * Status and counters for a `Member` or `Client`. For a `Client`, the status describes the connected agent. The
+ * counters always measure your program's own activity since startup.
  *
  * @example
  * ```ts
@@ -44,13 +44,14 @@ export interface Stats {
   /** Explains why this member is alone. Only present if no other member is alive. */
   readonly alone?: Alone;
   /**
-   * Ranges from 0 (healthy) to 7. Rises when replies do not reach this member in time, for example under heavy load.
+   * The member's health, from 0 (best) to 7 (worst). The score rises when replies from other members are late or
+   * missing, for example because this member is overloaded.
    */
   readonly healthScore: number;
   readonly encrypted: boolean;
   /** The number of messages and queries waiting to be gossiped. */
   readonly gossipQueue: number;
-  /** How many of your program's queries and requests are in progress. `callsWaiting` counts those still queued. */
+  /** The number of your program's queries and requests that are running. Queued calls are counted in `callsWaiting`. */
   readonly callsRunning: number;
   readonly callsWaiting: number;
   readonly counters: {
@@ -58,8 +59,8 @@ export interface Stats {
     /** The number of messages received. A `Client` only receives messages while it has an open event stream. */
     readonly messagesReceived: number;
     /**
-     * How many times events were lost or the event loop was blocked for too long. Event streams report these cases with
-     * `afterGap`.
+     * The number of times that events may have been lost, including long pauses of the event loop. Event streams report
+     * a gap with a `members` event that has `afterGap` set.
      */
     readonly gaps: number;
     readonly queriesSent: number;

@@ -1,12 +1,15 @@
 /**
- * Defines releases, and the markers that record which runs were rolled back. A _run_ is a deployment on one host. See
- * deploy-rules.md.
+ * Defines releases, and the markers that record which deployments were rolled back. See deploy-rules.md for the full
+ * rules.
  *
- * - A host's _good version_ is the version of its last successful run that was not rolled back, or the retained value
- *   if that is newer.
- * - A _release_ is a rollout or event that changes a target's good version, or adds files to a retained payload for the
- *   first time. Releases are ordered by revision.
- * - Any other rollout or event is a _repair_. Members record whether each deployment was a release or a repair.
+ * - A _run_ is a deployment on one host.
+ * - A host's _good version_ is the last version that the host deployed successfully and did not roll back. If the
+ *   cluster has a newer retained value, that value is the good version instead.
+ * - A _release_ is a rollout or event that changes a host's good version, for example from v1 to v2. The first
+ *   deployment to add files to a retained payload is also a release. Releases are ordered by revision.
+ * - A _repair_ is any other rollout or event, such as deploying v2 a second time.
+ *
+ * Members record whether each deployment was a release or a repair.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { FILES_MAX, isFileName } from "../../transfer/file_set.ts";

@@ -1,6 +1,6 @@
 /**
- * The schema that tells clients how a rollout's file transfer is progressing. It never includes hashes of the files,
- * individually or as a set.
+ * Defines the progress report that clients receive while a rollout transfers files. The report never reveals the hash
+ * of a file or of the whole file set.
  */
 import { FAILURE } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

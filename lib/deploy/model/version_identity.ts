@@ -1,4 +1,4 @@
-/** Tells versions apart. Two deployments with the same payload are different versions if their files differ. */
+/** Identifies a version by its payload and its files. Changing either one produces a different version. */
 
 export interface VersionIdentity {
   /** The text that stands for the payload. See `versionOf`. */

@@ -1,9 +1,9 @@
 /**
  * Maintains each handler's _cursor_, which points to the newest deployment that the handler has started.
  *
- * Handlers have no names, so they are identified by hashes of their command and tags. An edited handler therefore looks
- * like a new one. To avoid repeating a deployment, it inherits the cursors of the handlers that it most likely
- * replaced.
+ * A handler has no name, and is identified by hashes of its command and tags. Editing a handler therefore makes it look
+ * new, which could cause a deployment to run twice. To prevent this, a new handler inherits the cursors of its most
+ * likely predecessors.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { hashScript } from "../../handlers/saved_records.ts";

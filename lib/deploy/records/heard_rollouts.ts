@@ -1,7 +1,8 @@
 /**
- * Remembers recent rollouts that started on at least one host, for compatibility with Serf 1.5.0. That version does not
- * record releases, so it asks the members for this list when planning a rollback. Without the list, a deployed version
- * would be forgotten if all the hosts that ran it failed.
+ * Keeps a list of recent rollouts that started on at least one host, for compatibility with Serf 1.5.0.
+ *
+ * A 1.5.0 agent has no release history, so it requests this list when planning a rollback. Without the list, the agent
+ * would overlook a rollout if every host that ran it had gone down.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

@@ -1,6 +1,4 @@
-/**
- * Works out which of this host's past deployments were rolled back, and which ones to keep when the history is full.
- */
+/** Works out which deployments in this host's history were rolled back. Also trims the history when it is full. */
 import { isGoodRun, isMarkedBy, type PastRun, type TakeBack } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
 import { isSameVersion, type RecordedRun } from "./record.ts";

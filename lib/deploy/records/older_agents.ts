@@ -1,6 +1,8 @@
 /**
- * Keeps the deployment records correct when upgrading from or downgrading to an older agent. Version 1.3.0 stores its
- * records as notes in `SNAPSHOT.events`. Version 1.2.0 only remembers the last event delivered for each name.
+ * Converts deployment records to and from older formats, so that the agent can be upgraded or downgraded.
+ *
+ * - Serf 1.3.0 stores its deployment records, called _notes_, in `SNAPSHOT.events`.
+ * - Serf 1.2.0 only stores the last delivered event for each event name.
  */
 import { isObject } from "../../base/go_json.ts";
 import { FLAG, NUMBER, objectOf, type Of, repair, TEXT } from "../../base/schema.ts";

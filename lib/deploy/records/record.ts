@@ -1,10 +1,9 @@
 /**
- * The code in this folder preserves a host's deployment history across restarts. There is one record per event name. It
- * lists the recent deployments, and holds a _cursor_ for each handler: the newest deployment that the handler has
- * started.
+ * The code in this folder preserves a host's deployment history across restarts. Each event name has one record, which
+ * lists the recent deployments. The record also holds a _cursor_ for each handler. A cursor points to the newest
+ * deployment that the handler has started.
  *
- * This file defines the record schema, records.ts stores the records, and handler_cursors.ts reads and advances the
- * cursors.
+ * This file defines the record schema. records.ts stores the records, and handler_cursors.ts manages the cursors.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, oneOf, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";

@@ -1,7 +1,8 @@
 /**
- * Stores the release history for each event name in `SNAPSHOT.extra`: the known releases, how they ended, and which
- * were rolled back on this host. Every member keeps the list of releases, so that it is available even if a bad release
- * takes down the hosts that received it.
+ * Stores the release history for each event name in `SNAPSHOT.extra`. The history records how each release ended and
+ * whether it was rolled back on this host.
+ *
+ * Every member keeps the list of releases, because a bad release could take down all the hosts that installed it.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps retained values in sync across members. Replies to pings carry a digest of the sender's values. If the digest
- * differs from this member's, this member requests the entries that it is missing.
+ * Keeps retained values in sync across members. Each ping reply carries a digest of the sender's retained values. If
+ * that digest does not match the local digest, this member asks the sender for any missing values.
  */
 import { FLAG, listOf, NUMBER, objectOf } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

@@ -1,7 +1,9 @@
 /**
- * Uses the recorded outcomes of rollouts and rollbacks to determine which versions are _marked bad_ (the code calls
- * this "given up"). A version is marked bad if its release failed, was stopped partway, or was rolled back by the user.
- * The mark applies only to the hosts that were selected.
+ * Determines which versions are _marked bad_, based on how past rollouts and rollbacks ended. A version is marked bad
+ * if its rollout failed, was stopped partway, or was rolled back by the user. The mark applies only to the hosts that
+ * the rollout or rollback targeted.
+ *
+ * In the code, a version that is marked bad is called "given up".
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";

@@ -1,6 +1,7 @@
 /**
- * Determines which files `serf rollout NAME VERSION` would install without `-file`. The command defaults to the newest
- * files for that version, so `serf doctor` must not suggest it when older files are needed.
+ * Determines which files `serf rollout NAME VERSION` would install if `-file` is omitted. By default, a rollout uses
+ * the newest files for the version. `serf doctor` checks this default to avoid suggesting a command that would install
+ * the wrong files.
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";

@@ -1,4 +1,4 @@
-/** Identifies the last changes before a failure: the service's latest release, and any config reload or host reboot. */
+/** Finds out what changed shortly before a service failed, such as a new release, a config reload or a reboot. */
 import { ageText } from "../../base/human_text.ts";
 import { faultAgeMs, hasNeverPassed, type HostFault } from "./host_faults.ts";
 import { runsOn, type SurveyedDeployment } from "./surveyed.ts";

@@ -1,9 +1,12 @@
 /**
- * The code in this folder traces a broken service back to the change that preceded the failure. host_faults.ts groups
- * related symptoms, and last_change.ts identifies what changed. spread.ts and timing.ts compare hosts. remedy.ts
- * chooses the advice, and fault_text.ts formats the result.
+ * This file defines a summary of the cluster's deployments, which supplements the reports from individual agents.
  *
- * This file defines the cluster-wide deployment data that these modules use in addition to the agents' reports.
+ * The other files in this folder use both sources to work out why a service broke:
+ * - host_faults.ts groups related symptoms.
+ * - last_change.ts identifies what changed before the failure.
+ * - spread.ts and timing.ts compare hosts.
+ * - remedy.ts chooses the advice.
+ * - fault_text.ts formats the result.
  */
 
 export interface SurveyedRelease {

@@ -1,7 +1,9 @@
 /**
- * Uses the timing of failures to tell a bad version from a broken shared dependency. A bad version fails on each host
- * some time after it starts there, whereas a broken dependency affects all hosts simultaneously. Host clocks can
- * differ, so only elapsed times are compared.
+ * Uses the timing of failures to identify their likely cause:
+ * - If the hosts failed one by one as they were updated, the new version is probably bad.
+ * - If all hosts failed at the same moment, a shared dependency is probably broken.
+ *
+ * Host clocks can differ, so this code compares elapsed times rather than timestamps.
  */
 import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";

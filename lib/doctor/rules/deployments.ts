@@ -1,6 +1,7 @@
 /**
- * Finds deployments that are taking a long time. Also finds hosts that still provide a service but no longer have a
- * deployment handler, which causes rollouts to skip them.
+ * Finds two kinds of deployment problems:
+ * - A deployment is taking a long time.
+ * - Rollouts skip a host because its deployment handler was removed, even though the host still runs a service.
  */
 import { shellCommand } from "../../base/shell_command.ts";
 import { advise } from "../advice.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds hosts with heavy packet loss by testing their links. The failure detector's ping history is no help here: such
- * hosts are often declared failed, which erases their ping history.
+ * Uses connectivity tests to find hosts with heavy packet loss. Past pings cannot be used for this purpose. Heavy loss
+ * often causes a host to be marked as failed, and the host's ping history is then erased.
  */
 import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import { losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";

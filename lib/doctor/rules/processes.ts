@@ -1,7 +1,4 @@
-/**
- * Reports problems that agents detected themselves while using their snapshot, reloading their config or joining the
- * cluster.
- */
+/** Reports errors that the agents ran into, such as snapshot errors, failed config reloads and failed joins. */
 import type { ReportIndex } from "../report_index.ts";
 import type { Finding } from "../finding.ts";
 import { NOT_A_SNAPSHOT } from "../../report/report.ts";

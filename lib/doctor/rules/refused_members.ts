@@ -1,6 +1,6 @@
 /**
- * Reports hosts that agents deliberately reject. These rules know the exact cause, so they run before the rules that
- * have to infer a cause from lost pings.
+ * Reports hosts that were deliberately rejected by an agent. The reason for a rejection is known exactly, so these
+ * rules run early. Later rules can only infer a cause from lost pings.
  */
 import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";

@@ -1,7 +1,6 @@
 /**
- * Reports packet loss whose cause is not yet known. At first, packet loss looks the same as a short outage, so it only
- * counts as a problem after more than a minute. Until then, `serf doctor` reports what it observed without blaming any
- * member.
+ * Reports packet loss that is too recent to diagnose. For the first minute, ongoing packet loss is indistinguishable
+ * from a brief outage. During that time, `serf doctor` mentions the lost pings but does not treat them as a problem.
  */
 import { linksByMember, type PingedLink, pingedLinksOf } from "../pinged_links.ts";
 import { isFaulty, type ReportIndex } from "../report_index.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds directories of deployment files that the agent cannot delete. This happens when a handler leaves something
- * behind, such as a mount point or another user's files.
+ * Finds deployment directories that the agent cannot delete. For example, a handler may have mounted a file system in
+ * the directory, or created files that belong to another user.
  */
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";

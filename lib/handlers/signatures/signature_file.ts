@@ -1,9 +1,9 @@
 /**
- * Parses `serf.sig` and checks a version against it. The file contains `sha256sum` output (the manifest), followed by
- * an SSH signature of that output. See docs/signing.md.
+ * Parses the signature file, `serf.sig`, and checks that it matches the version being deployed. The file contains a
+ * manifest in `sha256sum` format, followed by an SSH signature of the manifest. See docs/signing.md.
  *
- * Error messages never include hashes or unverified text. The hash of a `.env` file, for example, would let an attacker
- * brute-force a secret in it.
+ * Error messages never include unverified text or file hashes. For example, an attacker could use the hash of a `.env`
+ * file to brute-force a secret.
  */
 import { printableLine } from "../../base/printable.ts";
 import { SIGNATURE_FILE } from "../../base/signature_name.ts";

@@ -1,7 +1,6 @@
 /**
- * Reads a file in the "allowed signers" format of ssh-keygen(1). The result is only used to choose which signer
- * identities (principals) to try, and to explain why a signature was rejected. `ssh-keygen` alone decides whether a key
- * is allowed.
+ * Parses the "allowed signers" file described in ssh-keygen(1). The agent uses the entries to look up a signer's name
+ * (the principal) and to explain why a signature was rejected. The actual verification is always left to `ssh-keygen`.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

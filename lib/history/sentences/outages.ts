@@ -1,4 +1,4 @@
-/** Finds each member's outages by pairing every failure or departure with the member's return. */
+/** Finds outages in the history. An outage starts when a member fails or leaves, and ends when the member returns. */
 import { isAlive } from "../entry.ts";
 import type { Incident } from "../schema.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Describes the `serf doctor` findings in the history. Each finding gets one sentence, no matter how often or where it
- * was reported.
+ * Describes the problems that `serf doctor` recorded in the history. Repeated reports of the same problem are combined
+ * into one sentence, even if they come from different agents.
  */
 import type { FindingCode } from "../../doctor/finding.ts";
 import { durationText } from "../../base/human_text.ts";

@@ -1,6 +1,9 @@
 /**
- * Describes agent restarts. A single restart produces up to four incidents: the agent stops, other members see it fail,
- * it starts again, and they see it return.
+ * Describes agent restarts. A single restart appears in the history as up to four incidents:
+ * 1. The agent stops.
+ * 2. Other members mark the agent as failed.
+ * 3. The agent starts again.
+ * 4. Other members see the agent rejoin.
  */
 import { durationText } from "../../base/human_text.ts";
 import { MEMBER_KINDS } from "../entry.ts";
