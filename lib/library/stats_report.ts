@@ -17,10 +17,7 @@ interface Traffic {
 export interface Hints {
   /** The error from the last join attempt, if it failed. */
   readonly joinFault?: string | undefined;
-  /**
-   * True if incoming data could not be decrypted. Similarly, `hasMetOtherLabel` is true if incoming data had the wrong
-   * cluster label.
-   */
+  /** True if incoming data could not be decrypted. The next field is true if data had the wrong cluster label. */
   readonly hasMetOtherKey?: boolean;
   readonly hasMetOtherLabel?: boolean;
 }
@@ -54,9 +51,10 @@ export function isAlone(name: string, list: readonly Pick<MemberInfo, "name" | "
 }
 
 /**
- * Picks the most informative explanation for why this member has no peers. A rejected join takes priority, followed by
- * peers that failed or left. Packets with the wrong key or label are weaker evidence, because they may have arrived
- * long ago.
+ * Explains why this member has no peers. If several explanations apply, the strongest evidence wins:
+ * 1. A join was rejected.
+ * 2. The peers failed or left.
+ * 3. Packets arrived with the wrong key or label. This is weak evidence, because it may have happened long ago.
  */
 function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): Alone {
   const { joinFault = "", hasMetOtherKey, hasMetOtherLabel } = hints;
@@ -64,8 +62,7 @@ function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): 
     reason,
     text: joinFault === "" ? text : `${text}: ${joinFault}`,
   });
-  // Match more than just "encrypt" or "decrypt", because a DNS error quotes the hostname, which could contain either
-  // word.
+  // Look for an encryption error. Searching for "encrypt" or "decrypt" alone could match the hostname in a DNS error.
   if (/Failed to join \S+: [^;]*(?:en|de)crypt/i.test(joinFault)) {
     return alone("key", "The other side has another key, or only one side has one");
   }

@@ -8,7 +8,7 @@ import process from "node:process";
 import type { TokenHost } from "../rpc/local_login.ts";
 
 /**
- * Checks a Deno permission before using it. This avoids errors and prompts in programs that only have `--allow-net`.
+ * True if the permission is granted. Checking first avoids errors and prompts when Deno runs with only `--allow-net`.
  */
 function isGranted(permission: Deno.PermissionDescriptor): boolean {
   if (!("Deno" in globalThis && "permissions" in Deno)) return true;

@@ -5,9 +5,10 @@
 import type { EventJournal } from "../serf/event_log/position_file.ts";
 
 /**
- * A persistent flag that means "the application may not have read every message". It is needed because a message counts
- * as delivered once it is queued, so unread messages are not delivered again after a restart. The flag stays set while
- * the member runs, because the process could be killed at any time.
+ * A flag on disk that means "the application may have missed messages".
+ *
+ * A message counts as delivered as soon as it is queued. If the process exits, any unread messages are therefore lost.
+ * The process could be killed at any time, so the flag stays set while the member is running.
  */
 export class UnreadFlag {
   /** True if the flag was set when the previous process exited. */

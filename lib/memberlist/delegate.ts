@@ -10,8 +10,8 @@ import type { NodeState } from "./state/node_state.ts";
 export interface MemberlistDelegate {
   readonly router: {
     /**
-     * Called for each incoming `user` message, which is the message type that carries Serf's data.
-     * @param message excludes the type byte (8) and may be malformed.
+     * Called for each incoming `user` message. Serf sends its data in messages of this type.
+     * @param message the message without its leading type byte (8). May be malformed.
      */
     onMessage(message: Uint8Array): void;
     /**
@@ -31,10 +31,11 @@ export interface MemberlistDelegate {
   };
   /** Encodes and merges the "user state": the data that Serf adds to a push/pull. */
   readonly states: {
-    /** True if periodic push/pulls may leave out events, because members can fetch those events separately. */
+    /** True if periodic push/pulls may omit the user events that members can fetch separately. */
     readonly mayBeBrief?: boolean;
     /**
-     * @param isBrief true to leave out the events that members can fetch separately.
+     * Encodes this member's user state.
+     * @param isBrief true to omit the user events that members can fetch separately.
      * @returns an array that is valid until the next call.
      */
     encode(isBrief: boolean): Uint8Array;
@@ -59,7 +60,7 @@ export interface MemberlistDelegate {
     onJoin(node: NodeState): void;
     /** Called when a node dies or leaves. See `node.status` and `node.reason`. */
     onLeave(node: NodeState): void;
-    /** Called for each node whose status in a push/pull is `left`. The call comes before Serf's data is merged. */
+    /** Called for each node that a push/pull lists as `left`, before Serf's data is merged. */
     onListedLeft?(name: string, incarnation: number): void;
     /** Called when a node's metadata changes. */
     onUpdate(node: NodeState): void;
@@ -78,8 +79,8 @@ export interface MemberlistDelegate {
   };
   readonly callers?: {
     /**
-     * Joins the cluster through `address`. Called when this node has no peers but receives a ping from a member that
-     * knows its name. That usually means that this node has restarted.
+     * Joins the cluster through `address`. Called when this node has no peers, but another member pings it by name.
+     * This usually happens after a restart.
      * @param done called once, when the join finishes.
      */
     join(address: Address, done: () => void): void;

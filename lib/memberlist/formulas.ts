@@ -10,12 +10,12 @@ const PUSH_PULL_SCALE_THRESHOLD = 32;
 const RELAY_NODES_MIN = 5;
 
 /**
- * The transmit limit: how many times each node sends a broadcast. The probability that a broadcast misses at least one
- * of `n` nodes is about `n * exp(-limit)`, so the limit grows logarithmically with `n` (SWIM section 4.1).
+ * Computes the transmit limit: how many times each node sends a broadcast. The limit grows logarithmically with `n`,
+ * because the chance that a broadcast misses some node is about `n * exp(-limit)` (SWIM section 4.1).
  *
- * HashiCorp's agents use `mult * ceil(log10(n + 1))`, which in the `lan` profile gives 8 for 99 nodes and 12 for 100.
- * That proved too low in 90-node simulations: after 4% of crashes, at least one member missed the broadcast, and took
- * up to 49 s longer to report the failure.
+ * HashiCorp's agents use `mult * ceil(log10(n + 1))`. In the `lan` profile, that is 8 for 99 nodes and 12 for 100. A
+ * limit of 8 was too low in simulations with 90 nodes. For 4% of crashes, at least one member missed the broadcast and
+ * reported the failure up to 49 s late.
  *
  * @param n the number of known nodes, excluding nodes that left.
  */
@@ -56,8 +56,9 @@ export function suspicionTimeoutMs(minMs: number, maxMs: number, k: number, conf
 }
 
 /**
- * The push/pull interval in milliseconds. Above 32 nodes it is `interval * (ceil(log2 n - log2 32) + 1)`, so it doubles
- * at 33 nodes and triples at 65. With a fixed interval, traffic would grow quadratically with cluster size.
+ * Scales the push/pull interval (in milliseconds) to the cluster size, so that traffic does not grow quadratically.
+ * Above 32 nodes, the result is `interval * (ceil(log2 n - log2 32) + 1)`. For example, the interval doubles at 33
+ * nodes and triples at 65.
  */
 export function pushPullIntervalMs(intervalMs: number, n: number): number {
   let scale = 1;

@@ -75,7 +75,7 @@ export interface LocalEndpoint {
 export class Memberlist implements TransportSink {
   /** The encryption keys, or undefined if encryption is off. Key changes take effect with the next packet. */
   readonly keyring: Keyring | undefined;
-  /** Pings a node by name. These pings bypass the repair scheduler and its rate limit. */
+  /** Pings a node by name. Unlike pings requested with {@linkcode repair}, these are not rate-limited. */
   readonly pinger: Pick<Pinger, "ping">;
   readonly linkTests: LinkTests;
   readonly #repairs: RepairScheduler;
@@ -208,8 +208,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Leaves the cluster. Subsequent calls do nothing except invoke `done`.
-   * @param done called once, asynchronously. If there are other live members, this happens once this node has finished
-   *   gossiping its departure. On timeout, `done` receives an error, but the node has left regardless.
+   * @param done called once, asynchronously, after the departure has been gossiped. There is no wait if this is the
+   *   only live member. On timeout, `done` receives an error, but the node still leaves.
    */
   leave(timeoutMs: number, done: (error?: Error) => void): void {
     const end = this.#waits.begin(timeoutMs, "timeout waiting for leave broadcast", done);
@@ -256,7 +256,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Sends a Serf message over TCP.
-   * @param message begins with type byte 8, and is copied. This implementation accepts at most 64 KiB.
+   * @param message the message, including its type byte (8). The bytes are copied. Receivers accept at most 64 KiB if
+   *   they run this implementation.
    * @param done called once, when the peer closes the stream or the send fails. Never called if the memberlist is not
    *   running or the transport closes first.
    */
@@ -279,7 +280,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Uses TCP to gossip a Serf message that is too long for a packet.
-   * @param message excludes the type byte (8), and is copied. This implementation accepts at most 64 KiB.
+   * @param message the message without its type byte (8). The bytes are copied. Receivers accept at most 64 KiB if they
+   *   run this implementation.
    * @param startsHere true if the local node created the message, and false if it came from another member.
    */
   gossipLong(message: Uint8Array, startsHere: boolean): void {
@@ -299,7 +301,7 @@ export class Memberlist implements TransportSink {
     this.#pushPull.exchange(partner, join, done);
   }
 
-  /** Marks a node that refuses connections as suspect, with a short timeout. If it is running, it will refute this. */
+  /** Marks a node as suspect after a refused connection. The node gets a short time to prove that it is alive. */
   suspect(name: string): void {
     const node = this.liveNode(name);
     if (node !== undefined && this.#state === "running") this.#parts.membership.suspectMissing(node);
@@ -333,8 +335,8 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Checks whether another node with the same name as this one is running at `address`. If there is none, this node
-   * broadcasts its own address again, which prompts the other members to run the same check.
+   * Checks whether a node at `address` is using the local node's name. If not, the local node broadcasts its own
+   * address again. The broadcast prompts the other members to run the same check.
    * @param done called once, unless {@linkcode stop} cancels the check.
    */
   checkNamesake(address: Address, done: (isRunning: boolean) => void): void {
@@ -342,8 +344,8 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Registers a callback that reports whether this host still has its advertised address. Without that address the node
-   * is unreachable, so it stops refuting reports that it has failed.
+   * Registers a callback that reports whether this host still has its advertised address. While the callback returns
+   * false, this node is unreachable and lets other members declare it dead.
    */
   watchAddress(hasAddress: () => boolean): void {
     this.#parts.membership.self.hasAddress = hasAddress;

@@ -1,8 +1,8 @@
 /**
  * Detects within three seconds that a member's process has exited. See protocol.md C.17.
  *
- * Members keep idle TCP streams open to each other (idle_streams.ts). When one closes unexpectedly, this member
- * reconnects to the peer. If the peer does not answer, it is probed 1.5 s after the stream closed:
+ * Members keep idle TCP streams open to each other (idle_streams.ts). When a stream closes unexpectedly, this member
+ * tries to reconnect. If there is no answer within 1.5 s, this member probes the peer. The possible results are:
  *
  * ```
  * connection               probe          result
@@ -11,15 +11,15 @@
  * failed in another way    failed         suspect
  * refused or failed        acknowledged   alive
  * ```
- * The peer is only suspected, rather than declared dead, if any of the following happened after the stream closed:
- * - This member received no packets at all, so its own network may be the problem.
+ * The peer is marked as suspect instead of dead if any of the following happened after the stream closed:
+ * - This member received no packets at all. The local network may be down.
  * - The peer announced a higher incarnation, which means that it restarted.
- * - The peer sent a ping, so it is still running and only a proxy in front of it (such as docker-proxy) is down. Both
- *   sides lose the stream in that case, which is why a member always pings the peer after losing a stream.
+ * - The peer sent a ping, so it is still running. Only a proxy between the members (such as docker-proxy) is down.
  *
- * A simpler design would fail a regular probe as soon as the connection is refused, and immediately probe any node that
- * another member suspects. That design speeds up detection by one second in a ten-member cluster, but not at all with a
- * thousand members.
+ * A proxy failure closes the stream on both sides. Each member therefore pings the other after losing a stream.
+ *
+ * A simpler design would do without idle streams. A refused connection would fail a regular probe immediately, and
+ * suspected nodes would be probed right away. But that saves only one second with 10 members, and nothing with 1,000.
  */
 import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -36,20 +36,20 @@ import { sendPing } from "../ping/send_ping.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /**
- * The maximum number of peers that can be checked for a crash at the same time. A firewall can drop all idle streams
- * simultaneously, so this equals the maximum number of idle streams.
+ * The maximum number of concurrent crash checks. This allows one check per idle stream, because a firewall can drop all
+ * the streams at the same time.
  */
 const CHECKS_MAX = 32;
 /** How long to wait after losing a stream before probing the peer. */
 const PROBE_DELAY_MS = 1_500;
 /**
- * A ping normally proves that its sender is alive. For this long after a stream is lost, it proves nothing, because the
- * peer may have sent it just before exiting.
+ * How long a ping may be in flight. A ping that arrives this soon after a stream is lost does not prove that the peer
+ * is alive. The peer may have sent the ping just before exiting.
  */
 const IN_FLIGHT_MS = 500;
 /**
- * When a stream breaks, the peer may think that this member crashed. To show that it is still running, this member
- * pings the peer at this interval until PROBE_DELAY_MS has passed.
+ * How often to ping the peer after a stream breaks. The pings tell the peer that this member has not crashed. They stop
+ * after PROBE_DELAY_MS.
  */
 const SIGN_OF_LIFE_MS = 400;
 /** Timeouts for probing a peer after the stream to it is lost. Unlike regular probe timeouts, these are fixed. */
@@ -65,11 +65,11 @@ const RECONNECT_MS = 5;
 const CONNECTIONS_MAX = 10;
 /** The timeout for connecting to a node that another member reported dead. */
 const REPORT_TIMEOUT_MS = 500;
-/** Before reporting a node as dead, this member tries to connect one last time. This is that attempt's timeout. */
+/** The timeout for the final connection attempt before a node is reported dead. */
 const LAST_TIMEOUT_MS = 100;
 /**
- * Limits how often this member connects to nodes to verify that they are dead. Beyond this limit, a node that another
- * member reports as dead is simply marked as suspect.
+ * The rate limit for connections that verify a node's death. When the limit is exceeded, nodes that are reported dead
+ * are only marked as suspect.
  */
 const DEATH_REPORTS_BURST = 32;
 const DEATH_REPORTS_PER_SECOND = 8;
@@ -229,7 +229,7 @@ class DeathCheck {
   #onOutcome(outcome: ProbeOutcome): void {
     const { accusation } = this.#probe;
     if (outcome !== ProbeOutcome.failed || accusation === undefined) return this.#end();
-    // Even if the connection was refused, the peer must be running if it sent a ping or raised its incarnation.
+    // A ping or a higher incarnation proves that the peer is running, even if the connection was refused.
     const isRunning = this.#hasPinged || accusation.incarnation > this.#incarnationBefore;
     if (this.#isRefused && !isRunning && this.#isConnected()) this.#end({ ...accusation, refused: true });
     else {

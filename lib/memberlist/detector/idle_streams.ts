@@ -1,8 +1,9 @@
 /**
- * Maintains idle TCP connections between members. The operating system closes a process's connections when it exits, so
- * peers notice within milliseconds. Before closing a stream deliberately, a member sends a one-byte goodbye. A stream
- * that closes without a goodbye is considered lost, and the peer may have exited. See protocol.md C.17, and C.15 for
- * the message fields.
+ * Keeps idle TCP streams open between members in order to detect crashes. When a process exits, the operating system
+ * closes its streams, and peers notice within milliseconds.
+ *
+ * A member sends a one-byte goodbye before closing a stream on purpose. A stream that closes without a goodbye is
+ * "lost", which means that the peer may have exited. See protocol.md C.17, and C.15 for the message fields.
  *
  * Inputs: ticks, requests from other members, closed streams. Output: the members whose stream was lost.
  */
@@ -16,9 +17,9 @@ import { pingOverTcp } from "../ping/stream_ping.ts";
 const OPENED_MAX = 3;
 const ACCEPTED_MAX = 29;
 /**
- * Stream lifetimes. Firewalls silently drop idle connections, so the member that opened a stream replaces it after
- * RENEWAL_MIN_MS plus up to RENEWAL_SPREAD_MS of jitter. The accepting member closes any stream that is still open
- * after ACCEPTED_MS.
+ * How long a stream stays open. Streams must be replaced regularly, because firewalls silently drop idle connections.
+ * - An outbound stream is replaced after RENEWAL_MIN_MS, plus a random delay of up to RENEWAL_SPREAD_MS.
+ * - An inbound stream is closed after ACCEPTED_MS.
  */
 const RENEWAL_MIN_MS = 120_000;
 const RENEWAL_SPREAD_MS = 60_000;
@@ -74,8 +75,9 @@ export class IdleStreams {
   /**
    * Closes expired streams, and opens a new one if there are too few. Called once per probe interval.
    *
-   * One stream is enough to detect a crash, so additional streams are deferred while this process is overloaded or the
-   * cluster is growing. Deferring them also spreads the streams across all members instead of the first few to join.
+   * One stream is enough to detect a crash. Additional streams are postponed in two cases:
+   * - This process is overloaded.
+   * - The cluster is still growing. Otherwise, most streams would go to the first few members that joined.
    */
   onTick(): void {
     const nowMs = this.#engine.clock.nowMs();

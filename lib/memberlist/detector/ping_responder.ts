@@ -23,8 +23,8 @@ type Source = Pick<Ping, "sourceAddr" | "sourcePort">;
 const writer = new MsgpackWriter();
 
 /**
- * True if the ping was meant for an address that this node no longer advertises. After a restart, a node may still
- * receive packets at its old address. If it answered them, it would look like two nodes with the same name.
+ * True if the ping was meant for an address that this node no longer advertises. This can happen after a restart.
+ * Answering such a ping would make other members think that two nodes have the same name.
  */
 export function isForOldAddress({ at }: Readonly<Ping>, { address }: Readonly<NodeState>): boolean {
   return at !== "" && at !== String(address);
@@ -38,8 +38,8 @@ export class PingResponder {
   readonly #timeouts = new Map<number, Timer>();
 
   /**
-   * @param onCaller called with the sender of each answered ping. Skipped if the ping lacks the sender's name or the
-   *   target's name.
+   * @param onCaller receives the sender of each answered ping. Only called if the ping names both its sender and its
+   *   target.
    */
   constructor(engine: MemberlistEngine, sender: PacketSender, onCaller: (caller: PingTarget) => void) {
     this.#engine = engine;
@@ -90,8 +90,8 @@ export class PingResponder {
   }
 
   /**
-   * Registers a ping sent on behalf of `requester`. If the target answers, the ack is forwarded. On timeout, the
-   * requester gets a nack if it asked for one.
+   * Registers a ping sent on behalf of `requester`. If the target answers, the ack is forwarded to the requester. If
+   * the ping times out and `nack` is set, a nack is sent instead.
    * @returns the sequence number for the ping.
    */
   #register(requester: Address, { seqNo, nack, sourceNode }: Readonly<IndirectPing>): number {
@@ -100,8 +100,8 @@ export class PingResponder {
       this.#drop(ownSeqNo);
       if (!isAcked && !nack) return;
       writer.reset();
-      // Forward the ack without the target's network coordinate. To use the coordinate, the requester would need its
-      // own round-trip time to the target.
+      // Leave the target's network coordinate out of the forwarded ack. A coordinate is only useful together with a
+      // direct round-trip time, which the requester does not have.
       if (isAcked) encodeAck(writer, seqNo, null);
       else encodeNack(writer, seqNo);
       this.#send(sourceNode, requester);

@@ -76,7 +76,9 @@ export class Probe implements AckSink {
   /** The sequence number shared by all pings in this probe. */
   #seqNo = 0;
   #isAnsweredOverTcp = false;
-  /** True if the TCP connection was refused. This means that no agent is running, not that packets were lost. */
+  /**
+   * True if the TCP connection was refused. A refusal means that the agent is not running, and rules out packet loss.
+   */
   #isRefused = false;
   #nacksExpected = 0;
   #nacksReceived = 0;
@@ -106,8 +108,10 @@ export class Probe implements AckSink {
   }
 
   /**
-   * The penalty that a failed probe adds to this node's health score (0 is healthy). Members that are asked to ping the
-   * target should at least reply with a nack, so each missing nack adds 1. If no nacks were expected, the penalty is 1.
+   * The number of nacks that were expected but never arrived, or 1 if none were expected.
+   *
+   * A member that is asked for an indirect ping sends a nack if the target does not answer. A missing nack therefore
+   * suggests a local problem. When a probe fails, this number is added to the local health score, where 0 is healthy.
    * See Lifeguard IV-A.
    */
   get missingNacks(): number {
@@ -158,8 +162,8 @@ export class Probe implements AckSink {
     if (!target.hasAnswered && target.address === this.#address) table.change(target, { hasAnswered: true });
     this.#ackedSeqNo = this.#seqNo;
     const isPause = tookMs > this.#times!.deadlineMs;
-    // Once indirect pings are out, an ack may have come through another member, in which case `tookMs` is not the
-    // direct round-trip time. Relayed acks can be recognized by their empty payload.
+    // Record the round-trip time only if the ack came directly from the target. In the indirect stage, another member
+    // may have relayed the ack. Relayed acks have an empty payload.
     const isFromTarget = this.#stage === "direct" || payload.length > 0;
     if (isFromTarget && !isPause) {
       this.roundTripMs = tookMs;

@@ -121,8 +121,7 @@ export class Prober {
     awareness.apply(outcome === ProbeOutcome.late ? 1 : -1);
     if (outcome !== ProbeOutcome.ackedOverTcp) return;
     for (const listener of this.#listeners) listener.onAckedOverTcp?.(target);
-    // Name both possible causes. If this node advertises the wrong address, UDP acks never reach it, which looks
-    // exactly like blocked UDP.
+    // Blocked UDP and a wrong advertised address look the same: no UDP acks arrive. The warning mentions both causes.
     this.#tcpOnlyLines.log(
       LogLevel.warn,
       `memberlist: Was able to connect to ${target.name} over TCP but UDP probes failed: UDP is blocked, or this ` +
@@ -162,8 +161,8 @@ export class Prober {
 }
 
 /**
- * Marks the target of a failed probe as suspect. If another live member advertises the same address, the log line names
- * both members, because one of them usually has the wrong `-advertise` setting.
+ * Marks the target of a failed probe as suspect. If another live member has the same address, both names are logged. A
+ * shared address usually means that one member has the wrong `-advertise` setting.
  */
 export function suspectTarget({ engine, membership }: Parts, { target, accusation }: Probe): void {
   const { name, address } = target;

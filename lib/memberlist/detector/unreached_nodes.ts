@@ -29,8 +29,8 @@ export class UnreachedNodes {
   }
 
   /**
-   * Marks a node as unreachable. Its next probe may be minutes away, so if the node is known to be alive, it is pinged
-   * once more in case only a single packet was lost.
+   * Marks a node as unreachable. If the node is known to be alive, it gets a second ping, which can clear the mark.
+   * Without this retry, one lost packet would leave the node marked until the next probe, possibly for minutes.
    */
   onPingLost(node: NodeState, isAlive: boolean): void {
     const isNew = !this.#names.has(node.name);

@@ -9,8 +9,8 @@
  * 1500 ms        reports the result, allowing extra time for TCP on a slow network. Finishes early once the largest
  *                UDP ping and a TCP ping are both acknowledged
  * ```
- * If the member has answered this agent before, UDP pings of all sizes are sent at 0 ms. A member that never answers
- * only gets small pings, so a forged member entry cannot direct much traffic at an unrelated host.
+ * Large pings are only sent once the member has answered. Otherwise, an attacker could flood an unrelated host by
+ * forging a member entry. If the member already answered before this test, all sizes are sent at 0 ms.
  *
  * The acks do not affect the health score or the network coordinates.
  */
@@ -28,13 +28,13 @@ const TESTS_MAX = 64;
 const ROUNDS = 3;
 const ROUND_MS = 500;
 /**
- * The sizes that test pings are padded to, in bytes. They lie on either side of the packet size limits that are common
- * in tunnels and provider networks. The test also sends an unpadded ping and a ping of `packetBytesMax` bytes.
+ * The sizes of the padded test pings, in bytes. They are chosen to detect the packet size limits that are common in
+ * tunnels and provider networks. The test also sends an unpadded ping and a ping of `packetBytesMax` bytes.
  */
 const PADDED_BYTES = [576, 1000, 1200, 1300];
 /** The size of the padding field's header: 4 bytes for the `Pad` key, and 3 for the value's type and length. */
 const PAD_HEADER_BYTES = 7;
-/** The minimum padding in bytes. Less padding could be encoded with a header shorter than PAD_HEADER_BYTES. */
+/** The minimum padding in bytes. Below this size, MessagePack may use a header shorter than PAD_HEADER_BYTES. */
 const PAD_BYTES_MIN = 256;
 
 // Only one ping is encoded at a time, so all tests can share the writer.
@@ -149,17 +149,14 @@ class RunningTest {
   }
 
   /**
-   * Records a TCP error. Later pings have shorter timeouts, so a dial timeout must not overwrite an earlier, more
-   * informative error such as "connection refused".
+   * Records a TCP error. A connection timeout never replaces an earlier error, such as "connection refused". Retries
+   * are given less time, so a retry that times out says little about the cause.
    */
   #onTcpError(message: string): void {
     if (this.#tcpError === "" || !/^dial .*timeout$/.test(message)) this.#tcpError = message;
   }
 
-  /**
-   * Sends a UDP ping, padded so that the datagram is `bytes` long. If that would take less than PAD_BYTES_MIN of
-   * padding, the ping is sent unpadded.
-   */
+  /** Sends a UDP ping, padded to a total size of `bytes`. Padding shorter than PAD_BYTES_MIN is omitted. */
   #ping(bytes: number): void {
     const { engine: { acks, clock, local }, sender } = this.#parts;
     const sentMs = clock.nowMs();
@@ -207,8 +204,9 @@ class RunningTest {
   }
 
   /**
-   * Finishes the test once both the largest UDP ping and a TCP ping have been acknowledged. After the last round, it
-   * finishes as soon as no TCP pings are pending.
+   * Finishes the test in either of these cases:
+   * - The largest UDP ping and a TCP ping have both been acknowledged.
+   * - The last round is over, and no TCP pings are pending.
    */
   #endIfComplete(): void {
     const isAnswered = this.#isUdpDone && this.#tcpMs !== undefined;

@@ -33,7 +33,7 @@ export class SlowLinks {
   /** Records a round-trip time. Call this whenever a member answers a probe directly over UDP. */
   onRoundTrip(name: string, tookMs: number): void {
     const { lag, options: { probeTimeoutMs }, table } = this.#engine;
-    // Ignore samples while this process is short of CPU time, because acks are then read late even on a fast network.
+    // Ignore samples while this process is overloaded. The delay may be local rather than in the network.
     if (lag.slackMs > 0) return;
     const latest = this.#latest;
     if (latest.push({ name, tookMs }) > ACKS) latest.shift();
@@ -47,7 +47,7 @@ export class SlowLinks {
     this.#late.set(name, inARow);
     if (latest.length < ACKS) return;
     const late = latest.filter((ack) => ack.tookMs > probeTimeoutMs);
-    // Don't blame the whole network for one slow member, which may have sent most of the acks in a three-node cluster.
+    // In a three-node cluster, most of the acks may come from one slow member. Don't report that as a slow network.
     const isOnlyThisMember = table.size > 2 && late.every((ack) => ack.name === name);
     if (late.length > ACKS / 2 && !isOnlyThisMember) {
       const longestMs = Math.max(...late.map((ack) => ack.tookMs));

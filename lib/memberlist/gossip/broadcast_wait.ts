@@ -12,9 +12,10 @@ export class BroadcastWaits {
   }
 
   /**
-   * Starts waiting for a broadcast. A broadcast can finish while a packet is being built, and nothing may be sent at
-   * that point. `done` is therefore called from a timer, so that it can safely send messages.
-   * @param done called once, with the error that ended the wait, if any. On timeout, its message is `timeoutText`.
+   * Starts waiting for a broadcast to finish.
+   * @param timeoutText the error message to use if the wait times out.
+   * @param done called once, with an error if the wait failed. The call is deferred so that `done` can safely send
+   *   messages. A synchronous call could happen in the middle of building another packet.
    * @returns a function that ends the wait.
    */
   begin(timeoutMs: number, timeoutText: string, done: (error?: Error) => void): (error?: Error) => void {

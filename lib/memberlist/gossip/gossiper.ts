@@ -9,50 +9,49 @@ import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
 
 /**
- * The minimum time between early rounds, which gossip new messages without waiting for the regular interval. Messages
- * queued during this gap are sent together.
+ * The minimum time between early gossip rounds. An early round sends new messages without waiting for the regular
+ * interval. Messages that are queued between two rounds are sent together.
  */
 const EARLY_GAP_MS = 10;
 /** Rate limit for early rounds, which gossip new messages without waiting for the regular interval. */
 const EARLY_PER_SECOND = 20;
 const EARLY_BURST = 10;
 /**
- * The rate limit charges more for large gossip rounds. A round with up to this many messages per packet costs one
- * token, and larger rounds cost proportionally more.
+ * How many messages per packet one rate limit token pays for. A gossip round costs at least one token. For example, a
+ * round with 10 messages per packet costs two.
  */
 const MESSAGES_PER_ROUND = 5;
 
 /**
- * Gossips in two kinds of rounds. An **early round** sends new messages immediately. **Ticks** resend each message
- * every `gossipIntervalMs` until it reaches the transmit limit. HashiCorp's agents only use ticks.
+ * Sends queued messages in two kinds of gossip rounds:
+ * - An **early round** sends new messages immediately. HashiCorp's agents do not have early rounds.
+ * - A **tick** runs every `gossipIntervalMs`, and resends messages that have not reached the transmit limit.
  *
  * ```
  * round                                         number of members that receive a packet
  * early round with a locally created message    transmit limit - `gossipNodes` - 1, but at least `gossipNodes`
  * other early rounds, and ticks                 `gossipNodes`
  * ```
- * Each packet counts as one transmission. If every packet of the first round is lost, only this member has the message.
- * The early round therefore leaves a few transmissions for the next tick or two.
+ * Each packet counts toward the transmit limit, so early rounds send a message sooner but not more often. A few
+ * transmissions are always saved for the next tick or two, because all packets of the early round could be lost.
  *
- * Early rounds change when a message is sent, not how many times. They are rate-limited: once the limit is reached,
- * messages are batched into the next round. They help even under heavy load: without them, at 200 messages per second,
- * 2% of messages failed to reach one of ten members.
+ * Early rounds help even under heavy load. In a ten-member test without them, at 200 messages per second, 2% of
+ * messages missed a member. Their drawback is less batching, which means more packets at a few messages per second. A
+ * message waits for a later round in these cases:
+ * - The rate limit for early rounds has been reached.
+ * - The message announces another member's join, and a tick is already scheduled. This halves the number of packets
+ *   while the hosts of a new cluster are busy starting up.
+ * - The message is from another member, and this process is overloaded (lag.ts).
  *
- * At a few messages per second, early rounds use more packets than ticks because there is less batching. For this
- * reason, another member's join announcement waits for the next tick if one is already scheduled. Otherwise a new
- * cluster would send twice as many packets just when its hosts are busy starting up.
- *
- * While this process is overloaded (lag.ts), ticks are less frequent and only its own messages trigger an early round.
- * Each message is still sent the same number of times, but in fewer, fuller packets.
+ * An overloaded process also runs ticks less often, so the same messages go out in fewer, fuller packets.
  *
  * Two other ways of reducing the packet count were measured with 30 members and rejected:
  * - Delaying messages until there is more to send. Under packet loss, a single event takes 660 ms instead of 350 ms to
  *   reach 99% of members.
- * - Sending to one member instead of three. At 20 events per second, this saves 41% of packets but only 4% of CPU time,
- *   and an event takes 103 ms instead of 31 ms to reach all members.
+ * - Sending to one member instead of three. At 20 events per second, this saves 41% of packets but only 4% of CPU time.
+ *   An event takes 103 ms instead of 31 ms to reach all members.
  *
- * The timers stop when the queues are empty or no other member is known. They restart when the next message is queued,
- * such as a new member's `alive` message.
+ * The timers stop when the queues are empty or no other member is known. They restart when a message is queued.
  */
 export class Gossiper {
   readonly #engine: MemberlistEngine;
@@ -64,9 +63,11 @@ export class Gossiper {
   /**
    * True if `node` can be picked as a gossip target.
    *
-   * Nodes that died recently can be picked, but their packets are discarded, because the address may now belong to
-   * another cluster (protocol.md C.16). Picking them serves only to drain the queue. Otherwise, an isolated member
-   * would hold on to its `dead` messages about everyone else, and spread them once the partition healed.
+   * Recently failed nodes are included so that the queue still drains during a network partition. Otherwise, an
+   * isolated member would spread stale `dead` messages when the partition healed.
+   *
+   * Packets for failed nodes are built but never sent, because the address may now belong to another cluster
+   * (protocol.md C.16).
    */
   readonly #isTarget = (node: NodeState) => {
     const { clock, local, options } = this.#engine;
@@ -147,7 +148,8 @@ export class Gossiper {
   }
 
   /**
-   * Sends one gossip packet to each of several random members. `nodes` says how many members to pick.
+   * Picks random members and sends each one a gossip packet.
+   * @param nodes how many members to pick.
    * @returns the number of messages in the fullest packet.
    */
   #sendRound(nodes: number): number {

@@ -26,16 +26,14 @@ interface Link {
 }
 
 /**
- * Sends long messages over TCP:
- * ```
- * the member that creates the message    to all live members, immediately
- * each member that receives it           to random members, as many as the transmit limit, within a gossip interval
- * ```
- * As with short messages, relaying covers members that the original sender cannot reach. HashiCorp's agents accept long
- * messages but do not relay them, so the original sender has to contact every member itself.
+ * Spreads long messages over TCP, in two steps:
+ * 1. The original sender immediately sends the message to every live member. This is necessary because HashiCorp's
+ *    agents accept long messages but do not relay them.
+ * 2. Within one gossip interval, each recipient relays the message to random members, up to the transmit limit. This
+ *    covers members that the original sender cannot reach.
  *
- * Messages are sent to each member one at a time. This preserves their order, and an unresponsive member ties up only
- * one connection.
+ * Messages are sent to each member one at a time. This keeps the messages in order, and stops an unresponsive member
+ * from tying up more than one connection.
  */
 export class LongGossiper {
   readonly #engine: MemberlistEngine;
@@ -63,7 +61,7 @@ export class LongGossiper {
 
   /**
    * Gossips a Serf message.
-   * @param message excludes the type byte (8). The bytes are copied.
+   * @param message the message without its leading type byte (8). The bytes are copied.
    * @param startsHere true if the message originated on this member, false if it is being relayed.
    */
   send(message: Uint8Array, startsHere: boolean): void {
@@ -156,8 +154,8 @@ export class LongGossiper {
 }
 
 /**
- * Appends message IDs to a queue. If the queue overflows, its oldest IDs are removed. This loses nothing, because the
- * messages they refer to have already been dropped.
+ * Appends message IDs to a queue, keeping only the newest WAITING_MAX. Any older IDs refer to messages that have
+ * already been dropped.
  */
 function add(waiting: number[], messages: readonly number[]): void {
   waiting.push(...messages);

@@ -41,7 +41,7 @@ import type { PingResponder } from "../detector/ping_responder.ts";
 const DEPTH_MAX = 8;
 /** The maximum number of messages in one packet. Agents send at most 255. */
 const MESSAGES_MAX = 512;
-/** The maximum number of pings and indirect pings in one packet. Agents send one. */
+/** The maximum number of pings in one packet, including indirect pings. A well-behaved agent sends only one. */
 const REQUESTS_MAX = 8;
 
 /** The text to log when a packet has the wrong label, cannot be decrypted or has a bad checksum. */
@@ -167,7 +167,11 @@ export class PacketReceiver {
     }
   }
 
-  /** @param body the offset after the type byte. @throws {WireError} when the message is malformed. */
+  /**
+   * Decodes a message and passes it to the handler for its type.
+   * @param body the offset just after the type byte.
+   * @throws {WireError} when the message is malformed.
+   */
   #dispatch(
     type: number,
     from: Address,
@@ -241,8 +245,8 @@ export class PacketReceiver {
 
   #onCompressed(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
     const allowance = this.#decompressedBytesLeft;
-    // Zero the allowance first, so that it stays at 0 if decompression throws. Any other compressed messages in the
-    // packet then fail immediately, which stops one packet from triggering many expensive decompressions.
+    // If decompression throws, the limit stays at 0 and later compressed messages in this packet fail immediately. This
+    // stops one bad packet from triggering many expensive decompressions.
     this.#decompressedBytesLeft = 0;
     const message = decompressMessage(bytes, start, end, allowance);
     this.#decompressedBytesLeft = allowance - message.length;

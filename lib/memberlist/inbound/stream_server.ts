@@ -60,7 +60,8 @@ export class StreamServer {
   }
 
   /**
-   * @param request must not be modified afterwards, because a push/pull may still be reading it in the background.
+   * Handles one TCP request.
+   * @param request must not be modified after the call, because a push/pull may still be reading it in the background.
    * @returns the reply, or null to close the stream without a reply.
    */
   onExchange(from: Address, request: Uint8Array, stream: ExchangeStream): Uint8Array | null {
@@ -129,7 +130,10 @@ export class StreamServer {
     return this.#frames.encode(this.#writer.view(), "reply");
   }
 
-  /** @returns the requested diagnostic report, null if there is none, or an empty array if rate-limited. */
+  /**
+   * Gets the diagnostic report that a ping asks for.
+   * @returns null if there is no report to send, or an empty array if the rate limit was reached.
+   */
   #reportFor({ ask }: Readonly<Ping>): Uint8Array | null {
     if (ask.length === 0) return null;
     const { clock, counters, onReportRequest } = this.#engine;

@@ -1,7 +1,8 @@
 /**
- * Resolves address claims: `alive` messages that list a known node at a different address. Either the node restarted
- * with a new address, as containers and cloud hosts do, or two nodes share a name. A ping to the old address tells the
- * two cases apart:
+ * Handles address claims. A claim is an `alive` message that lists a known node at a different address.
+ *
+ * There are two possible causes. The node may have restarted with a new address, which is common for containers and
+ * cloud hosts. Or two nodes may have the same name. To find out which, this member pings the old address:
  *
  * ```
  * unknown --claim--> asking --no answer from the old address--> the node has moved --> unknown
@@ -10,12 +11,12 @@
  * Every member runs its own check, because any single member might have a bad link to the old address. Claims are
  * gossiped immediately so that all members check at the same time.
  *
- * A node that receives a claim about itself pings the claimed address instead. If there is no answer, the node
- * overrides the claim by announcing a higher incarnation. HashiCorp's agents ignore this announcement while they still
- * list the node at its old address, so it is repeated until they have dropped the old entry.
- *
- * A claim is considered only if its incarnation is higher than the known one. A restarted node begins at incarnation 1,
- * so this member first tells the node which incarnation it has to exceed.
+ * Special cases:
+ * - The claim is about the local node. The ping then goes to the claimed address. If nobody answers, the local node
+ *   announces its real address with a higher incarnation. The announcement is repeated, because HashiCorp's agents
+ *   ignore it until their old entry expires.
+ * - The claim does not have a higher incarnation than the known entry. This is typical after a restart, which resets
+ *   the incarnation to 1. The claim is ignored, and the node is told which incarnation to exceed.
  */
 import { Address, sameIp } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -25,8 +26,8 @@ import { type Alive, encodeAlive } from "../messages/messages.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 
 /**
- * The maximum number of address changes that can be verified at the same time. Any others can safely be ignored,
- * because other members will gossip the new address again once they have verified it.
+ * The maximum number of address changes that can be verified at the same time. Changes over the limit are ignored. This
+ * is safe because other members also verify each change, and then gossip the new address again.
  */
 const CLAIMS_MAX = 128;
 /**
@@ -46,9 +47,9 @@ interface Claim extends Alive {
 
 /** Tracks a check of whether a node has really moved to a new address. */
 interface Pending {
-  /** The newest `alive` message, by incarnation, that gives the node a different address. */
+  /** The `alive` message that announced the move. If there were several, the highest incarnation wins. */
   newest: Claim;
-  /** Started when two nodes turn out to share the name. When it fires, the conflict is forgotten. */
+  /** The timer that expires a name conflict. Only started if two nodes turn out to have the same name. */
   readonly expiry: Timer;
 }
 
@@ -85,7 +86,10 @@ export class AddressClaims {
     });
   }
 
-  /** @param alive a message that lists `node` at a different address. Valid only during the call. */
+  /**
+   * Handles an `alive` message that lists `node` at a different address.
+   * @param alive valid only during the call.
+   */
   #onClaim(node: NodeState, alive: Readonly<Alive>, port: number): void {
     const { engine: { counters, local }, membership } = this.#parts;
     const pending = this.#pending.get(node.name);
@@ -125,8 +129,8 @@ export class AddressClaims {
         return;
       }
       if (node === local || isFresh && awareness.score === 0) return onSilence();
-      // The old address did not answer, but that proves little here: the message may be stale, or this member may be
-      // too unhealthy to receive acks (Lifeguard IV-A). Accept the move only if the new address answers.
+      // Accept the move only if the new address answers. Silence at the old address is not enough proof here. The
+      // message may be stale, or this member may be too unhealthy to receive acks (Lifeguard IV-A).
       pinger.ping({ name, address: newest.address }, { effort: "brief" }, (error) => {
         if (error === undefined) onSilence();
         else this.#pending.delete(name);
@@ -164,11 +168,11 @@ export class AddressClaims {
   }
 
   /**
-   * Gossips an `alive` message that gives a node a new address. It gets its own queue key so that it does not replace a
-   * queued message about the old address, which HashiCorp's agents still need.
-   *
-   * The message is never sent to the old address. A HashiCorp agent there would start a vote on the name conflict each
-   * time it received the message, and two concurrent votes can make it exit (protocol.md D.10).
+   * Gossips an `alive` message that announces a node's new address. Two precautions are needed for HashiCorp's agents:
+   * - They still need any queued message about the old address. A separate queue key keeps that message from being
+   *   replaced.
+   * - Nothing is sent to the old address. An agent there would start a name conflict vote for every message, and two
+   *   concurrent votes can make the agent exit (protocol.md D.10).
    */
   #gossip(claim: Claim, knownAddress: Address): void {
     const { queue } = this.#parts.engine;

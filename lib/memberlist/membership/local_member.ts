@@ -21,9 +21,10 @@ const INCARNATION_MAX = 0xffffffff;
 const VERSIONS = [1, 5, 2, 2, 5] as const;
 
 /**
- * A node normally signals support for protocol extensions with a byte after the tags in its metadata. If the tags leave
- * no room for that byte, the node signals support by advertising this value as its minimum memberlist version
- * (protocol.md D.9). This excludes no peers, because every Serf release supports version 2.
+ * The minimum memberlist version that a node advertises when its metadata is full (protocol.md D.9).
+ *
+ * This value tells peers that the node supports the protocol extensions. Normally, an extra byte in the metadata does
+ * that, but the tags may leave no room. Requiring version 2 is harmless, because every Serf release supports it.
  */
 export const FULL_META_PROTOCOL_MIN = 2;
 
@@ -36,8 +37,8 @@ export function createLocalNode(options: MemberlistOptions, address: Address, no
 /** Broadcasts the local node's state. Only this class increases the local incarnation. */
 export class LocalMember {
   /**
-   * Returns false if this host has lost its advertised address. The node is then unreachable, so it does not refute
-   * reports that it has failed. If it did, peers would mark it as alive only to see it fail again.
+   * Returns false if this host has lost its advertised address. This node is then unreachable, and stops refuting
+   * failure reports. Otherwise, peers would see the node flap between alive and failed.
    */
   hasAddress: () => boolean = () => true;
   readonly #engine: MemberlistEngine;
@@ -84,8 +85,8 @@ export class LocalMember {
 
   /**
    * Sets this node's status to `left` and tells the cluster. In the protocol, a node leaves by broadcasting a `dead`
-   * message about itself. From then on, it no longer refutes messages.
-   * @param onSent called once, when the transmit limit is reached.
+   * message about itself. A node that has left no longer refutes messages.
+   * @param onSent called once, when the broadcast reaches its transmit limit.
    */
   announceLeave(onSent: () => void): void {
     const { table, clock, local, metrics, delegate } = this.#engine;
@@ -97,8 +98,9 @@ export class LocalMember {
   }
 
   /**
-   * Handles an `alive` message about this node, and refutes it if it is wrong. Messages with an older incarnation are
-   * ignored, as is this node's own latest message when a peer gossips it back.
+   * Handles an `alive` message about this node. The message is refuted unless one of the following is true:
+   * - The message has an older incarnation.
+   * - The message is just an echo of this node's latest announcement.
    */
   onAlive({ incarnation, addr, meta, vsn }: Readonly<Alive>, port: number): void {
     const { local, peerLog } = this.#engine;
@@ -120,7 +122,7 @@ export class LocalMember {
   /** Refutes a `suspect` or `dead` message about the local node. */
   onAccusation(type: "suspect" | "dead", { incarnation, from }: Readonly<Accusation>): void {
     if (!this.hasAddress()) return;
-    // When this node rejoins, peers may send back the message it broadcast on leaving. That needs no warning.
+    // After a rejoin, peers may echo this node's own leave announcement. This is normal, so don't log a warning.
     const level = from === this.#engine.local.name ? LogLevel.info : LogLevel.warn;
     this.#engine.peerLog.log(level, `memberlist: Refuting a ${type} message (from: ${from})`);
     this.#refute(incarnation);
@@ -137,8 +139,8 @@ export class LocalMember {
   }
 
   /**
-   * Overrides an outdated record of this node by broadcasting a higher incarnation than the given one. Peers accept a
-   * new address only if it comes with a higher incarnation.
+   * Makes peers replace their outdated record of this node. The broadcast uses an incarnation above `incarnation`,
+   * because peers would otherwise reject the new address.
    */
   overrule(incarnation: number): void {
     const { local } = this.#engine;
@@ -146,8 +148,8 @@ export class LocalMember {
   }
 
   /**
-   * Refutes a claim about this node by broadcasting a higher incarnation. The claim may mean that this node was too
-   * slow to respond, so its health score also gets worse (Lifeguard IV-A).
+   * Refutes a false message about this node by broadcasting a higher incarnation. Also adds a penalty to the local
+   * health score, because this node may have been too slow to respond (Lifeguard IV-A).
    */
   #refute(incarnation: number): void {
     this.#engine.counters.refutes++;

@@ -1,10 +1,10 @@
 /**
  * Applies membership messages to the node table, following the rules in precedence.ts. Messages about the local node
- * are handled in local_member.ts.
+ * are handled in local_member.ts. Each suspected node has a Suspicion object until its status changes.
  *
- * Inputs: `alive`, `suspect` and `dead` messages, push/pull entries, and ping senders. Outputs: broadcasts, delegate
- * calls, and packets that prompt a node to refute stale state. A new broadcast about a node replaces any that is still
- * queued. A node has a Suspicion object for as long as its status is `suspect`.
+ * Inputs: `alive`, `suspect` and `dead` messages, push/pull entries, and incoming pings.
+ * Outputs: broadcasts, delegate calls, and packets that ask a node to correct stale state. Only the newest broadcast
+ * about each node stays queued.
  */
 import { Address, ipText, sameIp } from "../../base/address.ts";
 import { bytesEqual } from "../../base/bytes.ts";
@@ -50,9 +50,10 @@ export class Membership {
   readonly #sender: PacketSender;
   readonly #knownStates: TokenBucket;
   /**
-   * Called when another member reports that a node's process exited. If the listener returns false, the node is marked
-   * as suspect with a short timeout. If it returns true, it must verify the report itself. It then calls
-   * {@linkcode onProcessEnded} if the report was correct, and {@linkcode onDead} otherwise.
+   * Called when another member reports that a node's process exited. The listener has two options:
+   * - Return true and verify the report. Call {@linkcode onProcessEnded} if it is correct, otherwise
+   *   {@linkcode onDead}.
+   * - Return false. The node is then marked as suspect, with a short timeout.
    */
   onProcessEndReported: ((accusation: Readonly<Accusation>) => boolean) | undefined = undefined;
   /**
@@ -124,7 +125,7 @@ export class Membership {
     }
   }
 
-  /** Handles a ping from the named node. If its status here is `dead` or `left`, prompts it to correct that. */
+  /** Handles a ping from the named node. A sender that is listed as `dead` or `left` is asked to announce itself. */
   onPingFrom(name: string): void {
     const node = this.#engine.table.get(name);
     if (node !== undefined && isGone(node)) this.#sendKnownState(node);
@@ -187,8 +188,8 @@ export class Membership {
   }
 
   /**
-   * Resends this node's `alive` message to a member that missed it and still suspects this node. Otherwise that member
-   * would start a push/pull, which costs far more, and this node is probably already overloaded.
+   * Resends this node's `alive` message to a member that still suspects this node. This keeps the member from starting
+   * a push/pull. A push/pull is far more expensive, and a suspected node is probably overloaded already.
    */
   #repeatRefutation(accuser: string): void {
     const node = this.#engine.table.get(accuser);
@@ -197,8 +198,8 @@ export class Membership {
   }
 
   /**
-   * Marks a node as suspect, with a short timeout, to find out whether it is still alive. If it is, the node itself or
-   * a member with newer information will respond.
+   * Tests whether a node is still alive by marking it as suspect, with a short timeout. A running node will refute the
+   * suspicion. A member with newer information may also respond.
    */
   suspectMissing(node: NodeState): void {
     this.#onAccusation("reportedDead", accuse(node, this.#local.name), "doubted");
@@ -228,7 +229,8 @@ export class Membership {
   #suspectBriefly(node: NodeState, accusation: Readonly<Accusation>, reason: StatusReason): void {
     if (accusation.refused && this.onProcessEndReported?.(accusation) === true) return;
     if (node.suspicion === undefined) this.#suspect(node, accusation, reason);
-    // The node is already suspected, but at a lower incarnation. Gossip the new one, which a refutation must exceed.
+    // The node is already suspected. Gossip the message anyway if it has a higher incarnation, because the node needs
+    // to know which incarnation to refute.
     else if (accusation.incarnation > node.incarnation) this.#broadcastSuspect(node, accusation);
     this.#suspicions.onDeclaredDead(node);
   }
@@ -289,8 +291,8 @@ export class Membership {
     if (node === undefined) return;
     const incarnation = this.#tombstones.of(node.name);
     if (alive.incarnation > incarnation) return this.#makeAlive(node, alive, port);
-    // The node died or left earlier, so either the message is stale or the node has restarted. Keep it marked as dead,
-    // and tell it so. If it is running, it will reply with a higher incarnation.
+    // The node died or left earlier, so the message may be stale. Keep the node marked as dead, but notify it. A node
+    // that really has restarted will reply with a higher incarnation.
     this.#sendKnownState(
       this.#engine.table.change(node, { incarnation, versions: sharedVersions(alive.vsn) }),
     );
@@ -307,8 +309,8 @@ export class Membership {
       this.onAddressClaimed?.(node, alive, port);
       return;
     } else if (changeBy("alive", alive.incarnation, node) === "none") {
-      // The node left. Either the message is stale, or a new node is reusing the name and started at incarnation 1.
-      // Tell only that address about the departure. If a new node is there, it will announce a higher incarnation.
+      // The node left earlier. The message is either stale or from a new node with the same name. To find out, send
+      // the leave message to the new address only. A new node will reply with a higher incarnation.
       const { name, incarnation } = node;
       this.#sendKnown(
         Address.fromBytes(alive.addr, port)!,
@@ -351,8 +353,8 @@ export class Membership {
   }
 
   /**
-   * Sends a `suspect` message to the named node at `to`, which prompts it to announce a higher incarnation. Sends
-   * nothing if a different node now has that address, because that node would believe the message.
+   * Prompts the named node to announce a higher incarnation, by sending a `suspect` message to the address `to`. Does
+   * nothing if the address now belongs to another member, which would mistake the message for a real suspicion.
    */
   sendIncarnation(name: string, incarnation: number, to: Address): void {
     const isTaken = this.#engine.table.nodes.some((node) =>
@@ -362,10 +364,10 @@ export class Membership {
   }
 
   /**
-   * Tells a node what this member has on record about it, so that the node can correct anything that is out of date.
+   * Sends a node its own entry from the node table, so that the node can correct outdated information.
    *
-   * A restarted node begins at incarnation 1 again, so this member ignores its `alive` messages. Without a refutation,
-   * this member would continue to list the node as `dead` or `left`, or keep its old metadata.
+   * This matters after a restart, which resets the node's incarnation to 1 and makes its `alive` messages look stale.
+   * Without a correction, the table would keep the old metadata, or the `dead` or `left` status.
    */
   #sendKnownState(node: NodeState): void {
     this.#sendKnown(node.address, () => this.#broadcasts.encodeKnown(node));
@@ -429,11 +431,10 @@ function sameEndpoint(node: Readonly<NodeState>, ip: Uint8Array, port: number): 
 }
 
 /**
- * Validates an `alive` message's name, address and metadata. An oversized message would never fit in a gossip packet
- * and would stay in the broadcast queue, allowing hostile peers to exhaust memory.
+ * Validates the name, address and metadata in an `alive` message. An oversized message would not fit in any gossip
+ * packet, so it would stay queued forever. A hostile peer could use this to exhaust memory.
  *
- * The metadata limit does not apply to messages about the local node, which must get through so that the node can
- * refute them.
+ * Messages about the local node are exempt from the metadata limit, because they still have to be refuted.
  * @returns the reason why the message is malformed, or undefined if it is valid.
  */
 function findFault({ node, addr, meta }: Readonly<Alive>, isAboutLocal: boolean): string | undefined {

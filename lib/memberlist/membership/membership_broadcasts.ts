@@ -12,8 +12,8 @@ import { isGone, type NodeState } from "../state/node_state.ts";
 import { NODES_MAX } from "../state/node_table.ts";
 
 /**
- * Queues the newest message about each node. At most {@linkcode NODES_MAX} messages are queued, because a hostile peer
- * can forge nodes faster than gossip sends messages.
+ * Queues membership messages for gossip, keeping only the newest message about each node. The queue is limited to
+ * {@linkcode NODES_MAX} messages. Otherwise, a hostile peer could add fake nodes faster than the queue drains.
  */
 export class MembershipBroadcasts {
   readonly #queue: BroadcastQueue;
@@ -41,9 +41,11 @@ export class MembershipBroadcasts {
   }
 
   /**
-   * Encodes what this member knows about a node. For a live node, this is an `alive` message. For a node that died or
-   * left, it is a `suspect` message, which the node will refute if it is running again. The result is valid until the
-   * next call on this object.
+   * Encodes what this member knows about a node:
+   * - If the node is live, the result is an `alive` message.
+   * - If the node died or left, the result is a `suspect` message. This prompts a restarted node to announce itself.
+   *
+   * The result is valid until the next call on this object.
    */
   encodeKnown(node: NodeState): Uint8Array {
     if (isGone(node)) return this.encodeSuspicion(node.name, node.incarnation);

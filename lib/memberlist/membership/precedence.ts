@@ -1,7 +1,7 @@
 /**
  * Decides how a membership message affects the node table. See SWIM section 4.2 and protocol.md C.3 to C.5.
  *
- * SWIM's rules, for incarnation `i` in the message and `j` in the node table:
+ * These are SWIM's rules, where `i` is the incarnation in the message and `j` is the incarnation in the table:
  *
  * ```
  * message                  overrides in the node table
@@ -9,15 +9,15 @@
  * suspect                  alive if i >= j     suspect if i > j
  * confirm (here: dead)     alive               suspect
  * ```
- * This implementation differs from SWIM in four ways. HashiCorp's agents share the first three:
+ * Like HashiCorp's agents, this implementation differs from SWIM in these ways:
  * - An `alive` message with a higher incarnation revives a dead node.
  * - A `dead` message with i < j is ignored.
- * - If a node is already suspected, another `suspect` message confirms the suspicion and shortens its timeout
- *   (Lifeguard IV-B).
- * - A `dead` message from the node itself means that the node left. Any other `dead` message only starts a short
- *   suspicion that the node can refute, unless death_watch.ts confirms that its process exited. HashiCorp's agents
- *   declare the node dead immediately, so one host with a bad connection can make every member flap between dead and
- *   alive.
+ * - A `dead` message from the node itself means that the node left.
+ * - Additional `suspect` messages confirm a suspicion and shorten the timeout (Lifeguard IV-B).
+ *
+ * Unlike HashiCorp's agents, this implementation gives a node a short time to refute another member's `dead` message.
+ * Otherwise, one host with a bad connection could make every member flap between dead and alive. The wait is skipped if
+ * death_watch.ts confirms that the node's process exited.
  */
 import type { NodeState } from "../state/node_state.ts";
 
@@ -30,10 +30,10 @@ import type { NodeState } from "../state/node_state.ts";
 export type Claim = "alive" | "suspect" | "reportedDead" | "dead" | "left";
 /**
  * The effect of a message on a node.
- * - `confirm`: add a confirmation to the current suspicion.
- * - `suspectBriefly`: mark the node as suspect with a short timeout, or shorten its current timeout.
- * - `raise`: update only the incarnation. The node rejoined and left again, so a delayed `alive` message from that
- *   rejoin must be ignored.
+ * - `confirm`: record that another member also suspects the node.
+ * - `suspectBriefly`: mark the node as suspect with a short timeout, or shorten the current timeout.
+ * - `raise`: update only the incarnation. Used when a node rejoined and then left again. The higher incarnation stops a
+ *   delayed `alive` message from reviving the node.
  * - `none`: do nothing.
  *
  * Any other value is the node's new status.

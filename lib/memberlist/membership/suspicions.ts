@@ -2,7 +2,8 @@
  * Runs a timer for each node that is suspected of having failed, and pings the node before declaring it dead. See
  * precedence.ts for the rules, suspicion.ts for the deadlines, and Lifeguard IV-B.
  *
- * The pings are needed because a refutation is gossiped a limited number of times, so some members may miss it:
+ * A running node refutes a suspicion through gossip, but this member may miss that gossip. The pings give the node
+ * another chance:
  *
  * ```
  * running --ping due---------------------> ping and suspect message, so that the suspect can refute --> running
@@ -13,12 +14,10 @@
  *         --deadline---------------------> ended: the node is dead
  *         --refutation-------------------> ended
  * ```
- * Each ping is also sent over TCP (node_repairs.ts) in case UDP is blocked. If it is, one push/pull tells the suspect
- * about the suspicion, and the next one brings back its refutation.
+ * Answering pings only postpones the deadline. A node that never refutes the suspicion is still declared dead.
  *
- * A dead node never answers, so its deadline is postponed only for a late timer or a final ping. A node that answers
- * pings but never refutes the suspicion is still declared dead, but its deadline is first extended by the minimum
- * timeout.
+ * UDP may be blocked, so every ping is also sent over TCP (node_repairs.ts). Without UDP, clearing a suspicion takes
+ * two push/pulls. The first delivers the suspicion, and the second fetches the refutation.
  *
  * Inputs: `suspect` messages, refutations, acks, time. Output: the nodes whose suspicion timed out.
  */
@@ -61,9 +60,11 @@ export class Suspicions {
   }
 
   /**
-   * Shortens a node's suspicion timeout after another member declares the node dead, so that both members report the
-   * failure at about the same time. The other member may have had a head start of up to one probe timeout, so that much
-   * is subtracted from the minimum suspicion timeout.
+   * Shortens a node's suspicion timeout after another member declares the node dead. The goal is for both members to
+   * report the failure at about the same time.
+   *
+   * The other member may have started its timer up to `probeTimeoutMs` earlier. The new timeout is therefore the usual
+   * minimum minus `probeTimeoutMs`.
    */
   onDeclaredDead({ name }: NodeState): void {
     const suspect = this.#engine.table.get(name)!;
@@ -87,8 +88,8 @@ export class Suspicions {
   }
 
   /**
-   * Extends the suspicion timeout if this process is overloaded.
-   * @returns the time of the next ping or the deadline, whichever comes first.
+   * Computes when the timer should fire: at the next ping or at the deadline, whichever comes first. As a side effect,
+   * extends the deadline if this process is overloaded.
    */
   #dueMs(suspicion: Suspicion): number {
     const { lag, options, table } = this.#engine;
@@ -141,7 +142,7 @@ export class Suspicions {
 
   #onDeadline(node: NodeState, { confirmations, isConfirmed }: Suspicion): void {
     const { metrics, peerLog } = this.#engine;
-    // If too few other members suspected the node, the problem may be this member's own network. Count these cases.
+    // Count failures that too few other members confirmed. They may indicate a problem with the local network.
     if (!isConfirmed) metrics.counter("memberlist.degraded.timeout", 1);
     // It is fine if the rate limiter drops this line, because Serf also logs every failure.
     peerLog.log(

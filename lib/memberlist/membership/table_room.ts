@@ -13,8 +13,8 @@ const RETRY_MS = 1_000;
 const LINES_PER_SECOND = 0.1;
 
 /**
- * Makes room in a full table by evicting random nodes that have never answered a ping. Real clusters fill less than a
- * tenth of the table, so most of these nodes must have been forged by a hostile peer.
+ * Makes room in a full node table by evicting random nodes that have never answered a ping. Such nodes are probably
+ * forged, because a real cluster fills less than a tenth of the table.
  */
 export class TableRoom {
   readonly #engine: MemberlistEngine;

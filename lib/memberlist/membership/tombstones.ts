@@ -1,20 +1,22 @@
 /**
- * Keeps a tombstone for each node that died or left, so that stale `alive` messages about it can be recognized. The
- * node table cannot do this: it drops dead nodes after 30 s, and never adds nodes that were already gone. Without
- * tombstones, a member returning from a network partition would bring those nodes back.
+ * Keeps a tombstone for each node that died or left. Tombstones stop stale `alive` messages from reviving those nodes,
+ * for example after a network partition heals.
+ *
+ * The node table alone is not enough, because it drops dead nodes after 30 s. It also omits nodes that were already
+ * dead when this member first heard of them.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { INCARNATION_FORGED } from "../state/node_state.ts";
 
 /**
- * The maximum number of tombstones. Beyond this, the oldest are dropped. Tombstones need no expiry time, because they
- * do not stop a node from rejoining: it simply announces a higher incarnation.
+ * The maximum number of tombstones. Beyond this, the oldest are dropped. Tombstones do not need to expire, because a
+ * node can always rejoin by announcing a higher incarnation.
  */
 const TOMBSTONES_MAX = 4_096;
 /**
- * The maximum number of tombstones to create for unknown nodes that a push/pull lists as dead. A few are enough to
- * cover crashes just before this member started. If many nodes are listed as dead, they are probably still running on
- * the other side of a partition.
+ * The maximum number of tombstones to create from `dead` entries in push/pulls. These tombstones are meant for nodes
+ * that crashed just before this member started, so a few are enough. A large number of `dead` entries usually indicates
+ * a network partition rather than crashes.
  */
 const LISTED_DEATHS_MAX = 32;
 
@@ -23,15 +25,18 @@ export class Tombstones {
   #listedDeaths = 0;
 
   /**
-   * Records that this member declared a node dead. Unless its process is known to have exited, the node may just be
-   * unreachable, so the tombstone covers only its earlier incarnations. When a long partition heals, nodes can then
-   * come back without each having to announce a new incarnation.
+   * Adds a tombstone for a node that this member declared dead.
+   * @param hasEnded true if the node's process is known to have exited. If false, the node may just be unreachable, and
+   *   is allowed to return with the same incarnation. This avoids a wave of announcements when a long partition heals.
    */
   onDead(name: string, incarnation: number, hasEnded: boolean): void {
     this.#add(name, hasEnded ? incarnation : incarnation - 1);
   }
 
-  /** Adds a tombstone for a node listed in a push/pull. An existing tombstone is updated only if the node left. */
+  /**
+   * Adds a tombstone for a node that a push/pull lists as `dead` or `left`. Only a `left` entry can update an existing
+   * tombstone.
+   */
   onListed(name: string, incarnation: number, hasLeft: boolean): void {
     if (!hasLeft && (this.#byName.has(name) || this.#listedDeaths++ >= LISTED_DEATHS_MAX)) return;
     this.#add(name, incarnation);

@@ -4,9 +4,11 @@ import { type NodeState, NodeStatus, type NodeVersions } from "../state/node_sta
 import type { PushPullMessage } from "../messages/push_pull_messages.ts";
 
 /**
- * True if this node and another node support each other's current protocol versions. `vsn` holds the other node's
- * versions. Callers simply ignore incompatible nodes, whereas HashiCorp's agents reject every push/pull, and therefore
- * every join, while a single incompatible node is alive.
+ * True if this node and another node support each other's current protocol versions.
+ *
+ * This implementation simply ignores incompatible nodes. HashiCorp's agents are stricter: a single incompatible live
+ * node makes them reject all push/pulls, including joins.
+ * @param vsn the other node's versions.
  */
 export function isCompatible(vsn: Uint8Array, local: Readonly<NodeVersions>): boolean {
   const node = sharedVersions(vsn);
@@ -19,8 +21,8 @@ function supports(a: Readonly<NodeVersions>, b: Readonly<NodeVersions>): boolean
 }
 
 /**
- * The maximum number of push/pull entries to scan for a compatible node. Members do not store incompatible nodes, so a
- * valid push/pull never starts with a long run of them.
+ * The maximum number of push/pull entries to scan for a node with compatible protocol versions. In a valid push/pull,
+ * such a node appears early, because members do not store incompatible nodes.
  */
 const CHECKED_MAX = 1_000;
 

@@ -12,13 +12,14 @@ import { MessageType } from "./message_type.ts";
 const U16_MAX = 0xffff;
 
 /**
- * The maximum total size of a datagram's messages after decompression, in bytes. Valid datagrams are smaller, because
- * agents apply the packet size limit before compressing.
+ * The maximum size of a datagram after decompression, in bytes. Valid datagrams never reach this size, because senders
+ * apply the packet size limit to the uncompressed data.
  */
 export const PACKET_DECOMPRESSED_BYTES_MAX: number = 64 * 1024;
 /**
- * The maximum size of a decompressed stream message in bytes: 20 MiB, which is 200 bytes for each node of a full table.
- * A limit is needed because decompression blocks the event loop, and a malicious 20 KB message can expand to this size.
+ * The maximum size of a stream message after decompression. 20 MiB allows 200 bytes per node when the node table is
+ * full. The limit keeps decompression from blocking the event loop for too long. A malicious message of only 20 KB can
+ * expand to the full 20 MiB.
  */
 export const STREAM_DECOMPRESSED_BYTES_MAX: number = 20 * 1024 * 1024;
 /** The maximum size of a compressed stream message in bytes. A push/pull with 50,000 nodes takes up to 4 MB. */
@@ -37,7 +38,8 @@ export function compressedOverheadBytes(length: number): number {
 }
 
 /**
- * Decodes `bytes[start, end)`, a message without its type byte. @returns the compressed data, as a view.
+ * Decodes the `compress` message in `bytes[start, end)`. The range excludes the type byte.
+ * @returns the compressed data, as a view into `bytes`.
  * @throws {WireError} when the message is malformed or the algorithm is unknown.
  */
 export function decodeCompressed(bytes: Uint8Array, start: number, end: number): Uint8Array {

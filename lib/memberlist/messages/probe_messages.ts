@@ -75,7 +75,10 @@ export function pingFrom(
   return { ...createPing(), seqNo, node, sourceAddr: ip, sourcePort: port, sourceNode: name };
 }
 
-/** @param pad padding, used to test which packet sizes get through. The receiver ignores it. */
+/**
+ * Appends a ping to `writer`.
+ * @param pad padding, used to test which packet sizes get through. The receiver ignores the padding.
+ */
 export function encodePing(writer: MsgpackWriter, ping: Readonly<Ping>, pad: Uint8Array = NO_BYTES): void {
   const asks = ping.ask.length > 0;
   const hasAt = ping.at !== "";

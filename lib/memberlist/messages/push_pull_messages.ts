@@ -27,7 +27,7 @@ export const PUSH_PULL_NODES_MAX = 1_048_576;
 /** The maximum size of Serf's part of a push/pull: 20 MiB. stream_frames.ts sets a lower limit for `user` messages. */
 export const SERF_DATA_BYTES_MAX: number = 20 * 1024 * 1024;
 
-/** Unknown fields in a push/pull are skipped, up to this many values in total. Real agents do not send any. */
+/** The maximum number of values to skip in the unknown fields of a push/pull. Real agents send no unknown fields. */
 const UNKNOWN_VALUES_MAX = 64 * 1024;
 /** The maximum size of a node entry in bytes. Valid entries are under 1.2 KiB. */
 const NODE_BYTES_MAX = 64 * 1024;
@@ -52,7 +52,8 @@ export function encodePushPullHeader(writer: MsgpackWriter, header: Readonly<Pus
 }
 
 /**
- * @throws {WireError} when the header is malformed or exceeds {@linkcode PUSH_PULL_NODES_MAX} or
+ * Decodes the header of a push/pull.
+ * @throws {WireError} when the header is malformed, or declares a size above {@linkcode PUSH_PULL_NODES_MAX} or
  *   {@linkcode SERF_DATA_BYTES_MAX}.
  */
 export function decodePushPullHeader(reader: MsgpackReader): PushPullHeader {
@@ -79,8 +80,8 @@ export interface PushPullNode {
   /** A {@linkcode NodeStatus}. Nodes with an unknown status are ignored. */
   state: number;
   /**
-   * The protocol versions that the node supports: memberlist's minimum, maximum and current version, then Serf's. The
-   * array is empty or has at least six bytes. Bytes after the sixth are ignored.
+   * The node's protocol versions, or an empty array. Bytes 0 to 2 are the minimum, maximum and current memberlist
+   * version. Bytes 3 to 5 are the same for Serf. Any extra bytes are ignored.
    */
   vsn: Uint8Array;
 }
@@ -114,7 +115,7 @@ export function decodePushPullNode(reader: MsgpackReader, node: PushPullNode): v
   checkVersionLength(node.vsn, start);
 }
 
-/** Skips the next entry after validating it as {@linkcode decodePushPullNode} would. Also checks the entry's size. */
+/** Validates and skips the next entry. Applies the same checks as {@linkcode decodePushPullNode}, plus a size limit. */
 function validatePushPullNode(reader: MsgpackReader): void {
   const start = reader.position;
   reader.beginStruct(NODE);
@@ -130,8 +131,8 @@ function validatePushPullNode(reader: MsgpackReader): void {
 }
 
 /**
- * An incoming push/pull. The constructor validates the whole message but does not keep the decoded nodes, because an
- * object per node would use far more memory than the raw bytes. Instead, the nodes are decoded again on every pass.
+ * An incoming push/pull. The constructor validates the whole message, but keeps the node entries as raw bytes to save
+ * memory. The entries are decoded on each call to {@linkcode visitNodes}.
  */
 export class PushPullMessage {
   readonly join: boolean;
@@ -143,8 +144,8 @@ export class PushPullMessage {
   readonly #nodesStart: number;
 
   /**
-   * @param message starts with the type byte, and must not be modified while this object is in use. Trailing bytes are
-   *   ignored.
+   * Validates a push/pull message. Trailing bytes are ignored.
+   * @param message the message, including its type byte. Must not be modified while this object is in use.
    * @throws {WireError} when the message is malformed, truncated or too large.
    */
   constructor(message: Uint8Array) {
@@ -182,7 +183,8 @@ export function encodeUserHeader(writer: MsgpackWriter, userMsgLen: number): voi
 }
 
 /**
- * @returns the length of the `user` message that follows the header.
+ * Decodes the stream header of a `user` message.
+ * @returns the length of the content that follows the header.
  * @throws {WireError} when the header is malformed, or the length is above {@linkcode SERF_DATA_BYTES_MAX}.
  */
 export function decodeUserHeader(reader: MsgpackReader): number {

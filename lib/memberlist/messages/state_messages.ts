@@ -23,14 +23,12 @@ const ACCUSATION = record({
   /** The member that suspects the node or has declared it dead. */
   from: ["From", text],
   /**
-   * Used only in `dead` messages. True if the node's host refused a connection, which shows that its process exited.
-   * HashiCorp's agents ignore this field.
+   * True if a connection to the node was refused, which shows that the node's process exited. Used only in `dead`
+   * messages. HashiCorp's agents ignore this field.
    */
   refused: ["Refused", omitEmpty(flag)],
 });
-/**
- * The body of a `suspect` or `dead` message. A node announces that it is leaving with a `dead` message about itself.
- */
+/** The body of a `suspect` or `dead` message. To leave the cluster, a node sends a `dead` message about itself. */
 export type Accusation = Of<typeof ACCUSATION>;
 
 /** Creates a message in which member `from` reports a node as suspect or dead. */
@@ -69,8 +67,8 @@ export interface Alive {
   port: number;
   meta: Uint8Array;
   /**
-   * The protocol versions that the node supports: memberlist's minimum, maximum and current version, then Serf's. The
-   * array is empty or has at least six bytes. Bytes after the sixth are ignored.
+   * The node's protocol versions, or an empty array. Bytes 0 to 2 are the minimum, maximum and current memberlist
+   * version. Bytes 3 to 5 are the same for Serf. Any extra bytes are ignored.
    */
   vsn: Uint8Array;
 }
@@ -90,9 +88,9 @@ export function encodeAlive(writer: MsgpackWriter, alive: Readonly<Alive>): void
 }
 
 /**
- * Decodes `bytes[start, end)`, a message without its type byte.
- * @throws {WireError} when the message is malformed or `Vsn` is 1 to 5 bytes long. A truncated `Vsn` crashes
- *   HashiCorp's agents up to memberlist 0.6, so the message must not be relayed.
+ * Decodes the `alive` message in `bytes[start, end)`. The range excludes the type byte.
+ * @throws {WireError} when the message is malformed or `Vsn` is truncated (1 to 5 bytes). Relaying a truncated `Vsn`
+ *   would crash HashiCorp agents that use memberlist 0.6 or earlier.
  */
 export function decodeAlive(bytes: Uint8Array, start: number, end: number, into: Alive): void {
   Object.assign(into, createAlive());
