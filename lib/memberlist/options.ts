@@ -17,15 +17,19 @@ export interface ProfileOptions {
   /** The transmit limit multiplier. See `transmitLimit` in formulas.ts. @default {4} */
   retransmitMult: number;
   /**
-   * Scales the minimum suspicion timeout, which is `suspicionMult * max(1, log10(max(1, n))) * probeIntervalMs` for `n`
-   * nodes. If 0, suspects are declared dead immediately, as in SWIM without the suspicion mechanism (SWIM section 4.2).
-   * Use 0 only for experiments. @default {4}
+   * The multiplier for the minimum suspicion timeout. In a cluster of `n` nodes, the minimum timeout is
+   * `suspicionMult * max(1, log10(max(1, n))) * probeIntervalMs`.
+   *
+   * A value of 0 disables suspicion (SWIM section 4.2), so a node that fails a probe is declared dead immediately. Use
+   * 0 only for experiments.
+   * @default {4}
    */
   suspicionMult: number;
   /** The maximum suspicion timeout, as a multiple of the minimum timeout. @default {6} */
   suspicionMaxTimeoutMult: number;
   /**
-   * The interval between periodic push/pulls, scaled up in clusters of more than 32 nodes. Set to 0 to disable them.
+   * The interval between periodic push/pulls. The interval is scaled up in clusters of more than 32 nodes. Set to 0 to
+   * disable periodic push/pulls.
    * @default {30000}
    */
   pushPullIntervalMs: number;
@@ -46,8 +50,10 @@ export interface ProfileOptions {
   /** How many members each regular gossip round is sent to. @default {3} */
   gossipNodes: number;
   /**
-   * How long a dead node is kept in the node table. After this time, the next probe round removes it. Until then,
-   * gossip rounds can still pick the node, but they discard its packets (see gossiper.ts).
+   * How long a dead node is kept in the node table. Expired nodes are removed once per probe round.
+   *
+   * During this period, the dead node can still be picked as a gossip target. However, the packets are discarded
+   * instead of being sent (see gossiper.ts).
    * @default {30000}
    */
   gossipToTheDeadMs: number;
@@ -110,8 +116,8 @@ export interface MemberlistOptions extends ProfileOptions {
    */
   refutableDeaths: boolean;
   /**
-   * How long the node table remembers a node that left. If the node rejoins, it needs to learn its last incarnation
-   * from its peers, because HashiCorp's agents ignore it until it announces a higher one.
+   * How long a node stays in the node table after leaving. This lets a rejoining node learn its last incarnation number
+   * from its peers. HashiCorp's agents only accept the rejoin if the node announces a higher number.
    * @default {86400000}
    */
   leftMemoryMs: number;

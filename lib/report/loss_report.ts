@@ -1,4 +1,4 @@
-/** The section of an agent's report that covers events the agent missed or failed to deliver. */
+/** The lost events section of an agent's report. Covers events that the agent missed or failed to deliver. */
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 /**

@@ -1,9 +1,9 @@
 /**
- * Stores the round-trip times and problems that this node has observed for each member. They are shown by `serf status`
- * and `serf doctor`.
+ * Stores the round-trip times and problems that this node has observed for each member. `serf status` and `serf doctor`
+ * display this data.
  *
- * Times are stored as integer milliseconds on the monotonic clock. This saves memory, because V8 stores small integers
- * without allocating an object.
+ * Timestamps are whole milliseconds on the monotonic clock. Using integers saves memory, because V8 stores small
+ * integers without allocating an object.
  */
 import { type Address, ipText } from "../base/address.ts";
 import type { MemberObserver, MemberStatusName, RefusalReason } from "../base/member_observer.ts";

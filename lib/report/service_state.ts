@@ -1,7 +1,8 @@
 /**
- * Evaluates service health for `serf status`, `serf services`, `serf doctor` and the dashboard. The overall status is
- * never green while a service instance is failing. The same applies if a host's last attempt to deploy a retained event
- * failed. See checks.md.
+ * Evaluates service health for `serf status`, `serf services`, `serf doctor` and the dashboard (see checks.md). The
+ * overall status cannot be green if:
+ * - a service instance is failing, or
+ * - a host's latest deployment of a retained event failed.
  */
 import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";

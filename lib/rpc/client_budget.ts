@@ -2,15 +2,12 @@
  * Caps the total memory that the RPC server uses to buffer replies, records and incomplete requests. Each connection
  * has its own limits, but many connections together could still use too much.
  *
- * There is a soft limit and a hard limit. When either is exceeded, the server disconnects clients until the total is
- * back within that limit. Guests (clients without a token) are disconnected before other clients. Within each of these
- * two groups, the client using the most memory goes first.
+ * The server enforces two limits by disconnecting clients until enough memory is freed:
+ * - The soft limit affects only clients that use a lot of memory and have been stalled for a second.
+ * - The hard limit affects all clients.
  *
- * ```
- * limit   clients that can be disconnected
- * soft    clients that use a lot of memory and have transferred no data for a second
- * hard    all clients
- * ```
+ * Guests (clients without a token) are disconnected first, then other clients. Within each group, the client using the
+ * most memory goes first.
  */
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
@@ -73,8 +70,9 @@ export class ClientBudget {
   }
 
   /**
-   * Adds `bytes` to {@linkcode totalBytes}. Only {@linkcode ClientAccount} calls this. If the hard limit is exceeded,
-   * clients are disconnected in a microtask, so that a connection is not closed while the caller is still using it.
+   * Adds `bytes` to {@linkcode totalBytes}, and disconnects clients if the hard limit is exceeded. Disconnecting is
+   * deferred to a microtask, because the caller may still be using its connection. Called only by
+   * {@linkcode ClientAccount}.
    */
   add(bytes: number): void {
     this.#totalBytes += bytes;

@@ -1,19 +1,19 @@
 /**
- * Chooses which client to evict when a new one connects to a full RPC server, so that an operator can always connect.
+ * Chooses which client to evict when the RPC server is full, so that an operator can always connect.
  *
- * Authentication takes time, so some connections are reserved for unauthenticated clients. If those clients outnumber
- * the reserved connections, one of them is evicted. Otherwise, an authenticated client is evicted. Guests (clients
- * without a token) count as unauthenticated. If they did not, a flood of guests could evict a client that is running a
- * rollout, and so abort the rollout.
+ * New clients need time to log in, so unauthenticated clients get a quota of connections. If the quota is exceeded, an
+ * unauthenticated client is evicted. Otherwise, an authenticated client is evicted. In either case, idle clients go
+ * first, starting with the least recently active.
  *
- * Idle clients are evicted before busy ones. In a tie, the client whose last request is oldest is evicted.
+ * Guests (clients without a token) count as unauthenticated. This keeps a flood of guests from evicting a client in the
+ * middle of a rollout, which would abort the rollout.
  */
 
 /** The properties of a client that determine whether it is disconnected when the server is full. */
 export interface EvictableClient {
   /** True if the client has not finished logging in, has only the `guest` role, or is being disconnected. */
   readonly isUnauthenticated: boolean;
-  /** True if the client has a stream, a monitor, an unfinished request or query, or unread data. */
+  /** True if the client has unread data, or has a request, query, event stream or log monitor in progress. */
   readonly isBusy: boolean;
   /** The value of the server-wide request counter at this client's last request. Lower means less recently active. */
   readonly lastRequest: number;

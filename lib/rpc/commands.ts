@@ -30,8 +30,8 @@ import {
 import { OPTION_FIELDS } from "../deploy/model/options.ts";
 
 /**
- * Formats a deployment's payload and user name for the audit log. Formatting may hash the payload, so the server
- * supplies this function and clients do not have to load the hashing code.
+ * Formats a deployment's payload and user name for the audit log, hashing the payload if necessary. The server passes
+ * this function in, so that clients can import this module without loading the hashing code.
  */
 type Describe = (request: AuditedRequest) => string;
 
@@ -97,9 +97,12 @@ export const RPC_COMMANDS = {
     reply: record({ coordinate: ["Coord", coordinate], isKnown: ["Ok", flag] }),
   },
   "stream": { role: "guest", request: STREAM },
-  /** Takes a case-insensitive log level. Requires `read`, because the log shows handler commands and their output. */
+  /**
+   * Streams the agent's log. `LogLevel` is case-insensitive. Requires the `read` role, because the log shows handler
+   * commands and their output.
+   */
   "monitor": { role: "read", request: single("LogLevel", text) },
-  /** Takes the sequence number of the request that started the stream or monitor. */
+  /** Stops an event stream or log monitor. `Stop` is the sequence number of the original request. */
   "stop": { role: "guest", request: single("Stop", uint64OrBig) },
   "event": {
     role: "write",
@@ -117,7 +120,7 @@ export const RPC_COMMANDS = {
     since: "1.0.0",
     ...json(async () => (await import("../report/report.ts")).REPORT, "Report"),
   },
-  /** Set `All` to test many links between members instead of just a few. */
+  /** Diagnoses cluster problems. Set `All` to test many network links between members instead of just a few. */
   "diagnose": {
     role: "guest",
     since: "1.0.0",
@@ -125,8 +128,10 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../doctor/finding.ts")).DIAGNOSIS, "Diagnosis"),
   },
   /**
-   * `Begin` and `End` are the ages of the oldest and newest entries to return, in milliseconds. `Member` is a member
-   * name, or "" for all members. `SkipsUnknown` means that the client ignores incident kinds it does not recognize.
+   * Returns the cluster's incident history.
+   * - `Begin`, `End`: the time range, in milliseconds before now.
+   * - `Member`: a member name, or "" for all members.
+   * - `SkipsUnknown`: true if the client can safely be sent incident kinds that it does not recognize.
    */
   "history": {
     role: "guest",
@@ -139,7 +144,7 @@ export const RPC_COMMANDS = {
     }),
     ...json(async () => (await import("../history/schema.ts")).CLUSTER_HISTORY, "History"),
   },
-  /** If the agent rejects the new config, it replies with an error and lists the reasons in `faults`. */
+  /** Reloads the config. If the new config is rejected, the error reply lists the reasons in `faults`. */
   "reload": {
     role: "admin",
     since: "1.2.0",
@@ -210,7 +215,7 @@ export const RPC_COMMANDS = {
       `rollout ${request.dryRun ? "-dry-run " : ""}${describe(request)}`,
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
-  /** Plans a rollback. Unless this is a dry run, it first stops any rollouts with the given name. */
+  /** Stops any rollouts with the given name, then plans a rollback. A dry run only creates the plan. */
   "rollback": {
     role: "write",
     since: "1.5.0",
@@ -220,8 +225,8 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
   /**
-   * Starts or stops the rollout that this client planned, and reports its progress. The `ID` field lets the client find
-   * the rollout again after a restart, or watch an automatic rollback.
+   * Reports the progress of the rollout that this client planned. The first request starts the rollout, and `Stop`
+   * stops it. Pass `ID` to reattach after the agent restarts, or to watch an automatic rollback.
    */
   "rollout-progress": {
     role: "guest",
@@ -259,8 +264,8 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../deploy/model/inventory.ts")).RUN_LOG),
   },
   /**
-   * Makes the agent forget a deployment on this host. Used by `serf app`. Returns false if the handler given in
-   * `Command` never ran for that deployment.
+   * Deletes this host's record of a deployment. Used by `serf app`. `Command` identifies a handler, and the result is
+   * false if that handler never ran for the deployment.
    */
   "deployed-forget": {
     role: "admin",

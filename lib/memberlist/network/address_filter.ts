@@ -10,8 +10,8 @@ import type { MemberlistEngine } from "../engine.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
 
 /**
- * Checks `ip` against the allowed networks. Refusals are counted and logged.
- * @param what the source of the address, for the log line.
+ * Checks whether `ip` is in an allowed network. If not, counts and logs the refusal.
+ * @param what what is being checked. Appears in the log message.
  * @param name the member's name, if the address belongs to a member.
  * @returns true if the address was refused.
  */
@@ -36,9 +36,11 @@ export function refuseAddress(
 }
 
 /**
- * Refuses a member that runs on another host but advertises a loopback address. On this host, that address would not
- * lead to the member, yet DNS would publish it. The check is skipped if this node also advertises a loopback address,
- * because the cluster may then be connected through tunnels.
+ * Refuses a member that runs on another host but advertises a loopback address. This prevents DNS from publishing an
+ * address at which the member cannot be reached.
+ *
+ * Clusters connected through tunnels may use loopback addresses on purpose. The check is therefore skipped if this node
+ * also advertises a loopback address.
  * @returns true if the member was refused.
  */
 export function refuseLoopback(

@@ -36,7 +36,7 @@ export class Keyring {
 
   /**
    * @param keys the keys to copy into the keyring, starting with the primary key. Duplicates are ignored.
-   * @param aes192 the cipher for 24-byte keys. If `keys` contains none, the cipher can be provided later through
+   * @param aes192 the AES-192 cipher. Required only if `keys` contains a 24-byte key. To add the cipher later, call
    *   {@linkcode supportAes192}.
    * @throws {KeyringError} when `keys` is empty or contains a key that {@linkcode install} rejects.
    */
@@ -52,8 +52,8 @@ export class Keyring {
   }
 
   /**
-   * True if encryption is required in both directions. If false, requests to list or change keys are refused, because a
-   * host without a key could read or forge them.
+   * True if encryption is required in both directions. Keys can be listed or changed only in this mode, because anyone
+   * could read or forge an unencrypted key request.
    */
   get isStrict(): boolean {
     return this.verifyIncoming && this.verifyOutgoing;

@@ -27,13 +27,13 @@ import { type NodeState, NodeStatus } from "../state/node_state.ts";
 /** The first memberlist protocol version that supports checksums. */
 const CRC_VERSION = 5;
 /**
- * Packets smaller than this are not compressed. Compression would save at most 120 bytes, and often nothing, while
- * accounting for a third of the CPU time per packet.
+ * The minimum packet size for compression. Compressing a smaller packet saves at most 120 bytes, and often nothing.
+ * That is not worth the cost, which is a third of the CPU time per packet.
  */
 const COMPRESSION_BYTES_MIN = 400;
 /**
- * Membership messages normally go into a packet first, which may never leave room for a long Serf message. To prevent
- * that, Serf's messages go first in every Nth packet.
+ * How often Serf's messages get priority: once every this many packets. If membership messages always went first, there
+ * might never be room for a long Serf message.
  */
 const SERF_FIRST_PERIOD = 4;
 /** When more than this many membership broadcasts are queued, Serf's messages get priority in every second packet. */
@@ -55,10 +55,10 @@ const compressed = new MsgpackWriter(2048);
 const lengths = new Uint16Array(COMPOUND_PARTS_MAX);
 
 /**
- * Builds one packet at a time in a reusable buffer. Each message is copied once, and the headers are then written into
- * the space reserved in front of the messages.
+ * Builds one packet at a time in a reusable buffer. Space for the headers is reserved at the start of the buffer, so
+ * each message is copied only once.
  *
- * Nothing may be sent while a packet is being filled, not even from a broadcast's completion callback.
+ * This class is not reentrant. In particular, a broadcast's completion callback must not send a packet.
  */
 export class PacketSender implements BroadcastSink {
   readonly #engine: MemberlistEngine;
@@ -66,8 +66,8 @@ export class PacketSender implements BroadcastSink {
   readonly #label: Label;
   readonly #keyring: Keyring | undefined;
   /**
-   * The number of bytes that the label and encryption add to a packet. If there is a keyring, encryption is counted
-   * even while outgoing packets are sent unencrypted.
+   * The number of bytes that the label and encryption add to a packet. The encryption overhead is included whenever
+   * there is a keyring, even if outgoing encryption is turned off.
    */
   readonly overheadBytes: number;
   /** The maximum size of a gossip packet in bytes, excluding label, encryption and checksum overhead. */
@@ -92,8 +92,8 @@ export class PacketSender implements BroadcastSink {
 
   /**
    * Sends a probe message, such as a ping or an ack, and fills the rest of the packet with queued broadcasts.
-   * @param isMember false for an unknown host. In that case, Serf's broadcasts are left out and the packet does not
-   *   count towards any transmit limit. Otherwise, a flood of pings could drain the broadcast queue.
+   * @param isMember whether the recipient is a known member. Packets to unknown hosts omit Serf's broadcasts and do not
+   *   count towards transmit limits. This prevents a flood of pings from draining the broadcast queue.
    * @returns false when the operating system refused the packet.
    */
   sendDirect(to: Address, message: Uint8Array, isMember = true): boolean {
@@ -126,8 +126,8 @@ export class PacketSender implements BroadcastSink {
   }
 
   /**
-   * Sends a packet containing only queued broadcasts. If the node is dead, the packet is built and then discarded, so
-   * that the queue still drains.
+   * Sends a packet containing only queued broadcasts. If `node` is dead, nothing is sent, but the broadcasts still
+   * count as transmitted so that the queue keeps draining.
    * @returns the number of messages in the packet. Empty packets are not sent.
    */
   sendGossip(node: NodeState): number {
@@ -142,7 +142,7 @@ export class PacketSender implements BroadcastSink {
 
   reserve(messageBytes: number): boolean {
     const bytes = messageBytes + COMPOUND_PART_OVERHEAD_BYTES;
-    // Always accept the first message. With long tags it may exceed the size limit, and would otherwise never be sent.
+    // Always accept the first message, even if it is too large. Otherwise a message with long tags might never be sent.
     const isAlone = this.#leftMessages === COMPOUND_PARTS_MAX;
     if (bytes > this.#leftBytes && !isAlone || this.#leftMessages === 0) return false;
     this.#leftBytes -= bytes;
@@ -171,7 +171,7 @@ export class PacketSender implements BroadcastSink {
 
   /**
    * Adds broadcasts to the packet. Membership broadcasts usually go first, but Serf's messages periodically get
-   * priority. Otherwise they would be delayed for minutes after joining a 1,000-member cluster.
+   * priority. Without this, a node that just joined a 1,000-member cluster could not send Serf's messages for minutes.
    */
   #fill(to: Address, leftBytes: number, isMember = true): void {
     const { queue, delegate } = this.#engine;

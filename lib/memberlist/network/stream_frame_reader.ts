@@ -9,7 +9,7 @@ import { containedValues, measureValue } from "../../wire/msgpack_scan.ts";
 import { MessageType } from "../messages/message_type.ts";
 import { decodePushPullHeader, decodeUserHeader } from "../messages/push_pull_messages.ts";
 
-/** The size of `0a | length u32`, the header of an encrypted message. */
+/** The header size of an encrypted message: the type byte 0x0a plus a 32-bit length. */
 export const ENCRYPTED_HEADER_BYTES = 5;
 /** The maximum size of an encrypted payload in bytes: 20 MiB. */
 export const ENCRYPTED_BYTES_MAX: number = 20 * 1024 * 1024;
@@ -26,7 +26,7 @@ export const PLAIN_TYPES: readonly number[] = [
   MessageType.err,
 ];
 
-/** Finds the end of a stream's message, which may arrive in multiple chunks. */
+/** Detects when a complete message has arrived on a TCP stream. The message may arrive in multiple chunks. */
 export class StreamFrameReader implements FrameReader {
   /** The received bytes. Only the first `#length` bytes of the array are valid. */
   #bytes = NO_BYTES;

@@ -7,7 +7,7 @@
  *   [09 {Algo, Buf}]                when compression is on
  *     message                       type byte first: ping, ack, push/pull, user, err
  * ```
- * See protocol.md B and A.9. stream_frame_reader.ts finds the end of a message.
+ * See protocol.md B and A.9. Message boundaries are detected in stream_frame_reader.ts.
  */
 import type { Address } from "../../base/address.ts";
 import { NO_BYTES, readU32, writeU32 } from "../../base/bytes.ts";
@@ -38,8 +38,8 @@ import {
 export type StreamDirection = "request" | "reply";
 
 /**
- * Thrown when an incoming message is empty, is too long, or cannot be decrypted or decompressed. If the message was a
- * request, the error is sent back in an `err` reply. Any other error closes the stream without a reply.
+ * Thrown when an incoming message is empty, is too long, or cannot be decrypted or decompressed. If a request fails
+ * with this error, the sender gets an `err` reply. For other error types, the stream is closed without a reply.
  */
 export class StreamUnwrapError extends WireError {}
 
@@ -202,8 +202,9 @@ export class StreamFrames {
   }
 
   /**
-   * @returns the additional authenticated data: the header at offset `at`, followed by the label. The label is
-   *   authenticated even in replies, where it is not transmitted.
+   * Builds the additional authenticated data (AAD), which is the encryption header followed by the label. The AAD
+   * always includes the label, even though replies are sent without one.
+   * @param at the offset of the header in `frame`.
    */
   #aad(frame: Uint8Array, at: number): Uint8Array {
     const label = this.#config.label.bytes;
@@ -217,8 +218,8 @@ export class StreamFrames {
 }
 
 /**
- * True if the stream appears to come from an agent. Other traffic, such as a load balancer's health check, should not
- * be reported as a key or label mismatch.
+ * True if the stream appears to come from an agent. Used to avoid reporting a wrong key or label for unrelated traffic,
+ * such as a load balancer's health check.
  */
 function isOfAgent(firstByte: number): boolean {
   return firstByte === MessageType.label || firstByte === MessageType.encrypt ||

@@ -9,8 +9,8 @@ import type { Network } from "./network.ts";
 import type { StreamDirection, StreamFrames } from "./stream_frames.ts";
 
 /**
- * A reader that accepts any reply. Using it makes the sender wait until the peer has handled the message and closed the
- * stream, which provides backpressure.
+ * A reader that accepts any reply. Used for backpressure: with this reader, the sender waits until the peer has handled
+ * the message and closed the stream.
  */
 export const ANY_REPLY: FrameReader = { scan: (_, length) => length };
 
@@ -20,9 +20,10 @@ const writer = new MsgpackWriter();
 /**
  * Wraps a Serf message for sending over TCP. The result can be reused for any number of recipients.
  *
- * @param message Serf's type byte and body, which are copied. This implementation accepts at most 64 KiB.
- * @param mayCompress false for event batches. Compressing them for every member that fetches them would take about a
- *   fifth of the sender's CPU time.
+ * @param message the Serf message, starting with its type byte. The bytes are copied. This implementation accepts
+ *   messages of up to 64 KiB.
+ * @param mayCompress whether compression is allowed. Pass false for event batches, because compressing a batch for each
+ *   recipient would take about a fifth of the sender's CPU time.
  */
 export function encodeUserFrame(
   frames: StreamFrames,
@@ -35,9 +36,10 @@ export function encodeUserFrame(
 }
 
 /**
+ * Sends an encoded `user` message over TCP.
  * @param request the result of {@linkcode encodeUserFrame}.
- * @param done called once, when the exchange succeeds or fails. Never called if the transport closes first.
- * @param newReader creates a reader for the reply. If omitted, the exchange ends as soon as the message is sent.
+ * @param done called once, when the request succeeds or fails. Never called if the transport closes first.
+ * @param newReader creates a reader for the reply. Omit it to finish as soon as the message is sent.
  */
 export function sendUserRequest(
   { transport, options, metrics }: MemberlistEngine,

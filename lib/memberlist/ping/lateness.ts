@@ -3,8 +3,8 @@ import type { Clock } from "../../base/ports.ts";
 import type { Timer } from "../../base/timer_heap.ts";
 
 /**
- * True if `timer` is firing more than `toleranceMs` late, which means that this process was paused or overloaded. Acks
- * may still be waiting in the socket buffer, so a missing ack does not prove that the peer failed.
+ * True if `timer` fired more than `toleranceMs` late, which means that this process was paused or overloaded. In that
+ * case, don't treat a ping timeout as a failure: the ack may be waiting unread in the socket buffer.
  */
 export function isLate(clock: Clock, timer: Timer, toleranceMs: number): boolean {
   return clock.nowMs() - timer.deadlineMs > toleranceMs;

@@ -1,19 +1,21 @@
 /**
- * Checks whether a particular node is running at an address. Each ping carries the node's name and is ignored by any
- * other node, so nothing leaks if the address now belongs to another cluster (protocol.md C.16). Unlike a probe, the
- * check does not affect the node's status or the health score.
+ * Checks whether a particular node is running at an address. Unlike a probe, the check does not affect the node's
+ * status or the health score.
  *
- * To tolerate packet loss, `brief` and `full` checks combine UDP, TCP and indirect pings:
+ * Each ping names the expected node, and other nodes ignore the ping. This makes the check safe even if the address now
+ * belongs to another cluster (protocol.md C.16).
  *
- * ```
- * 0       UDP ping and TCP ping                  T: the probe timeout
- * T / 2   UDP ping. Also indirect pings, unless a different agent closed the TCP connection
- * T       UDP ping. A brief check ends here, as does a full one if the TCP connection was closed or refused
- * 3 T / 2 UDP ping
- * 2 T     the check times out
- * ```
- * The first ack completes the check. If this process was paused, an ack may still be waiting in the socket buffer, so
- * the UDP sequence starts over.
+ * To tolerate packet loss, a check can send several pings, and succeeds on the first ack. For example, with a probe
+ * timeout of 500 ms:
+ *
+ * - 0 ms: send a UDP ping and a TCP ping.
+ * - 250 ms: send a second UDP ping. Also send indirect pings, unless the peer closed the TCP connection.
+ * - 500 ms: give up if `effort` is `brief`, or if the TCP connection was closed or refused. Otherwise, send a third UDP
+ *   ping.
+ * - 750 ms: send a fourth UDP ping.
+ * - 1000 ms: give up.
+ *
+ * If this process was paused, the UDP pings start over, because an ack may be waiting unread in the socket buffer.
  */
 import { TransportError } from "../../base/errors.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -26,24 +28,30 @@ import { isLate } from "./lateness.ts";
 import { pingOverTcp, type PingTarget } from "./stream_ping.ts";
 
 /**
- * The number of UDP pings sent for each value of the `effort` option. `datagram` sends one and waits a probe interval
- * for the ack. `stream` uses only TCP, as a push/pull does. `brief` and `full` combine UDP, TCP and indirect pings.
+ * The maximum number of UDP pings for each `effort` level:
+ * - `datagram` sends one UDP ping and waits one probe interval for the ack.
+ * - `stream` uses only TCP, like a push/pull.
+ * - `brief` and `full` combine UDP, TCP and indirect pings.
  */
 const DATAGRAMS = { datagram: 1, stream: 0, brief: 2, full: 4 } as const;
 
 export interface PingOptions {
   readonly effort: keyof typeof DATAGRAMS;
-  /** If true, the node answers only if the ping was sent to its advertised address, not to another of its addresses. */
+  /** If true, the node answers only if the ping was sent to the node's advertised address. */
   readonly isAtAddress?: boolean;
   /** If true, UDP pings omit the sender's name, so the receiver answers without taking any other action. */
   readonly isAnonymous?: boolean;
 }
 
-/** @param error undefined on success. On failure, the TCP ping's error if there was one, otherwise a timeout. */
+/**
+ * Called when a ping finishes.
+ * @param error undefined on success. On failure, this is the TCP error, or a timeout if there was no TCP error.
+ */
 export type PingEnd = (error?: Error) => void;
 
 /**
- * True if a ping error shows that a different agent is at the address (`closed`) or nothing is listening (`refused`).
+ * True if a ping error shows that the node is not at the address. `closed` means that a different agent is listening
+ * there, and `refused` means that nothing is listening.
  */
 export function isAbsent(error: Error | undefined): error is TransportError {
   return error instanceof TransportError && (error.kind === "closed" || error.kind === "refused");

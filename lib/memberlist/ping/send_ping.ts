@@ -10,8 +10,9 @@ const pingWriter = new MsgpackWriter();
 const suspectWriter = new MsgpackWriter();
 
 /**
- * Sends a UDP ping to `target`. If the target is under suspicion, the packet also includes a `suspect` message for it
- * to refute (Lifeguard IV-C). That message goes first, so the target can return its refutation and ack in one packet.
+ * Sends a UDP ping to `target`. A suspected target also gets a `suspect` message, so that it can refute the suspicion
+ * (Lifeguard IV-C). The `suspect` message comes before the ping, which lets the target piggyback its refutation on the
+ * ack.
  * @returns false when the operating system refused the packet.
  */
 export function sendPing(

@@ -38,9 +38,9 @@ export type PingTarget = Readonly<Pick<NodeState, "name" | "address">>;
 
 /**
  * Called once when a TCP ping finishes, unless the transport closes first. `error` is undefined on success.
- * @param stream set if the peer is keeping the connection open. To keep this side open too, call `stream.keepOpen`
- *   before returning.
- * @param answer the requested diagnostic report, valid only during the call. Undefined if the other end sent no report.
+ * @param stream the connection, if the peer agreed to keep it open. To keep using the connection, call
+ *   `stream.keepOpen` before the callback returns.
+ * @param answer the peer's diagnostic report, if it sent one. Valid only until the callback returns.
  */
 export type StreamPingEnd = (
   error?: TransportError | WireError,

@@ -2,24 +2,22 @@
  * Throttles repairs, which are the extra push/pulls (state exchanges) that make up for missed gossip. A slow push/pull
  * means that this host, the peer or the network is overloaded, and more push/pulls would make things worse.
  *
- * Every outgoing push/pull occupies a shared slot, but only repairs wait for the slot to become free:
+ * Every outgoing push/pull marks a shared slot as busy. Only repairs wait for the slot to become free.
  *
- * ```
- * the push/pull           occupies the slot
- * is still connecting     briefly, because a dead host never answers
- * is connected            until it ends
- * has succeeded           for a cooldown of three times its duration
- * has failed              not at all
- * ```
- * To keep a hung peer from blocking all repairs, a push/pull never holds the slot for more than half the minimum
- * suspicion timeout. That timeout grows with cluster size and with the load on this process.
+ * - While connecting, a push/pull holds the slot only briefly, because the peer may be dead and never answer.
+ * - Once connected, a push/pull holds the slot until it finishes.
+ * - After a success, the slot stays busy for a cooldown. The cooldown is three times as long as the push/pull took.
+ * - After a failure, there is no cooldown.
+ *
+ * To keep a hung peer from blocking all repairs, the total hold time is capped at half the minimum suspicion timeout.
+ * The cap grows with cluster size and with the load on this process.
  */
 import type { MemberlistEngine } from "../engine.ts";
 import { suspicionMinMs } from "../formulas.ts";
 
 /**
- * The fraction of time that may be spent on push/pulls for repairs. Very slow push/pulls can exceed it, because the
- * cooldown after each one is capped (see `#occupiedMsMax`).
+ * The target fraction of time to spend on repair push/pulls. The actual fraction can be higher when push/pulls are very
+ * slow, because the cooldown is capped (see `#occupiedMsMax`).
  */
 const BUSY_SHARE = 1 / 4;
 
@@ -30,7 +28,7 @@ export interface SlotUse {
 }
 
 export class ExchangeSlot {
-  /** Called when a push/pull finishes, because the next one may now be able to start sooner. */
+  /** Called when a push/pull finishes, so that a waiting repair can be rescheduled. */
   onRelease: () => void = () => {};
   readonly #engine: MemberlistEngine;
   /** The push/pulls in progress. The transport limits how many there can be. */
@@ -61,7 +59,7 @@ export class ExchangeSlot {
     const startMs = clock.nowMs();
     const latestMs = startMs + this.#occupiedMsMax;
     const use = { untilMs: Math.min(latestMs, startMs + options.probeTimeoutMs / 2) };
-    // Don't count time spent connecting: retrying a handshake, as during a partition, puts no load on either side.
+    // Exclude the time spent connecting. Connecting can be slow during a partition, but puts no load on either side.
     let connectedMs = startMs;
     this.#running.add(use);
     return {

@@ -3,9 +3,10 @@ import { Address } from "../../base/address.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
 /**
- * The peer for a push/pull. Given only an address, this node sends its state to whichever agent is listening there.
- * Addresses that were saved earlier also come with a node name. Such an address may now belong to another cluster, so
- * the named node must answer a ping first.
+ * The peer for a push/pull, in one of two forms:
+ * - An address. This node sends its state to whichever agent is listening there.
+ * - A node name and an address. The named node must answer a ping before any state is sent. Used for saved addresses,
+ *   which may have been reassigned to another cluster.
  */
 export type Partner = Address | PingTarget;
 

@@ -2,13 +2,12 @@
  * Push/pull: two members exchange their node tables and Serf state over TCP, to catch up on any gossip they missed.
  * This happens on every join, and periodically with a random node. See protocol.md B, C.8, C.9, C.13.
  *
- * ```
- * client     sends its table,  reads the reply
- * server     reads the request, sends its table            even if it does not merge the client's table
- * both       check versions, merge the nodes, pass Serf's data to Serf
- * ```
- * A large node table is merged in slices, interleaved with other messages that may concern the same nodes. Incarnations
- * and Lamport times ensure that the order does not affect the result.
+ * 1. The client sends its table.
+ * 2. The server replies with its own table, even if it rejects the client's table.
+ * 3. Each side checks protocol versions, merges the nodes and passes the Serf state to the Serf layer.
+ *
+ * A large table is merged in batches, so other messages about the same nodes may be handled in between. Incarnation
+ * numbers and Lamport times ensure that the order does not affect the result.
  */
 import { Address } from "../../base/address.ts";
 import { SizeLimitError, StateError, TransportError, WireError } from "../../base/errors.ts";
@@ -36,8 +35,8 @@ import { findIncompatibility } from "../membership/version_check.ts";
 const MERGING_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The maximum fraction of event loop time spent encoding large push/pull replies. Beyond this limit, requests are
- * answered with a cached reply, which may be stale.
+ * The maximum fraction of event loop time spent encoding large push/pull replies. Once this budget is used up, requests
+ * are answered with a cached reply, which may be stale.
  */
 const REPLY_TIME_SHARE = 0.1;
 const REPLY_BURST_MS = 5;
@@ -45,8 +44,8 @@ const REPLY_BURST_MS = 5;
 const SMALL_REPLY_BYTES = 64 * 1024;
 
 /**
- * If a peer's push/pull lists at most this many nodes, the peer is assumed to have just started, and is always sent the
- * full node table. A new peer knows only itself, and perhaps a few nodes from early gossip.
+ * The maximum number of nodes that a newly started peer is expected to know: itself, plus a few learned through gossip.
+ * A peer that lists no more than this is always sent the full node table.
  */
 const STARTING_NODES_MAX = 3;
 
@@ -79,8 +78,8 @@ export class PushPull {
   /** True if the periodic push/pull was postponed due to overload. It is never postponed twice in a row. */
   #isPostponed = false;
   /**
-   * Large replies, cached for reuse when encoding is taking too much time. There is one entry per combination of reply
-   * flags, and each records the key that the reply was encrypted with.
+   * A cache of large replies, used when encoding is taking too much time. There is one entry per combination of reply
+   * flags. `key` is the key that the reply was encrypted with.
    */
   readonly #lastReplies = new Map<string, { bytes: Uint8Array; key: Uint8Array | undefined }>();
   readonly #replyTime: TimeShare;
@@ -110,7 +109,7 @@ export class PushPull {
     this.#merges.stop();
   }
 
-  /** Picks a random live node, preferring nodes that have answered a ping, since the rest could be forged. */
+  /** Picks a random live node. Prefers nodes that have answered a ping, because unverified entries could be forged. */
   randomPartner(except?: ReadonlySet<string>): NodeState | undefined {
     const { local, table } = this.#engine;
     const fits = (node: NodeState) =>
@@ -138,12 +137,14 @@ export class PushPull {
   }
 
   /**
-   * Runs a push/pull. If `partner` includes a node name, a ping first checks that the node is at that address. The ping
-   * uses TCP so that it tests the same path as the push/pull. An agent with a different name closes the connection,
-   * which results in a "closed" TransportError.
+   * Runs a push/pull.
    *
-   * @param done called at most once, after the merge or on failure. Called synchronously if nothing can be sent. Never
-   *   called if the memberlist stops during the ping or the merge, or if the transport closes.
+   * If `partner` includes a node name, the node is pinged first to verify its identity. The ping uses TCP, so it tests
+   * the same network path as the push/pull. If a different agent is at the address, the push/pull fails with a "closed"
+   * TransportError.
+   *
+   * @param done called at most once, after the merge or on failure. If the request cannot be sent, the call is
+   *   synchronous. There is no call if the transport closes, or if memberlist stops during the ping or merge.
    */
   exchange(partner: Partner, join: boolean, done: (error?: Error) => void): void {
     const cause = join ? "join" : "repair";
@@ -264,8 +265,8 @@ export class PushPull {
   }
 
   /**
-   * @returns the push/pull reply, which comes from the cache if recent replies took too long to encode. The caller must
-   *   not modify it.
+   * Encodes a push/pull reply. May reuse a cached reply if encoding has been taking too much time.
+   * @returns the encoded reply, which the caller must not modify.
    * @throws {SizeLimitError} when the reply is too large.
    */
   #encodeReply({ join, isBrief, nodeCount }: PushPullMessage): Uint8Array {
@@ -313,8 +314,8 @@ export class PushPull {
     const { local } = this.#engine;
     const { incarnation } = local;
     yield* this.#merge(remote, join, from);
-    // If the reply was wrong about this node, the merge has queued an `alive` message to correct it. Send that message
-    // to the peer directly too, because gossip would skip the peer if it is listed as dead here.
+    // If the peer had wrong information about this node, send the peer an `alive` message directly. The merge already
+    // queued one for gossip, but gossip skips peers that this node considers dead.
     const hasRefuted = local.incarnation > incarnation && local.status === NodeStatus.alive;
     if (hasRefuted) this.#parts.sender.sendAlone(from, this.#membership.self.encodeAlive());
     yield* this.review.onReply(remote);

@@ -13,9 +13,9 @@ const vsnBytes = new Uint8Array(6);
 export interface StateKind {
   readonly join: boolean;
   readonly isBrief: boolean;
-  /** False if the node table may be out of date. Other live nodes are then left out, since they may no longer exist. */
+  /** True if the node table can be trusted. If false, live peers are omitted, because they may no longer exist. */
   readonly isSure: boolean;
-  /** The recipient's address. If the recipient is suspected, its entry is always sent, so that it can respond. */
+  /** The recipient's address. Used to tell a recipient that it is suspected, even when `isSure` is false. */
   readonly to?: Address;
 }
 

@@ -9,13 +9,14 @@
  *      +-------------------------------------------------------+
  *        two replies from up-to-date members, or ten push/pulls
  * ```
- * While the table is outdated, this node shares only the entries that it is sure of (state_encoder.ts). Otherwise,
- * recently started members would add nodes that no longer exist. If a node in the local table is missing from a reply:
- * - A node that is listed here as alive may have died, because dead nodes are dropped from push/pulls after 30 s. It is
- *   marked as suspect. Nodes that joined within that time are exempt, since the peer probably just has not heard of
- *   them yet.
- * - A node that is listed here as dead may actually have left gracefully before the peer started. To find out, this
- *   node runs all ten push/pulls, each with a different member.
+ * While the table is outdated, this node omits live peers from its push/pulls (state_encoder.ts). This keeps new
+ * members from adding nodes that no longer exist.
+ *
+ * A peer's reply may be missing a node that is in the local table. What happens depends on the node's local status:
+ * - Alive: mark the node as suspect. The node may have died, because peers forget dead nodes after 30 s. Skip nodes
+ *   that joined in the last 30 s, because the news may not have reached the peer yet.
+ * - Dead: keep asking other members, up to the limit of ten push/pulls. A member that has been running longer may know
+ *   that the node actually left gracefully.
  */
 import type { Steps } from "../../base/sliced_work.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -26,15 +27,21 @@ import type { TableReview } from "../push_pull/push_pull.ts";
 
 /** The table is considered outdated once failed probes outnumber successful ones by this much. */
 const LEAD_OUTDATED = 3;
-/** The cap on `#lead` (failed probes minus successful ones), so that it drops to zero soon after a partition heals. */
+/**
+ * The maximum value of `#lead` (failed probes minus successful probes). The cap lets the count return to zero quickly
+ * after a partition heals.
+ */
 const LEAD_MAX = 6;
 /**
- * When many dead nodes come back within one probe interval, a partition has probably healed and the node table is
- * outdated. This is the threshold, as a fraction of the live nodes.
+ * The threshold for detecting a healed partition, as a fraction of the live nodes. If this many dead nodes come back
+ * within one probe interval, the node table is marked as outdated.
  */
 const RETURNED_PART = 1 / 4;
 const RETURNED_MIN = 2;
-/** If the probe timer does not fire for this many intervals (more under load), assume that the process was paused. */
+/**
+ * The threshold for detecting that the process was paused, in probe intervals since the probe timer last fired. Extra
+ * time is allowed under load.
+ */
 const PAUSE_INTERVALS = 3;
 /**
  * The maximum number of push/pulls to try when looking for a member with an up-to-date node table. After a network-wide
@@ -42,8 +49,8 @@ const PAUSE_INTERVALS = 3;
  */
 const EXCHANGES = 10;
 /**
- * How many members must send their node table before this node trusts its own again. One is not enough, because that
- * member may have missed the same changes.
+ * The number of push/pull replies needed before the node table is considered up to date again. One reply is not enough,
+ * because the sender may have missed the same changes as this node.
  */
 const REPLIES = 2;
 /** The maximum number of nodes to mark as suspect based on a single reply. */
@@ -87,9 +94,8 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True just after the process resumes from a pause, while it works through the stale packets that piled up. This
-   * lasts one probe timeout. The getter detects the pause itself, because those packets may be read before `onTick`
-   * runs.
+   * True if the process resumed from a pause less than one probe timeout ago. Packets read during this period may be
+   * stale. Pause detection happens here rather than in `onTick`, because packets may be read before `onTick` runs.
    */
   get isResuming(): boolean {
     const { clock, lag, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
@@ -150,9 +156,11 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True if the node joined or came back only recently. Peers remember dead nodes for a while, so a peer that does not
-   * list such a node simply has not heard of it yet. Updates that arrived during a pause or partition may have been
-   * delayed, so their age is measured from the start of the outage.
+   * True if the node joined or came back recently. A peer may not have heard of such a node yet. If the node had died,
+   * the peer would still list it as dead.
+   *
+   * A pause or partition can delay updates, so any update received during an outage is backdated to the start of the
+   * outage.
    */
   #isNewcomer({ statusChangeMs }: NodeState): boolean {
     const { clock, options } = this.#engine;

@@ -9,9 +9,9 @@ import type { PushPull } from "../push_pull/push_pull.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { RepairScheduler } from "./scheduler.ts";
 
-/** Stale messages about a node may keep arriving for this long after it leaves. */
+/** How long to wait after a node leaves before reacting to reports that it failed. Earlier reports may be stale. */
 const SETTLED_MS = 1_000;
-/** When a node that left is reported as failed, only about this many members ping it, however large the cluster is. */
+/** Roughly how many members ping a departed node when it is reported as failed, regardless of cluster size. */
 const CHECKERS = 50;
 
 export class NodeRepairs {
@@ -86,7 +86,7 @@ export class NodeRepairs {
     });
   }
 
-  /** Pings a suspected node over TCP. Regular probes accept a TCP ack as a sign of life, so this check must too. */
+  /** Pings a suspected node over TCP. As with regular probes, a TCP ack counts as proof that the node is alive. */
   #onSuspectPinged(about: NodeState): void {
     const { options, table } = this.#parts.engine;
     const suspicion = about.suspicion!;
@@ -101,8 +101,8 @@ export class NodeRepairs {
   }
 
   /**
-   * Tells the cluster again that a node left, so that members that missed its departure do not report it as failed. The
-   * node is pinged first in case it has rejoined.
+   * Announces a node's departure again, so that members who missed the news do not report the node as failed. Pings the
+   * node first to make sure that it has not rejoined.
    */
   #onLeaveMissed(about: NodeState): void {
     const { engine: { clock, local, random, table }, membership } = this.#parts;

@@ -5,13 +5,14 @@
 import type { PingEnd, PingOptions } from "../ping/pinger.ts";
 import type { PingTarget } from "../ping/stream_ping.ts";
 
-/** The steps of a repair, both optional. If there is a ping, the push/pull runs only if the ping succeeds. */
+/** The steps of a repair: an optional ping, then an optional push/pull. A failed ping cancels the push/pull. */
 export interface Remedy {
   readonly ping?: PingOptions;
   readonly pushPull?: "plain" | "join";
   /**
-   * True if gossip is likely to resolve the problem soon. The push/pull is then delayed by a random amount that scales
-   * with cluster size, so that a few members do the work and the rest learn the result through gossip.
+   * If true, the push/pull starts after a random delay that scales with cluster size. Used for problems that gossip is
+   * likely to resolve soon. Only the first few members then run a push/pull, and the rest learn the result through
+   * gossip.
    */
   readonly isSpread?: boolean;
 }
@@ -28,7 +29,7 @@ const TABLE = {
   moved:       {                               pushPull: "plain" },
   /** A failed member may be reachable again because a partition has healed. */
   failed:      { ping: { effort: "datagram" }, pushPull: "join" },
-  /** Like `failed`, but less frequent, and uses TCP in case UDP is blocked. */
+  /** An occasional attempt to reconnect to a failed member. Uses TCP, because UDP may be blocked. */
   reconnect:   { ping: { effort: "stream" },   pushPull: "join" },
   /** A peer is stuck in the `leaving` status. This member missed the message saying whether it really left. */
   leaving:     { ping: { effort: "stream" },   pushPull: "plain" },
@@ -38,15 +39,18 @@ const TABLE = {
   unannounced: {                               pushPull: "plain" },
   /** A suspected node answers pings, but the `alive` message that would clear the suspicion has not arrived. */
   unrefuted:   {                               pushPull: "plain", isSpread: true },
-  /** A suspected node did not answer over UDP. If UDP is blocked, only a push/pull can tell it that it is suspected. */
+  /**
+   * A suspected node did not answer over UDP. UDP may be blocked, so use a push/pull to tell the node about the
+   * suspicion.
+   */
   unanswered:  { ping: { effort: "stream" },   pushPull: "plain", isSpread: true },
   /**
    * A peer suspects a node that is listed here as `left`. Either the peer missed the departure, or the node rejoined.
    */
   missedLeave: { ping: { effort: "brief" } },
   /**
-   * An unknown node pinged this member. This member pings it in return, but without giving its own name, so that the
-   * two nodes do not keep triggering this repair on each other.
+   * An unknown node pinged this member, so this member pings back. The return ping is anonymous, to avoid an endless
+   * loop of pings between the two nodes.
    */
   stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain", isSpread: true },
   /** After two clusters merge, the other cluster's recent events are only available through a push/pull. */
@@ -64,14 +68,15 @@ export interface RepairRequest {
   /** Returns false if the repair is no longer needed. Called before each step and before {@linkcode onPinged}. */
   readonly persists?: () => boolean;
   /**
-   * Returns the deadline for the push/pull. A push/pull normally waits for others to finish, but it stops waiting once
-   * half the time until the deadline has passed.
+   * Returns the deadline for the push/pull. The deadline limits queueing to half of the remaining time. For example,
+   * with 10 s remaining, the repair waits at most 5 s for other push/pulls to finish.
    */
   readonly deadlineMs?: () => number;
   readonly onPinged?: PingEnd;
   /**
-   * Lets the requester run the push/pull itself, in which case it must call `done` exactly once.
-   * @returns false to let the scheduler run the push/pull.
+   * An optional replacement for the scheduler's push/pull.
+   * @returns true if it started a push/pull, in which case it must call `done` exactly once. False to fall back to the
+   *   scheduler's push/pull.
    */
   readonly pushPull?: (done: () => void) => boolean;
 }

@@ -1,14 +1,16 @@
 /**
- * Schedules repairs: the extra pings and push/pulls that make up for missed gossip. All repairs share one queue and one
- * rate limit, called the budget. Each request goes through the steps that repair_request.ts defines for its reason:
+ * Schedules repairs: the extra pings and push/pulls that make up for missed gossip. A repair has up to two steps, which
+ * are defined in repair_request.ts:
  *
  * ```
- * reported --budget--> ping by name --ack, budget, free slot--> push/pull --> settled
- *                           +--------no ack---------------------------------> settled
+ * queued --> ping --ack--> push/pull --> done
+ *              +----no ack-------------> done
  * ```
- * The budget limits how much traffic forged messages can trigger. The slot (exchange_slot.ts) spaces out push/pulls in
- * proportion to how long they take. The most urgent pending step is served first, and steps that are no longer needed
- * are dropped. The scheduler never retries: if the problem persists, the request will be submitted again.
+ * All repairs share one queue and one rate limit, which caps the traffic that forged messages can trigger. Push/pulls
+ * are also spaced out in proportion to how long they take (exchange_slot.ts).
+ *
+ * The most urgent step runs first, and steps that are no longer needed are dropped. The scheduler never retries. If the
+ * problem persists, the caller submits a new request.
  */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -18,7 +20,10 @@ import type { Pinger, PingOptions } from "../ping/pinger.ts";
 import type { PushPull } from "../push_pull/push_pull.ts";
 import { type Reason, REASONS, REMEDIES, type RepairRequest } from "./repair_request.ts";
 
-/** The rate limit for repairs, in tokens. It allows a burst of 30 push/pulls, then 4 (or 40 UDP pings) per second. */
+/**
+ * The token bucket that rate-limits repairs. It allows a burst of 30 push/pulls. The sustained rate is 4 push/pulls or
+ * 40 UDP pings per second.
+ */
 const TOKENS_BURST = 300;
 const TOKENS_PER_SECOND = 40;
 /** How many rate limit tokens each kind of ping costs, and how many a push/pull costs. */
@@ -26,8 +31,8 @@ const COST = { datagram: 1, stream: 2, brief: 4, full: 6, pushPull: 10 } as cons
 /** The maximum number of pending requests of each kind, so that one kind cannot crowd out the others. */
 const REQUESTS_MAX = 32;
 /**
- * Many members may want a push/pull with the same node at the same time, so each waits for a random delay. The maximum
- * delay grows by this much per member. See `isSpread`.
+ * How much each cluster member adds to the maximum random delay before a push/pull. The delay keeps members from all
+ * contacting the same node at the same time. See `isSpread`.
  */
 const SPREAD_MS_PER_MEMBER = 40;
 const SPREAD_MS_MAX = 5_000;
@@ -43,8 +48,8 @@ interface Repair {
   /** The next step to run. Undefined while a step is in progress. */
   next: PingOptions | "pushPull" | undefined;
   /**
-   * The push/pull cannot start before `earliestMs`. After `latestMs`, it no longer waits for other push/pulls to
-   * finish. Both are monotonic times.
+   * The time window for starting the push/pull, in monotonic milliseconds. After `latestMs`, the push/pull may start
+   * even if others are still running.
    */
   earliestMs: number;
   latestMs: number;
@@ -65,7 +70,7 @@ export class RepairScheduler {
     this.#pinger = pinger;
     this.#pushPull = pushPull;
     this.#budget = new TokenBucket(TOKENS_BURST, TOKENS_PER_SECOND, engine.clock.nowMs());
-    // When a push/pull finishes, let its callback run before checking the queue. It may make some requests unnecessary.
+    // Defer the queue check until after the push/pull's callback, which may make some queued repairs unnecessary.
     pushPull.slot.onRelease = () => this.#timer.armed && engine.clock.arm(this.#timer, 0);
   }
 

@@ -1,20 +1,21 @@
 /**
- * Sends this node's state to its peers over TCP when UDP is blocked. Changes such as a rejoin, a refutation or new tags
- * normally spread by UDP gossip. Without gossip, peers would have to wait for a periodic push/pull, which can take
- * minutes.
+ * Sends this node's state to its peers over TCP when UDP is blocked. Changes such as a rejoin or new tags normally
+ * spread by UDP gossip. Without gossip, peers could wait minutes for a periodic push/pull.
  *
- * Whenever the incarnation changes, this node runs one push/pull with each member that answers a probe only over TCP.
- * It stops at the first UDP ack, which shows that gossip is getting through, so ordinary packet loss causes few
- * push/pulls.
+ * After each change of incarnation number, this node runs one push/pull with every member that answers probes only over
+ * TCP. These push/pulls stop as soon as any UDP ack arrives, because gossip is evidently working. As a result, ordinary
+ * packet loss causes little extra traffic.
  */
 import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 import type { RepairScheduler } from "./scheduler.ts";
 
 /**
- * A node that can connect to its peers but cannot be reached by them would be stuck in a cycle of suspicions and
- * refutations. To prevent this, it announces at most this many incarnations until it receives an inbound connection.
- * Rejoining takes two: the initial incarnation, and a higher one to refute the node's earlier failure.
+ * The maximum number of incarnations to announce without receiving any inbound connection. Without a limit, a node that
+ * can only make outbound connections would be suspected and refute the suspicion forever.
+ *
+ * The limit allows for a rejoin, which needs two announcements: the initial one, and a second to refute the node's
+ * earlier failure.
  */
 const UNREACHED_INCARNATIONS_MAX = 2;
 
@@ -22,15 +23,16 @@ export class TcpAnnouncer {
   readonly #engine: MemberlistEngine;
   readonly #repairs: RepairScheduler;
   /**
-   * This node's incarnation when it last received a UDP ack. UDP worked then, so gossip is assumed to have spread it.
+   * The local incarnation number at the time of the last UDP ack. Peers are assumed to have learned this number through
+   * gossip.
    */
   #gossipedIncarnation = 0;
   /** The incarnation that is being sent to peers over TCP. `#told` lists the members that were already notified. */
   #incarnation = 0;
   readonly #told = new Set<string>();
   /**
-   * Counts the incarnations announced since the last inbound connection. `streamsServed` is the number of inbound
-   * connections at that time.
+   * Counts the incarnations announced since the last inbound connection. `streamsServed` is a snapshot of the
+   * connection counter, used to detect new connections.
    */
   #unreached = { streamsServed: 0, incarnations: 0 };
 

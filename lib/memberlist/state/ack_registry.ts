@@ -21,9 +21,9 @@ export class AckRegistry {
   #lastSeqNo: number;
 
   /**
-   * @param lastSeqNo a random number from 0 to 2^32 - 1. Sequence numbers start just after it. If another agent
-   *   advertises this agent's address by mistake, acks meant for it arrive here, and the random start makes them
-   *   unlikely to match a local ping.
+   * @param lastSeqNo the starting point for sequence numbers, from 0 to 2^32 - 1. Use a random value, so that stray
+   *   acks are unlikely to match a pending ping. Stray acks occur when another agent mistakenly advertises this agent's
+   *   address.
    */
   constructor(lastSeqNo: number) {
     this.#lastSeqNo = lastSeqNo;

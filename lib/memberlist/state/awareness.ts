@@ -2,10 +2,13 @@
 import { assert } from "../../base/assert.ts";
 
 /**
- * The health score ranges from 0 (healthy) to `maxMultiplier - 1`. Successful probes lower it. It rises when a probe
- * timer fires late, or when this node has to refute a claim about itself. A failed probe also raises it, unless all
- * expected nacks arrived. A higher score gives probed members more time to answer. See Lifeguard IV-A and protocol.md
- * C.10.
+ * The local node's health score, from 0 (healthy) to `maxMultiplier - 1`. A higher score gives probed members more time
+ * to answer. The score falls when a probe succeeds, and rises when:
+ * - a probe timer fires late;
+ * - this node has to refute a claim about itself;
+ * - a probe fails, unless all expected nacks arrived.
+ *
+ * See Lifeguard IV-A and protocol.md C.10.
  */
 export class Awareness {
   readonly #scoreMax: number;

@@ -30,8 +30,8 @@ export interface BroadcastQueueOptions {
   /** Called whenever a message is queued. */
   readonly onQueued: (urgency: Urgency) => void;
   /**
-   * Which broadcast goes first when several have been sent equally often. "oldest" picks the one that has waited
-   * longest. "newest" does the opposite, so that an urgent update does not get stuck behind thousands of messages.
+   * Which broadcast goes first when several have the same transmit count. Use "newest" to keep an urgent update from
+   * getting stuck behind thousands of older messages.
    */
   readonly first: "oldest" | "newest";
 }
@@ -61,7 +61,7 @@ class Entry {
   ) {}
 }
 
-/** A doubly linked list of entries that have been sent equally often. The entry that has waited longest is first. */
+/** A doubly linked list of entries with the same transmit count. The entry that has waited longest is first. */
 class Tier {
   first: Entry | undefined = undefined;
   last: Entry | undefined = undefined;
@@ -85,15 +85,15 @@ class Tier {
 }
 
 /**
- * A queue that groups messages into tiers by how many times they have been sent.
- * {@linkcode BroadcastQueueOptions.first} sets the order within a tier. (HashiCorp's agents instead send the longest
- * message first, and break ties by picking the newest.)
+ * A queue that groups messages into tiers by transmit count. The order within a tier is set by
+ * {@linkcode BroadcastQueueOptions.first}. This differs from HashiCorp's agents, which prefer longer messages and then
+ * newer ones.
  *
- * There is at most one entry per key, such as a node name. Entries without a key can accumulate indefinitely, so the
- * queue's owner must call {@linkcode prune}.
+ * A message can have a key, such as a node name, and the queue holds at most one message per key. Messages without a
+ * key can pile up, so the queue's owner must call {@linkcode prune}.
  */
 export class BroadcastQueue {
-  /** While this returns false, messages from other members are not queued, because they may be stale. */
+  /** Decides whether to relay messages from other members. Should return false while those messages may be stale. */
   isRelaying = (): boolean => true;
   readonly #options: BroadcastQueueOptions;
   /** Tier n holds the messages that have been sent n times. The transmit limit bounds the number of tiers. */
@@ -114,8 +114,8 @@ export class BroadcastQueue {
   /**
    * Queues a copy of a message, replacing any queued message with the same key.
    *
-   * @param message must fit in an empty packet. Oversized messages would never leave the queue, and
-   *   {@linkcode MISSES_MAX} of them would block it entirely.
+   * @param message must fit in an empty packet, or it will stay queued forever. The whole queue stalls if the number of
+   *   oversized messages reaches {@linkcode MISSES_MAX}.
    * @param key the subject of the message, for example the name of a node.
    * @param onFinished called once, when the message reaches the transmit limit or is replaced or pruned.
    * @param head a byte to prepend to the message.
@@ -146,10 +146,12 @@ export class BroadcastQueue {
   }
 
   /**
-   * Fills a packet, preferring the messages that have been sent least often. HashiCorp's agents process a packet from
-   * back to front, so the messages are written newest first to make sure that the newest is applied last.
+   * Fills a packet, preferring the messages with the lowest transmit count.
+   *
+   * The messages are written in reverse order (newest first), because HashiCorp's agents read packets from back to
+   * front.
    * @param isCounted true if the packet counts towards the transmit limit.
-   * @param to the receiver of the packet, for {@linkcode withhold}.
+   * @param to the recipient. See {@linkcode withhold}.
    */
   fill(sink: BroadcastSink, isCounted = true, to?: Address): void {
     if (this.#size === 0) return;

@@ -1,10 +1,12 @@
 /**
- * Slows the protocol down while this process is short of CPU time. Overload would otherwise snowball: late acks trigger
- * indirect probes and suspicions, which trigger gossip and refutations, all of which use more CPU. The health score
- * (awareness.ts) reacts only once that has started, so this module measures the cause directly: how late timers fire.
+ * Slows the protocol down while this process is short of CPU time. Overload would otherwise snowball, because late acks
+ * trigger extra probes, suspicions and gossip, all of which use more CPU.
  *
- * The lag is the second-longest recent timer delay. Using the longest would let a single pause slow everything down. An
- * average would be too low, because most timers fire on time even on an overloaded host.
+ * This module detects overload early by measuring how late timers fire. The health score (awareness.ts) reacts too late
+ * to prevent the extra traffic.
+ *
+ * Lag is defined as the second-longest recent timer delay, so a single pause is ignored. An average would underestimate
+ * the lag, because most timers fire on time even on an overloaded host.
  */
 import type { Clock } from "../../base/ports.ts";
 import type { Timer } from "../../base/timer_heap.ts";
@@ -13,14 +15,14 @@ import type { Timer } from "../../base/timer_heap.ts";
 const TOLERATED_MS = 25;
 const LAG_MS_MAX = 1_000;
 /**
- * Timeouts are extended by this multiple of the measured timer delay. An indirect probe takes four hops, and the
- * receiving process at each hop may be running as late as this one.
+ * The multiplier that converts the measured timer delay into extra time for timeouts. It is 4 because an indirect probe
+ * takes four hops, and each hop may add the same delay.
  */
 const SLACK_PER_LAG = 4;
 /**
- * On an overloaded host, replies are delayed about this many times longer than timers. A timer waits for one CPU time
- * slice, whereas a busy peer needs several to reply. With 100 agents on two cores, acks were often a second late while
- * timers were less than 75 ms late.
+ * The estimated ratio of reply delay to timer delay on an overloaded host. A timer needs only one CPU time slice to
+ * fire, but a busy peer needs several slices to reply. In a test with 100 agents on two cores, timers were less than 75
+ * ms late, but acks were often a second late.
  */
 const SLICES_PER_REPLY = 6;
 /** Recorded delays decay with this half-life, so the protocol is back to full speed within 16 s after an overload. */

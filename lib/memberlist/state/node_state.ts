@@ -11,17 +11,19 @@ export type NodeStatus = typeof NodeStatus[keyof typeof NodeStatus];
 /** The maximum size of a node's metadata in bytes. HashiCorp's agents refuse to start if it is exceeded. */
 export const META_BYTES_MAX = 512;
 /**
- * Incarnations this high can only result from a forged message. They are dangerous because a node that reaches the
- * maximum (2^32 - 1) can no longer refute messages or change its tags. Members forget such an incarnation soon after
- * the node dies or leaves, so that a restart fixes the problem.
+ * Incarnation numbers at or above this value are assumed to be forged.
+ *
+ * A node whose incarnation reaches the maximum (2^32 - 1) can no longer refute suspicions or change its tags. To let
+ * the node recover by restarting, members forget a forged incarnation soon after the node dies or leaves.
  */
 export const INCARNATION_FORGED = 2 ** 31;
 /** The maximum length of a node name in UTF-8 bytes. This ensures that every membership message fits in a packet. */
 export const NAME_BYTES_MAX = 512;
 
 /**
- * The six version bytes in an `alive` message: the minimum, maximum and current protocol versions of memberlist (`p`)
- * and Serf (`d`). Nodes with identical versions usually share one read-only record; see {@linkcode sharedVersions}.
+ * A node's minimum, maximum and current protocol versions, as sent in an `alive` message. Fields starting with `p` are
+ * for memberlist, and fields starting with `d` are for Serf. Nodes with identical versions usually share one read-only
+ * object (see {@linkcode sharedVersions}).
  */
 export interface NodeVersions {
   pMin: number;
@@ -33,8 +35,8 @@ export interface NodeVersions {
 }
 
 /**
- * A node's record in the node table. Records are immutable: `NodeTable.change` replaces a record with an updated copy,
- * so look it up again after a change. The only mutable record is the {@linkcode LocalNode}.
+ * A node's record in the node table. All records except the {@linkcode LocalNode} are immutable. `NodeTable.change`
+ * creates a new record, so look the node up again after a change.
  */
 export class NodeState {
   readonly status: NodeStatus;
@@ -44,7 +46,10 @@ export class NodeState {
   /** The reason for the current status. */
   readonly reason: StatusReason = ANNOUNCED;
   readonly address: Address;
-  /** At most {@linkcode META_BYTES_MAX} bytes. Do not modify: nodes with identical metadata may share the array. */
+  /**
+   * The node's metadata, at most {@linkcode META_BYTES_MAX} bytes. Do not modify the array, because other nodes may
+   * share it.
+   */
   readonly meta: Uint8Array = NO_BYTES;
   readonly versions: Readonly<NodeVersions> = NO_VERSIONS;
   /** True if the node has answered a ping at its current address. Only probe.ts sets this field to true. */
@@ -80,8 +85,8 @@ export class NodeState {
 export type NodeChanges = Partial<Omit<NodeState, "name" | "ip" | "port">>;
 
 /**
- * The local node's record. It is updated in place, so that every component can keep a reference to it. After startup,
- * only local_member.ts and `Memberlist.moveTo` modify it.
+ * The local node's record. Updates are made in place, so components can safely keep a reference. After startup, only
+ * local_member.ts and `Memberlist.moveTo` modify the record.
  */
 export type LocalNode = { -readonly [Field in keyof NodeState]: NodeState[Field] };
 

@@ -3,7 +3,7 @@ import type { Random, RecordMap } from "../../base/ports.ts";
 import { sampleInto, shuffle } from "../../base/sampling.ts";
 import { type LocalNode, type NodeChanges, NodeState, NodeStatus } from "./node_state.ts";
 
-/** The table's capacity, which limits how much memory forged nodes can consume. Real clusters are smaller. */
+/** The table's capacity. It is larger than any real cluster, but limits the memory that forged nodes can consume. */
 export const NODES_MAX = 100_000;
 
 /** All known nodes. The capacity is enforced by table_room.ts, not by the table itself. */

@@ -7,17 +7,18 @@ import { suspicionTimeoutMs } from "../formulas.ts";
 const FINAL_PINGS = 2;
 
 /**
- * Why a deadline is postponed.
+ * The reason for postponing a suspicion deadline:
  * - `late`: this process was paused.
  * - `answered`: the suspected node acknowledged a ping.
- * - `unasked`: the timeout was shortened and expired before the suspected node could be sent a final ping.
+ * - `unasked`: the final ping has not been sent yet. This can happen when the timeout is shortened.
  */
 export type PostponeReason = "late" | "answered" | "unasked";
 
 /**
- * Tracks a node that is suspected of having failed. The timeout starts at its maximum, and shrinks each time another
- * member confirms the suspicion (Lifeguard IV-B). If only one member has trouble reaching a node, nobody confirms the
- * suspicion, so the node gets the full timeout before it is declared dead.
+ * Tracks a node that is suspected of having failed. The node is declared dead after a timeout.
+ *
+ * The timeout starts at its maximum, and shrinks each time another member confirms the suspicion (Lifeguard IV-B). This
+ * gives the node more time when only one member has trouble reaching it.
  *
  * {@linkcode postpone} can extend the deadline at most once per {@linkcode PostponeReason}.
  */
@@ -67,7 +68,7 @@ export class Suspicion implements AckSink {
     return this.#accusers.length - 1;
   }
 
-  /** True if enough other members also suspect the node for the timeout to be at its minimum. */
+  /** True if the suspicion has enough confirmations to use the minimum timeout. */
   get isConfirmed(): boolean {
     return this.confirmations >= this.#k;
   }
@@ -79,8 +80,8 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * A suspected node that answers a ping is given extra time. This is the earliest that such a node can be declared
-   * dead, no matter how many members confirm the suspicion.
+   * The earliest time at which the node can be declared dead if it answers a ping. Answering earns the node extra time,
+   * no matter how many members confirm the suspicion.
    */
   get answeredDeadlineMs(): number {
     return this.#postponements.includes("answered") ? this.#postponedMs : this.#startMs + 2 * this.#minMs;
@@ -103,9 +104,9 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * Computes when to ping the suspected node next. Two pings are sent just before the earliest possible deadline, in
-   * case other members confirm the suspicion and the timeout drops to its minimum. If the actual deadline turns out to
-   * be later, two more pings are sent just before it.
+   * Computes when to ping the suspected node next. The node is pinged twice just before each of these times:
+   * 1. The end of the minimum timeout. New confirmations could bring the deadline forward to this point.
+   * 2. The current deadline, if it is later.
    * @returns monotonic milliseconds, possibly in the past. Infinity if no more pings are needed.
    */
   nextPingMs(probeTimeoutMs: number): number {
@@ -131,8 +132,8 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * Shortens the timeout to `timeoutMs` or the minimum timeout, whichever is less. Both are measured from the start of
-   * the suspicion. Later confirmations are ignored.
+   * Shortens the timeout to `timeoutMs` or the minimum timeout, whichever is less. Later confirmations are ignored.
+   * @param timeoutMs measured from the start of the suspicion.
    */
   shorten(timeoutMs: number): void {
     this.#minMs = Math.min(this.#minMs, timeoutMs);

@@ -1,7 +1,7 @@
 /**
- * Hashes and encrypts chunks of files using `node:crypto` or WebCrypto, whichever is cheaper for the operation.
- * `node:crypto` blocks the main thread for up to 2 ms per piece, whereas WebCrypto copies its input and processes it on
- * another thread.
+ * Hashes and encrypts file chunks. Each operation uses the cheaper of two APIs:
+ * - `node:crypto` blocks the main thread for up to 2 ms per chunk.
+ * - WebCrypto runs on another thread, but has to copy its input.
  */
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto";
 import { attempt } from "../../base/attempt.ts";

@@ -1,6 +1,6 @@
 /**
- * The file system operations that the agent needs for its own files. They run on background threads, so a slow disk
- * does not block the process. The `Deno` namespace already satisfies this interface; the Node.js implementation is in
+ * The interface through which the agent accesses its own files. Operations run on background threads, so a slow disk
+ * does not block the process. On Deno, the `Deno` namespace implements this interface. For Node.js, see
  * lib/platform/node/node_disk.ts.
  */
 

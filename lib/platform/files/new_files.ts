@@ -1,7 +1,4 @@
-/**
- * Creates new files without overwriting existing ones. It follows the rules in file_writing.ts to prevent symlink
- * attacks.
- */
+/** Creates new files without overwriting existing ones. See file_writing.ts for how symlink attacks are prevented. */
 import { attempt } from "../../base/attempt.ts";
 import type { NewFile } from "./files.ts";
 import {

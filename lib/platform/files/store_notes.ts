@@ -1,7 +1,7 @@
 /**
- * Detects when two agents share a storage directory. Each agent that stores deployment files in a directory also writes
- * a small file there, called a _note_. The note contains the path that the agent uses for the directory, plus some
- * agent-specific text.
+ * Detects when two agents store their deployment files in the same directory. Each agent writes a small marker file
+ * there, called a _note_, and checks for notes from other agents. A note contains the agent's path to the directory,
+ * plus some agent-specific text.
  */
 import { crc32 } from "node:zlib";
 import { attempt } from "../../base/attempt.ts";

@@ -1,7 +1,8 @@
 /**
- * Manages the temporary directory where an agent stores its files if no snapshot is configured. The agent locks a
- * marker file in the directory, and the OS releases the lock when the process exits. If a later agent finds the file
- * unlocked, it knows that the directory was abandoned, and deletes any secrets left in it.
+ * Manages the temporary directory where an agent stores its files if no snapshot is configured.
+ *
+ * While running, the agent holds a lock on a marker file in the directory. An unlocked marker therefore means that the
+ * directory was abandoned. Agents delete abandoned directories, which may still contain secrets.
  */
 import { attempt } from "../../base/attempt.ts";
 import { isFileLocked } from "../process/c_library.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps track of the directory that the program was started in, which may be deleted or become inaccessible while the
- * agent is running.
+ * Keeps track of the program's initial working directory. That directory may be deleted or become inaccessible while
+ * the agent is running.
  */
 import { attempt } from "../../base/attempt.ts";
 

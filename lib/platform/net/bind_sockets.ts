@@ -1,7 +1,4 @@
-/**
- * Binds TCP and UDP sockets to the same port. In this project, `0.0.0.0` covers all IPv6 addresses as well as all IPv4
- * addresses.
- */
+/** Binds TCP and UDP sockets to the same port. Binding to `0.0.0.0` also listens on IPv6, if available. */
 import { joinHostPort, parseIp } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import { attempt } from "../../base/attempt.ts";

@@ -1,7 +1,4 @@
-/**
- * Handles outbound gossip streams. For each exchange, it connects to a peer, sends one request and waits for at most
- * one reply.
- */
+/** The client side of gossip streams. Connects to a peer, sends one request and waits for the reply, if any. */
 import type { Address } from "../../base/address.ts";
 import { TransportError } from "../../base/errors.ts";
 import type { ExchangeSink } from "../../base/ports.ts";

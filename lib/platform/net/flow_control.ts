@@ -7,8 +7,8 @@
  * receipt   00             the whole reply has arrived, and another request may follow
  * ```
  *
- * The client stops sending credits once it has granted enough for the whole reply. This ensures that the server has
- * read every credit by the time it expects the receipt.
+ * The client never grants more credit than the reply needs. Otherwise, the server could mistake a leftover credit
+ * message for the receipt.
  */
 import { readU32, writeU32 } from "../../base/bytes.ts";
 import type { StreamShare } from "../../base/transport_limits.ts";

@@ -1,6 +1,6 @@
 /**
- * A connection's send queue, stored as a chain of memory blocks. All connections accepted by a listener share a pool of
- * free blocks, so most replies need no allocation, and an empty queue holds no blocks.
+ * A connection's send queue, stored as a chain of memory blocks. The blocks come from a pool shared by all connections
+ * on the same listener, so most replies need no allocation. An empty queue holds no blocks.
  *
  * ```
  * first block              last block
@@ -8,8 +8,7 @@
  *          ^ front()                  ^ add()
  * ```
  *
- * Queued bytes are never moved, so the caller can add more data while it is still writing the bytes returned by
- * `front`.
+ * Queued bytes are never moved, so it is safe to call `add` while a write is in progress.
  */
 
 /** The two sizes of memory blocks, in bytes. Most replies fit into a small block. */

@@ -1,7 +1,8 @@
 /**
- * Combines an IPv6 socket and an IPv4 socket so that they act as one dual-stack socket. On Windows, and on Linux with
- * `net.ipv6.bindv6only` set, a socket bound to `::` receives no IPv4 traffic, and neither Deno nor Node.js can override
- * this.
+ * Combines an IPv6 socket and an IPv4 socket into one dual-stack socket.
+ *
+ * This is needed on Windows, and on Linux with `net.ipv6.bindv6only` set. On those systems, a socket bound to `::` is
+ * IPv6-only by default. Neither Deno nor Node.js can override that default.
  */
 import type { DatagramSocket, TcpConnection, TcpListener } from "./sockets.ts";
 import { closeQuietly } from "./stream_io.ts";

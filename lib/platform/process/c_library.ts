@@ -1,9 +1,13 @@
 /**
- * Calls the Linux C library for features that Deno does not expose: the open file limit, the monotonic clock, the time
- * zone, releasing free memory, file locks and parking a thread. Socket calls are in c_sockets.ts.
+ * Calls the Linux C library for features that Deno does not expose:
+ * - raising the open file limit
+ * - reading the monotonic clock and the time zone
+ * - returning free memory to the OS
+ * - checking file locks
+ * - parking a thread
  *
  * These functions return undefined if the OS or C library is unsupported, or if Deno's FFI permission is missing. The
- * agent then runs with the system's default settings.
+ * agent then runs with the system's default settings. For socket calls, see c_sockets.ts.
  */
 import { attempt } from "../../base/attempt.ts";
 import { isPermitted } from "../permitted.ts";

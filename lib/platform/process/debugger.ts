@@ -1,7 +1,8 @@
 /**
- * Closes the debugger that `deno run` opens on 127.0.0.1:9229 when it receives SIGUSR1 (Deno 2.9.2 and later). The
- * debugger would let any local user run code inside the agent. Deno opens it shortly after the signal listeners have
- * run, and provides no way to disable this behavior.
+ * Closes Deno's debugger port, which would let any local user run code inside the agent.
+ *
+ * Since Deno 2.9.2, SIGUSR1 makes `deno run` open a debugger on 127.0.0.1:9229. This behavior cannot be disabled. The
+ * port opens shortly after the signal listeners have run.
  */
 
 /** The time between two checks. The port is open for about this long. */

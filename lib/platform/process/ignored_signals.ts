@@ -1,12 +1,12 @@
 /**
- * Keeps ignoring signals that were ignored at startup, for example under `nohup`. Such a signal only has an effect
- * while the program is listening for it.
+ * Ensures that signals ignored at startup stay ignored, such as SIGHUP under `nohup`. The program can still listen for
+ * these signals explicitly.
  *
- * As soon as a listener is added for any signal, Deno 2.9 also installs its own handler for SIGHUP, SIGINT and SIGTERM.
- * That handler kills the process if the signal has no listener. Adding a no-op listener is not enough, because child
- * processes would no longer ignore the signal. This module therefore undoes Deno's change with `sigaction`.
+ * When the first signal listener is added, Deno 2.9 installs its own handlers for SIGHUP, SIGINT and SIGTERM. A
+ * previously ignored signal would then kill the process. This module calls `sigaction` to restore `SIG_IGN`. Unlike a
+ * no-op listener, `SIG_IGN` is inherited by child processes.
  *
- * It does not use c_library.ts, which is Linux-only and slower to load.
+ * The call bypasses c_library.ts, which is Linux-only and slower to load.
  */
 import { attempt } from "../../base/attempt.ts";
 import { C_LIBRARIES, MACOS_C_LIBRARY } from "./c_library_paths.ts";

@@ -1,9 +1,9 @@
 /**
- * Keeps spare threads alive so that the process does not crash when its user or cgroup reaches the task limit.
+ * Keeps spare threads alive so that the process does not crash when its user or cgroup reaches the thread limit.
  *
- * Deno uses a thread pool for output, file access and name resolution. Pool threads exit after being idle for 10 s. If
- * the OS refuses to create a new thread, the work is queued for an existing one. If the pool is empty, however, Deno
- * aborts with "OS can't spawn worker thread".
+ * Deno uses a thread pool for output, file access and name resolution. Idle threads exit after 10 s, so the pool can
+ * become empty. If the OS then refuses to create a thread, Deno aborts with "OS can't spawn worker thread". As long as
+ * one thread remains, Deno queues the work instead.
  */
 import { signalAlarm } from "../alarms.ts";
 import { occupyThread } from "./c_library.ts";

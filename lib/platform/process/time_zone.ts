@@ -1,10 +1,11 @@
 /**
- * Determines the host's time zone the same way as the `date` command.
+ * Determines the host's time zone the same way as the `date` command. Uses the C library if a zone file exists or `TZ`
+ * contains a POSIX rule. Otherwise, falls back to the JavaScript runtime.
  *
- * The JavaScript runtime does not read time zone files. It guesses the zone name from `TZ` or the `/etc/localtime`
- * symlink, and looks the name up in its own tables. This fails if the file was mounted or copied, and for most POSIX
- * rules in `TZ`. The C library handles both cases, but cannot resolve zone names without tzdata. This module therefore
- * uses the C library if there is a zone file or a POSIX rule, and falls back to the runtime otherwise.
+ * Neither source is enough on its own:
+ * - The C library cannot resolve zone names unless tzdata is installed.
+ * - The runtime has built-in zone data, but needs a zone name from `TZ` or the `/etc/localtime` symlink. A mounted or
+ *   copied `/etc/localtime` provides no name. The runtime also fails on most POSIX rules.
  */
 import { attempt } from "../../base/attempt.ts";
 import { keepLibraryOpen, utcOffsetSeconds } from "./c_library.ts";
