@@ -108,8 +108,8 @@ function beginUpload(
 }
 
 /**
- * Plans a rollout, replacing the session's previous one. A dry-run plan is not stored, so that a client cannot start a
- * rollout that the audit log recorded as a dry run.
+ * Plans a rollout and stores it in the session, replacing any previous rollout. Dry runs are not stored. Otherwise, a
+ * client could start a real rollout while the audit log showed only a dry run.
  */
 async function plan(
   session: RpcSession,

@@ -1,4 +1,4 @@
-/** Replies to a client's `event` requests in order. Each reply is held until its event has been sent at least once. */
+/** Replies to a client's `event` requests in order. A request is not answered until the event has been sent. */
 import { errorText } from "../base/error_text.ts";
 import type { Seq } from "./headers.ts";
 
@@ -8,10 +8,10 @@ export interface EventReply {
   error: string | undefined;
 }
 
-/** Tracks pending `event` requests. They run concurrently, so that their events can be sent in one batch. */
+/** Tracks pending `event` requests. Requests run concurrently so that several events can be sent in one batch. */
 export class EventReplies {
   readonly #send: (replies: readonly EventReply[]) => void;
-  /** The replies not yet sent. The list is bounded, because the session stops reading input until it is empty. */
+  /** The unsent replies. This list is bounded because the session stops reading input while replies are pending. */
   readonly #waiting: EventReply[] = [];
   #idle: PromiseWithResolvers<void> | undefined = undefined;
   #isFlushing = false;
@@ -25,7 +25,10 @@ export class EventReplies {
     return this.#idle?.promise;
   }
 
-  /** @param start sends the event and calls `done` once it has gone out. Throws if the event is rejected. */
+  /**
+   * Starts an `event` request and queues the reply.
+   * @param start a function that sends the event and then calls `done`. It should throw if the event is rejected.
+   */
   add(seq: Seq, start: (done: () => void) => void): void {
     const reply: EventReply = { seq, error: undefined };
     try {

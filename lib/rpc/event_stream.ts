@@ -18,8 +18,8 @@ import type { RpcBackend } from "./rpc_backend.ts";
 
 const GAP = encodedGap();
 /**
- * Small user events are packed into shared buffers of this size. Keep the size small, because a buffer cannot be freed
- * while any event in it is still queued.
+ * The size of the shared buffers that hold small user events. Keep this value low, because a single queued event
+ * prevents the whole buffer from being freed.
  */
 const CHUNK_BYTES = 2048;
 
@@ -33,8 +33,7 @@ export class EventStream implements RecordSource {
   /**
    * @param pendingQueries the queries that the client can answer, shared by all streams on the connection.
    * @param canRespond true if the client's role allows it to respond to queries.
-   * @param extras the optional records and fields that the client requested. They are opt-in because other clients do
-   *   not understand them.
+   * @param extras the optional records and fields to send. These are opt-in because not all clients support them.
    */
   constructor(
     readonly seq: Seq,
@@ -65,8 +64,9 @@ export class EventStream implements RecordSource {
 }
 
 /**
- * Fans events out to all client streams. It subscribes to the agent only while at least one stream is open. Each member
- * or user event is encoded once for all streams, plus a second time if any stream wants the sender's name.
+ * Fans events out to all client streams. The hub subscribes to the agent only while at least one stream is open. Member
+ * events and user events are encoded once and shared between streams. Streams that ask for the sender's name share a
+ * second encoding.
  */
 export class EventHub {
   readonly #backend: RpcBackend;
@@ -121,8 +121,8 @@ export class EventHub {
   }
 
   /**
-   * Called when the agent misses user events. Their names are unknown and cannot be matched against filters, so every
-   * stream that subscribes to any user event is notified.
+   * Tells clients that the agent missed some user events. The names of the missed events are unknown, so name filters
+   * cannot be applied. All streams that subscribe to user events are notified.
    */
   #onGap(): void {
     for (const stream of this.#streams) {

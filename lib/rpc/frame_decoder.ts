@@ -26,13 +26,13 @@ export class FrameDecoder {
   /** The offset in `bytes` where the current value ends. */
   end = 0;
 
-  /** Holds the unread bytes after {@linkcode retain}. `bytes` is either this buffer or the last chunk received. */
+  /** The internal buffer. {@linkcode retain} copies unread bytes into it. */
   #own: Uint8Array = NO_BYTES;
   /** The number of received bytes in `bytes`. */
   #filled = 0;
   /**
-   * The offset in `bytes` of the next value to scan. This can be past the end of the received data, because the scanner
-   * skips over a string as soon as it has read the string's length.
+   * The offset in `bytes` where scanning will resume. The offset can be past the end of the received data, because the
+   * scanner skips the contents of a string without waiting for them to arrive.
    */
   #measured = 0;
   /** The number of nested values left to scan before the current value is complete. */
@@ -54,7 +54,7 @@ export class FrameDecoder {
     return this.#isOpen ? this.start : this.end;
   }
 
-  /** Adds received bytes. @param chunk must not change until the next call to {@linkcode retain} or this method. */
+  /** Adds a chunk of received bytes. Do not modify the chunk until you call {@linkcode retain} or push another one. */
   push(chunk: Uint8Array): void {
     if (this.unreadBytes === 0) return this.#adopt(chunk, chunk.length, this.#unreadStart);
     this.#keep(chunk.length);
@@ -117,9 +117,9 @@ export class FrameDecoder {
   }
 
   /**
-   * Replaces the buffer. The new buffer begins with the byte at position `shift` of the old one, so `shift` is
-   * subtracted from all positions.
+   * Switches to a new buffer and adjusts the stored offsets to match.
    * @param filled the number of received bytes in the new buffer.
+   * @param shift the offset in the old buffer that corresponds to the start of the new buffer.
    */
   #adopt(bytes: Uint8Array, filled: number, shift: number): void {
     this.bytes = bytes;

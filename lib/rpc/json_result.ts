@@ -2,7 +2,7 @@
 import { repair, type Schema } from "../base/schema.ts";
 import { RpcError } from "./rpc_error.ts";
 
-/** No limits are needed here, because the client already caps the size of the whole reply. */
+/** Disables the per-field size limits. The client already limits the size of the whole reply. */
 const NO_LIMITS = { entries: Infinity, textLength: Infinity };
 
 /**

@@ -1,4 +1,4 @@
-/** Extracts the result of an encryption key request. Unlike most replies, this one has a useful body on failure too. */
+/** Extracts the result of an encryption key request. The reply contains useful details even if the request failed. */
 import type { KeyReply } from "./messages.ts";
 import { RpcError } from "./rpc_error.ts";
 

@@ -13,11 +13,13 @@ import { RpcErrorText } from "./rpc_error.ts";
 export type { TokenHost };
 
 /**
- * Like {@linkcode RpcClient.connect}, but reads the token from disk. No token is sent if the current user cannot read
- * one, or if it belongs to a different agent.
+ * Like {@linkcode RpcClient.connect}, but reads the token from disk. No token is sent if the token file is unreadable
+ * or belongs to a different agent.
  *
- * Another program could take over the agent's address while the agent is down. That program never receives a valid
- * token, because the token is read before connecting, and an agent writes a token only while it holds the address.
+ * While the agent is down, another program could listen on the same address. Two rules prevent a valid token from
+ * leaking to that program:
+ * - The client reads the token before connecting.
+ * - The agent writes a token only while listening on the address.
  */
 export async function connectWithFoundToken(
   platform: DialPlatform,
@@ -26,7 +28,8 @@ export async function connectWithFoundToken(
   canceled?: AbortSignal,
 ): Promise<RpcClient> {
   const connect = (found: FoundToken | undefined) => {
-    // Check the actual peer address, because a name such as `localhost` could lead to another program on ::1.
+    // Check the actual peer address. For example, `localhost` may resolve to ::1, where another program could be
+    // listening.
     const tokenFor = (peer: string) =>
       found && found.address === comparableAddress(peer, host) ? found.token : "";
     return RpcClient.connect(platform, address, tokenFor, canceled);
@@ -34,14 +37,15 @@ export async function connectWithFoundToken(
   const before = findToken(host);
   const client = await connect(before);
   if (tokenDirectory(host) === undefined) return client;
-  // An agent that is still starting may not have written its token yet. It does so before it replies, so wait for the
-  // reply and read the token again.
+  // If the agent is still starting, the token file may not be ready. The agent always writes the file before replying,
+  // so wait for the reply and then read the file again.
   const refusal = await loginResult(client, canceled);
   const after = findToken(host);
   const isRenewed = after?.token !== before?.token;
   if (canceled?.aborted || !isRenewed && refusal !== RpcErrorText.invalidToken) return client;
   client.close();
-  // Retry with the new token if there is one. Otherwise the token is left over from a killed agent, so send none.
+  // If the token changed, retry with the new one. If not, a killed agent left a stale token behind, so retry without a
+  // token.
   return await connect(isRenewed ? after : undefined);
 }
 

@@ -5,8 +5,8 @@ import type { RecordSink, RecordSource } from "./record_queue.ts";
 import type { LogSource } from "./rpc_backend.ts";
 
 /**
- * The prefix of the warning that the server logs when it drops an event, log line or query result, or disconnects a
- * client to free memory.
+ * The prefix for log warnings about dropped events, log lines and query results. The server also uses this prefix when
+ * it disconnects a client to free memory.
  */
 export const DROP_NOTICE = "agent.ipc: Dropping ";
 

@@ -8,8 +8,8 @@ import { type ListedMember, MEMBER_STATUS_NAMES, type MemberEvent } from "../ser
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 
 /**
- * Encoded members are packed into shared buffers of this size. Keep the size small, because a buffer cannot be freed
- * while any member in it is still cached.
+ * The size of the shared buffers that hold encoded members. Keep this value low, because a single cached member
+ * prevents the whole buffer from being freed.
  */
 const CHUNK_BYTES = 1024;
 
@@ -18,7 +18,7 @@ interface KeptMember {
   bytes: Uint8Array;
 }
 
-/** Encodes members. All of a server's clients share one encoder and its cache. */
+/** Encodes members and caches the results. The server uses one encoder for all clients. */
 export class MemberEncoder {
   /** Cached encodings. Each entry is garbage-collected along with its member. */
   readonly #kept = new WeakMap<ListedMember, KeptMember>();

@@ -13,7 +13,7 @@ import { type ListedMember, MEMBER_STATUS_NAMES } from "../serf/members/member.t
 import type { MembersFilter } from "./messages.ts";
 import { RpcError } from "./rpc_error.ts";
 
-/** The filter yields after running for this long, so that it does not block other work. */
+/** How long the filter may run before yielding to other work. */
 const SLICE_MS = 10;
 
 type Matcher = (text: string) => boolean;
@@ -32,8 +32,8 @@ export class MemberFilter {
   }
 
   /**
-   * Finds the members that match all expressions. The caller can do other work between two steps of this generator. If
-   * {@linkcode isLiteralRequest} is false, call `loadRe2` before the first step.
+   * Finds the members that match all expressions. The generator yields periodically so that other work can run. If
+   * {@linkcode isLiteralRequest} returns false for this request, call `loadRe2` first.
    *
    * @throws {RpcError} `Failed to compile regex: error parsing regexp: ...`.
    */

@@ -93,7 +93,7 @@ const keyReply = (keys: typeof keyCounts) =>
     errorCount: ["NumErr", int],
     responseCount: ["NumResp", int],
   });
-/** The request and reply for commands that change keys. `Keys` is nil in the reply. */
+/** The request and reply formats for commands that modify the keyring. The reply's `Keys` field is always nil. */
 export const KEY_CHANGE = {
   request: single("Key", text),
   reply: keyReply({ ...keyCounts, write: (w) => w.nil() }),
@@ -131,8 +131,8 @@ export const RESPONSE = record({
   id: ["ID", uint64OrBig],
   payload: ["Payload", bytes],
   /**
-   * If present, the client declines to respond. If the query has the `Request` flag, a non-empty value is passed to the
-   * sender as the reason.
+   * Set when the client declines to answer the query. The value is the reason, and may be empty. The reason is
+   * forwarded to the sender only for queries with the `Request` flag.
    */
   decline: ["Decline", optional(text)],
 });
@@ -142,7 +142,7 @@ export const QUERY = record({
   filterTags: ["FilterTags", map(text)],
   requestAck: ["RequestAck", flag],
   relayFactor: ["RelayFactor", uint(0xff)],
-  /** If 0, the agent's default is used. If negative, the query ends immediately. */
+  /** The query timeout. Use 0 for the agent's default. A negative timeout ends the query immediately. */
   timeoutNs: ["Timeout", duration],
   name: ["Name", text],
   payload: ["Payload", payload],
@@ -152,8 +152,8 @@ export const QUERY = record({
    */
   progress: ["Progress", optional(flag)],
   /**
-   * True if the query is addressed to exactly one member and expects a response. If none arrives, the `lost` field of
-   * the `done` record gives the reason, when known.
+   * True if the query goes to exactly one member and expects a response. If no response arrives, the `done` record
+   * reports the reason (if known) in its `lost` field.
    */
   isRequest: ["Request", optional(flag)],
   /** True if the client is sending a burst of queries and pacing them itself. Not supported by HashiCorp's agents. */
@@ -206,8 +206,8 @@ export const QUERY_EVENT_RECORD = record({
 /** A record returned by the `query` command, such as an ack or a response. */
 export const QUERY_RECORD = record({
   /**
-   * `ack`, `response`, `done`, `asked`, `decline`, or a type added in a later version. Every query ends with a `done`
-   * record. Only clients that set `progress` receive `asked` and `decline`.
+   * The record type: `ack`, `response`, `done`, `asked` or `decline`. Later versions may add more types. Every query
+   * ends with a `done` record. Only clients that set `progress` receive `asked` and `decline` records.
    */
   type: ["Type", text],
   /**

@@ -29,8 +29,8 @@ export class StoppedClusterError extends ClusterError {
 }
 
 /**
- * Finds a cluster's running agent. This never falls back to the address in the agent's config, because another agent
- * could be listening there while this one is stopped.
+ * Finds the running agent for a cluster. The address in the config file is never used as a fallback, because a
+ * different agent could be listening there.
  * @throws {StoppedClusterError} if the agent is not running.
  * @throws {ClusterError} if the host has no such cluster.
  */
@@ -46,8 +46,9 @@ export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
 }
 
 /**
- * Returns the RPC address that the cluster's agent published on this host. Older agents, and agents not run as a
- * service, publish no address. For the default cluster, this therefore falls back to the default address.
+ * Returns the RPC address that the cluster's agent published on this host. For the default cluster, the default address
+ * is used as a fallback. The fallback is needed because an agent publishes no address if it is an older version or is
+ * not running as a service.
  */
 function addressOf(cluster: string, host: TokenHost): string | undefined {
   const published = isClusterName(cluster) ? publishedAddress(cluster, host) : undefined;
@@ -76,11 +77,10 @@ export function clustersInsteadOf(address: string, host: TokenHost): string {
 }
 
 /**
- * Returns the cluster selected by environment variables. Handler scripts in a named cluster inherit both `SERF_CLUSTER`
- * and `SERF_RPC_ADDR`. If a script changes only one of them, it is unclear which agent to use.
- *
- * An agent that was set up with `-dir` has a cluster name but no system service, so its address is used instead.
- * @returns undefined if `SERF_CLUSTER` is not set, or if the address should be used instead.
+ * Returns the cluster named by `SERF_CLUSTER`, after checking that `SERF_RPC_ADDR` points to the same agent. The two
+ * variables can conflict when a handler script inherits both and then changes only one.
+ * @returns undefined if `SERF_CLUSTER` is not set. Also returns undefined for an agent that was set up with `-dir`,
+ *   which has no system service and must be reached by address.
  * @throws {ClusterError} if the two variables point to different agents.
  */
 export function clusterOfVariables(host: TokenHost): string | undefined {

@@ -27,7 +27,7 @@ import type { RpcContext } from "./rpc_context.ts";
 
 /** The outbox becomes full when the connection's send queue exceeds this many bytes. */
 const SEND_QUEUE_BYTES_MAX = 1 << 18;
-/** Buffered output is written when it reaches this many bytes, or when there is nothing more to add. */
+/** The size at which buffered output is flushed. Any remainder is flushed at the end of the batch. */
 const WRITE_BYTES = 1 << 16;
 
 /** Sends replies, events, log lines and query results to one client. */
@@ -44,8 +44,8 @@ export class Outbox implements RecordSink {
   #writtenBytes = 0;
 
   /**
-   * @param onDrained called when the outbox is no longer full, before queued records are sent.
-   * @param onGrown called after data is queued, which may have increased {@linkcode bufferedBytes}.
+   * @param onDrained called when a full outbox has drained, just before the queued records are sent.
+   * @param onGrown called whenever {@linkcode bufferedBytes} may have increased.
    */
   constructor(
     connection: StreamConnection,
@@ -80,8 +80,9 @@ export class Outbox implements RecordSink {
   }
 
   /**
-   * Calls `write` to append complete replies to {@linkcode RpcContext.replies}, and then sends them. Any stream records
-   * queued in the meantime are sent afterwards. If calls are nested, the outermost call sends all the replies.
+   * Builds and sends a batch of replies. Stream records queued during this call are sent after the replies. If calls
+   * are nested, the outermost call sends the batch.
+   * @param write a function that appends complete replies to {@linkcode RpcContext.replies}.
    */
   compose(write: () => void): void {
     if (this.#isComposing) return write();
@@ -96,9 +97,9 @@ export class Outbox implements RecordSink {
   }
 
   /**
-   * Call this after each reply inside {@linkcode compose}. It flushes the buffered replies once they reach
-   * {@linkcode WRITE_BYTES}. It also flushes the record queue when it gets long, because a large batch of requests
-   * could otherwise overflow it.
+   * Flushes output partway through a large batch. Call this after each reply inside {@linkcode compose}.
+   * - Replies are flushed once they reach {@linkcode WRITE_BYTES}.
+   * - The record queue is flushed once it is half full, to keep it from overflowing.
    */
   onReplyComposed(): void {
     const hasMany = this.#queue.length >= QUEUED_RECORDS_MAX / 2;

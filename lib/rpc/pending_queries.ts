@@ -9,7 +9,7 @@ import type { Seq } from "./headers.ts";
  */
 export const PENDING_QUERIES_MAX = 1024;
 
-/** The queries that a client can still answer. Their IDs are valid only on that client's connection. */
+/** The queries that a client can still answer. Query IDs are scoped to the client's connection. */
 export class PendingQueries {
   readonly #clock: Clock;
   // The queries by identifier, in ascending order. At most PENDING_QUERIES_MAX entries.
@@ -29,7 +29,7 @@ export class PendingQueries {
     return this.#queries.size;
   }
 
-  /** Adds a query that was sent to the client with the identifier {@linkcode nextId}. */
+  /** Stores a query under {@linkcode nextId}. Call this after sending the query to the client. */
   add(query: QueryEvent): void {
     this.#removeOld();
     this.#queries.set(this.#nextId++, query);
@@ -55,7 +55,7 @@ export class PendingQueries {
     this.#queries.clear();
   }
 
-  /** Removes the oldest queries if they have expired, or if there is no room for another query. */
+  /** Removes expired queries from the front of the list. If the list is full, evicts the oldest query. */
   #removeOld(): void {
     for (const [id, query] of this.#queries) {
       if (this.#queries.size < PENDING_QUERIES_MAX && !this.#isOver(query)) return;

@@ -31,9 +31,10 @@ export const QUERY_HANDLERS = {
     if (pending === undefined) return void session.reply(seq, RpcErrorText.noSuchQuery);
     if (decline && pending.isRequest) pending.reportUnsent?.(decline.slice(0, REASON_LENGTH_MAX));
     const error = decline === undefined ? errorOf(() => pending.respond(payload)) : "";
-    // Remove a finished query now. The list has a size limit, so finished entries could push out an unanswered one.
+    // Remove finished queries immediately. Otherwise they could fill the list and cause an unanswered query to be
+    // evicted.
     if (decline !== undefined || pending.isRequest && error === "") session.pendingQueries.release(id);
-    // The text says "key query" for every kind of query, to match HashiCorp's agents.
+    // To match HashiCorp's agents, the error message always says "key query", even for other kinds of query.
     session.reply(seq, error === "" ? "" : `failed to respond to key query: ${error}`);
   },
 

@@ -9,18 +9,18 @@ import { QUERY_RECORD, type QueryRecord } from "./messages.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
 
 /**
- * The minimum delay between the last result and the `done` record. HashiCorp's client puts acks and responses on two Go
- * channels, and closes both on `done`. Its `serf query` command then exits immediately, losing any unread results.
- * Clients that send the `Progress` field do not need this delay.
+ * The minimum delay between the last result and the `done` record. The delay gives HashiCorp's `serf query` command
+ * time to read the results. That command closes its result channels and exits as soon as `done` arrives, losing
+ * anything unread. Clients that send the `Progress` field do not need the delay.
  */
 const DONE_GAP_MS = 50;
 
-/** Only one result is encoded at a time, so all queries can share the writer. */
+/** The writer shared by all queries. Sharing is safe because only one result is encoded at a time. */
 const writer = new MsgpackWriter(256, "new");
 
 /**
- * Forwards a query's acks and responses to the client. Some are dropped if the client reads too slowly, but the final
- * `done` record is always sent.
+ * Forwards a query's acks and responses to the client. Results may be dropped if the client reads too slowly, but the
+ * final `done` record is always sent.
  */
 export class QueryStream implements RecordSource, QuerySink {
   queued = 0;

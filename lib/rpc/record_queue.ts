@@ -7,8 +7,8 @@ import type { Seq } from "./headers.ts";
  */
 export const QUEUED_RECORDS_MAX = 512;
 /**
- * The maximum number of queued bytes per connection (log lines are measured in characters). This leaves room for 512
- * lines of 8 KiB, because a `monitor` request starts by queuing the 512 most recent lines.
+ * The maximum number of queued bytes per connection. For log lines, each character counts as one byte. A `monitor`
+ * request starts by queuing the 512 most recent lines, so the limit allows for 512 lines of 8 KiB each.
  */
 const QUEUED_BYTES_MAX = 5 << 20;
 /** The estimated memory overhead per record, in bytes. */
@@ -24,7 +24,10 @@ export interface RecordSource {
   isStopped: boolean;
 }
 
-/** Either an encoded record body, which connections can share, or a log line, which is encoded when it is sent. */
+/**
+ * The body of a record. Log lines are stored as strings until they are sent. All other records are stored as encoded
+ * bytes, which can be shared between connections.
+ */
 export type RecordBody = Uint8Array | string;
 
 export interface QueuedRecord {
@@ -109,5 +112,5 @@ export interface RecordSink {
   reportDrop(what: DroppedKind): void;
 }
 
-/** The kind of a dropped record, as in the log line `Dropping event to ipc.client: ...`. */
+/** Describes what was dropped, for use in log lines such as `Dropping event to ipc.client: ...`. */
 export type DroppedKind = "event" | "logs" | "query results";

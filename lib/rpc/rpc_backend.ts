@@ -22,9 +22,11 @@ import type { QueryParams } from "../serf/queries/query_sender.ts";
 /** Supplies the log lines for the `monitor` RPC command. */
 export interface LogSource {
   /**
-   * Calls `listener` for each recent log line, oldest first, and then for each new one. Lines below `level` are
-   * skipped. Lines have no indentation or trailing newline: `2026/11/23 03:44:02 [INFO] agent: Serf agent starting`.
-   * However, a line that includes script output may contain newlines.
+   * Calls `listener` for each recent log line, oldest first, and then for each new line. Lines below `level` are
+   * skipped.
+   *
+   * A typical line is `2026/11/23 03:44:02 [INFO] agent: Serf agent starting`, with no indentation or trailing newline.
+   * Script output may contain embedded newlines.
    * @returns a function that removes the listener.
    */
   subscribe(level: LogLevel, listener: (line: string) => void): () => void;
@@ -33,7 +35,7 @@ export interface LogSource {
 /**
  * Lists and changes the encryption keys on all members. `key` is base64-encoded.
  *
- * If a method throws, no member was contacted, and the error message is sent to the client.
+ * These methods can only throw before contacting any members. The error message is sent to the client.
  */
 export interface KeyCommands {
   install(key: string, done: (result: KeyResult) => void): void;
@@ -51,7 +53,7 @@ export interface RpcBackend {
   readonly metrics: MetricsSink;
   readonly losses: Pick<Losses, "onGap" | "onStreamDrop">;
   readonly serf: Senders;
-  /** Returns all members in a stable order. Returns the same object for a member until the member is removed. */
+  /** Returns all members in a stable order. The member objects are reused across calls. */
   members(): readonly ListedMember[];
   /** @returns the number of addresses contacted. Rejects with a JoinError if none could be contacted. */
   join(addresses: readonly string[], replay: boolean): Promise<number>;
@@ -62,8 +64,8 @@ export interface RpcBackend {
   /** Deletes the tags listed in `remove`, then adds or updates the tags in `set`. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void>;
   /**
-   * `drain` takes services out of rotation or puts them back, and returns messages for the user. An empty `targets`
-   * list selects all services.
+   * Controls the services on this host. The `drain` method takes services out of rotation or puts them back, and
+   * returns messages to show the user. An empty `targets` list selects all services.
    */
   readonly hostServices: { drain(isOn: boolean, targets: readonly string[]): Promise<readonly string[]> };
   readonly deployments: Pick<Deployments, "forget" | "plan" | "planRollback" | "rollout" | "survey"> & {
@@ -72,7 +74,7 @@ export interface RpcBackend {
   };
   /** Reloads the config files. Resolves even if the agent rejects the new config. */
   reload(): Promise<ReloadResult>;
-  /** Returns the statistics by section. Returns the same object for a section until one of its values changes. */
+  /** Returns statistics, grouped by section. Unchanged section objects are reused across calls. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Returns what the agent knows about the cluster and about itself. */
   report(): Promise<AgentReport>;
@@ -84,9 +86,9 @@ export interface RpcBackend {
    * @param options set `forGuest` to keep the output of handlers and health checks out of the result.
    */
   diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis>;
-  /** Returns what happened in the cluster, as this agent and others saw it. */
+  /** Returns the cluster's history, merged from the records of this agent and other agents. */
   findHistory(period: HistoryPeriod): Promise<ClusterHistory>;
-  /** @returns the network coordinate of a node; undefined if the agent does not know the coordinate. */
+  /** Returns a node's network coordinate, or undefined if the coordinate is unknown. */
   coordinateOf(node: string): Coordinate | undefined;
   /**
    * Calls `listener` for each member event, user event and query. Events are coalesced first.
@@ -106,7 +108,10 @@ export interface RpcBackend {
    */
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery;
   readonly keys: KeyCommands;
-  /** @throws {Error} if the agent has no key or does not enforce encryption. The client gets the error message. */
+  /**
+   * Returns the key, addresses and settings that a new host needs to join the cluster.
+   * @throws {Error} if encryption is off or not enforced. The error message is sent to the client.
+   */
   invitation(): Invitation;
   /** Starts shutting down the agent and returns immediately. Idempotent. */
   shutdown(): void;

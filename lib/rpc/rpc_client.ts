@@ -45,10 +45,10 @@ const REPLY_BYTES_MAX = 1 << 29;
 /** The error message for a request that is still unanswered when the connection closes. */
 export const CLIENT_CLOSED = "client closed";
 
-/** The fields of an event received from a `stream` request, keyed by name. The `Event` field holds the event type. */
+/** An event from a `stream` request, as a map of field names to values. The `Event` field holds the event type. */
 export type EventRecord = ReadonlyMap<string, RpcValue>;
 
-/** Decodes the body of a reply or record. @param bytes the buffer from which `reader` reads. */
+/** Decodes the body of a reply or record. @param bytes the reader's underlying buffer. */
 type Decode<T> = (reader: MsgpackReader, bytes: Uint8Array) => T;
 
 /** A request that the agent has not answered yet. */
@@ -85,11 +85,11 @@ export class RpcClient {
   #isClosed = false;
 
   /**
-   * Resolves when the agent has accepted the login: the handshake and, if there is a token, the authentication. Other
-   * requests can be sent before that.
+   * Resolves when login succeeds. Login consists of a handshake, followed by authentication if there is a token.
+   * Callers can send requests without waiting for this promise.
    *
-   * If the login fails, the connection is closed, and the promise rejects with the agent's error, such as `Invalid
-   * authentication token`, or with `read tcp 127.0.0.1:7373: i/o timeout`.
+   * If login fails, the connection is closed and the promise rejects. Typical errors are `Invalid authentication token`
+   * and `read tcp 127.0.0.1:7373: i/o timeout`.
    */
   readonly accepted: Promise<void>;
   /** True if the client sent a token when logging in. */
@@ -125,8 +125,9 @@ export class RpcClient {
   }
 
   /**
-   * Sends a command and decodes its JSON reply.
-   * @throws {RpcError} `Unsupported command` from an older or HashiCorp agent, which then closes the connection.
+   * Sends a command and decodes the JSON reply.
+   * @throws {RpcError} `Unsupported command` if the agent is too old or is a HashiCorp agent. The agent then closes the
+   *   connection.
    */
   async ask<Name extends JsonCommand>(command: Name, request: RequestOf<Name>): Promise<ResultOf<Name>> {
     const [text, schema, { decodeResult }] = await Promise.all([
@@ -167,14 +168,15 @@ export class RpcClient {
     return this.#call("force-leave", { node, prune });
   }
 
-  /** Deletes the agent's tags listed in `remove`, then adds or updates the tags in `set`. */
+  /** Updates the agent's tags. The tags in `remove` are deleted first, and then the tags in `set` are applied. */
   setTags(set: ReadonlyMap<string, string>, remove: readonly string[]): Promise<void> {
     return this.#call("tags", { set, remove });
   }
 
   /**
    * Tells the agent to reload its config files. Resolves even if the agent rejects the new config.
-   * @throws {RpcError} `Unsupported command` from an older or HashiCorp agent, which then closes the connection.
+   * @throws {RpcError} `Unsupported command` if the agent is too old or is a HashiCorp agent. The agent then closes the
+   *   connection.
    */
   reload(): Promise<ReplyOf<"reload">> {
     return this.#call("reload", undefined).catch((error) => {
@@ -197,7 +199,7 @@ export class RpcClient {
     return (await this.ask("retained", undefined)).values;
   }
 
-  /** Sends a coalescing event, and has the cluster retain it for hosts that miss it. */
+  /** Sends an event with coalescing enabled. The cluster retains the event so that offline hosts can catch up. */
   async retain(name: string, payload: Uint8Array | null, user = ""): Promise<void> {
     await this.#call("retain", { name, payload, user });
   }
@@ -281,8 +283,8 @@ export class RpcClient {
     timeoutNs: bigint,
     onRecord: (record: QueryRecord) => void,
   ): Promise<void> {
-    // The agent delays the `done` record for clients that omit `progress`, so always send the field. HashiCorp's agents
-    // ignore it.
+    // Always send the `progress` field, or the agent will delay the `done` record. HashiCorp's agents ignore this
+    // field.
     const request = { ...query, timeoutNs, progress: query.progress ?? false };
     const seq = this.#lastSeq + 1;
     await this.#begin("query", request, (reader) => {
@@ -292,7 +294,7 @@ export class RpcClient {
     });
   }
 
-  /** Answers or declines a query. @param id the identifier that the agent sent with the query on this connection. */
+  /** Answers or declines a query. @param id the query ID, as received on this connection. */
   respond(id: Seq, payload: Uint8Array, decline?: string): Promise<void> {
     return this.#call("respond", { id, payload, decline });
   }
@@ -359,7 +361,7 @@ export class RpcClient {
     onRecord: Decode<void>,
   ): Promise<Seq> {
     const seq = this.#lastSeq + 1;
-    // The callback is stored before the request is sent, because the first records can arrive together with the reply.
+    // Register the callback before sending the request, because the first records may arrive along with the reply.
     this.#streams.set(seq, onRecord);
     await this.#call(command, request);
     return seq;
@@ -423,7 +425,7 @@ export class RpcClient {
     else {
       this.#streams.delete(header.seq);
       pending.reject(Object.assign(new RpcError(header.error), { reply: value, since: pending.spec.since }));
-      // After a failed login, the connection is closed immediately, so that replies to later requests are not used.
+      // If login failed, close the connection immediately to discard the replies to any later requests.
       if (header.seq <= this.#loginSeq) this.close();
     }
   }

@@ -92,8 +92,8 @@ export class RpcLog {
 }
 
 /**
- * The state shared by all connections to an RPC server. Because the reader and writers are shared, a session must
- * finish using them, and send what it wrote, within a single synchronous call.
+ * The state shared by all connections to an RPC server, including the MessagePack reader and writers. A session must
+ * not hold the reader or a writer across an `await`. Anything written must be sent synchronously.
  */
 export class RpcContext {
   readonly replies = new MsgpackWriter(4096, "new");

@@ -28,8 +28,7 @@ export const RpcErrorText = {
 } as const;
 
 /**
- * True if a reply with this error never has a body. For other errors, it depends on the command: the error reply has a
- * body if a successful reply would.
+ * True if this error is always sent without a body. Other errors include a body if the command normally returns one.
  */
 export function isBodiless(error: string): boolean {
   return error === RpcErrorText.authRequired || error === RpcErrorText.handshakeRequired ||

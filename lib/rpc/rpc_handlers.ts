@@ -2,7 +2,7 @@
  * Handles most RPC commands. The rest are in query_handlers.ts (events, queries and keys), report_handlers.ts and
  * deploy_handlers.ts.
  *
- * Each handler encodes its reply in one step, so that an event or log line cannot end up in the middle of it.
+ * Handlers encode each reply in one step, so that replies are never interleaved with events or log lines.
  */
 import { errorText } from "../base/error_text.ts";
 import { parseEventFilters } from "../handlers/event_filter.ts";
@@ -112,9 +112,9 @@ const HANDLERS: Handlers = {
     }),
 
   /**
-   * Replies with the agent's statistics. Event handler commands can contain secrets, so only the `admin` role sees them
-   * here. However, a handler's command is logged if it fails or runs slowly, and any client with a token can read the
-   * log.
+   * Replies with the agent's statistics. Only the `admin` role sees the event handler commands, which may contain
+   * secrets. Note that the commands of slow or failed handlers still appear in the log, which any authenticated client
+   * can read.
    */
   stats(session, seq) {
     const { backend, stats } = session.context;
@@ -180,8 +180,8 @@ const HANDLERS: Handlers = {
 export const SERVED_COMMANDS: ReadonlyMap<string, ServedCommand> = servedCommands(HANDLERS);
 
 /**
- * Replies with the members that match regular expressions. The agent can do other work during the search. If an
- * expression is invalid, the reply contains an error.
+ * Replies with the members that match a regex filter, or with an error if the filter is invalid. The search yields
+ * periodically to avoid blocking the agent.
  */
 async function replyMatching(session: RpcSession, seq: Seq, filter: MembersFilter): Promise<void> {
   const { backend, clock, log, memberFilter } = session.context;

@@ -10,7 +10,7 @@ import { SERVED_COMMANDS } from "./rpc_handlers.ts";
 import { RpcSession, type ServedCommand } from "./rpc_session.ts";
 
 /**
- * One connection in 16 is reserved for unauthenticated clients, so that new clients have time to log in even when the
+ * Reserves 1 in 16 connection slots for unauthenticated clients. This gives new clients time to log in even when the
  * server is full. See client_eviction.ts.
  */
 const CLIENTS_PER_UNAUTHENTICATED = 16;
@@ -18,8 +18,9 @@ const CLIENTS_PER_UNAUTHENTICATED = 16;
 export interface RpcServerOptions {
   readonly access: AccessTokens;
   /**
-   * The maximum number of connections, including closed ones that still hold system resources. At the limit, each new
-   * client evicts an existing one (see client_eviction.ts). The limit may briefly be exceeded by a few connections.
+   * The maximum number of connections. A closed connection counts until its system resources are released. At the
+   * limit, each new client evicts an existing client (see client_eviction.ts). The server may briefly exceed the limit
+   * by a few connections.
    */
   readonly clientsMax: number;
   /** The commands that the server supports. @default {all} */

@@ -65,8 +65,8 @@ export interface SessionAttachment {
   /** True if the client has work in progress. A full server evicts idle clients first. */
   readonly isBusy: boolean;
   /**
-   * The bytes buffered for this client, which count toward the server's memory limit. A nonzero value also tells the
-   * session to keep its receive buffer, because more large requests are expected.
+   * The number of bytes buffered for this client. These bytes count toward the server's memory limit. While the value
+   * is nonzero, the session expects more large requests and does not free the receive buffer.
    */
   readonly bufferedBytes: number;
   /** Called when the session closes. */
@@ -80,7 +80,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   monitor: LogStream | undefined;
   /** The client's unfinished queries. At most QUERIES_MAX entries (query_handlers.ts). */
   readonly queries = new Set<QueryStream>();
-  /** The queries that this client has received in its event streams, and can still answer. */
+  /** The queries that were streamed to this client and can still be answered. */
   readonly pendingQueries: PendingQueries;
   readonly outbox: Outbox;
   readonly eventReplies: EventReplies = new EventReplies((replies) => {
@@ -152,8 +152,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get isBusy(): boolean {
-    // Guests (clients without a token) never count as busy. A full server evicts idle clients first, so busy guests
-    // could cause every new client to be evicted before it has sent its token.
+    // Never treat guests (clients without a token) as busy. A full server evicts idle clients first. If busy guests
+    // filled the server, new clients would be evicted before they could log in.
     if (this.isGuest) return false;
     return this.streams.size > 0 || this.monitor !== undefined ||
       this.queries.size > 0 || this.attachment?.isBusy === true ||
@@ -196,14 +196,17 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     this.#account.close();
   }
 
-  /** Handles received bytes. @param chunk must not change until the requests in it are handled. */
+  /** Handles a chunk of received bytes. Do not modify the chunk until all of its requests have been handled. */
   onBytes(chunk: Uint8Array): void {
     this.#receivedBytes += chunk.length;
     this.#decoder.push(chunk);
     this.outbox.compose(this.#handleRequests);
   }
 
-  /** After a valid handshake, moves to the `ready` state, or to `unauthenticated` if the client must send a token. */
+  /**
+   * Called after a valid handshake. Sets the state to `unauthenticated` if a token is required, or to `ready`
+   * otherwise.
+   */
   onHandshake(): void {
     this.#token = this.context.access.initial;
     this.#state = this.#token === undefined ? "unauthenticated" : "ready";
@@ -221,8 +224,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   /**
-   * Runs a handler that may replace the access tokens. If the client's own token is revoked in the process, the client
-   * still gets its reply. The session then closes without handling any more requests.
+   * Runs a handler that may revoke this client's token. The revocation is delayed so that the client still gets the
+   * reply. If the token was revoked, the session then closes without handling any more requests.
    */
   async replyBeforeRevocation(handle: () => Promise<void>): Promise<void> {
     this.#delaysRevocation = true;
@@ -244,9 +247,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   /**
-   * Appends the header of a reply. A handler must call this method before its first `await`, or in the callback that
-   * it passes to {@linkcode resume}.
-   * @returns the writer for the body of the reply.
+   * Appends a reply header. After an `await`, a handler must wrap this call in {@linkcode resume}.
+   * @returns the writer for the reply body.
    */
   reply(seq: Seq, error: string): MsgpackWriter {
     const { replies } = this.context;
@@ -273,8 +275,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   /**
-   * False once the session starts closing or a write to the client fails. Any remaining requests are then ignored. A
-   * disconnected client may have left thousands of them, and handling them could block the agent for minutes.
+   * True until the session starts closing or a write fails. After that, all remaining requests are ignored. Otherwise,
+   * thousands of leftover requests from a disconnected client could block the agent for minutes.
    */
   get isOpen(): boolean {
     return this.#state !== "closing" && this.#state !== "closed" && !this.#connection.isClosed;
@@ -301,7 +303,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
     return this.attachment?.bufferedBytes ?? 0;
   }
 
-  /** Waits for the current request to complete or, if there is none, for the outbox to drain. */
+  /** Waits for the current request to complete. If no request is in progress, waits for the outbox to drain. */
   async #waitUntilFree(): Promise<void> {
     if (this.#pending === undefined) {
       this.#isWaitingForOutbox = true;

@@ -1,7 +1,4 @@
-/**
- * Encodes the reply to the `stats` RPC command. Each section's encoding is cached until the agent returns a different
- * object for that section.
- */
+/** Encodes the reply to the `stats` RPC command. Each encoded section is cached until that section changes. */
 import { MsgpackWriter } from "../wire/msgpack_writer.ts";
 import { map, text } from "../wire/record.ts";
 
@@ -14,7 +11,7 @@ interface KeptSection {
   bytes: Uint8Array;
 }
 
-/** Encodes the agent's statistics. All of a server's clients share one encoder and its cache. */
+/** Encodes the agent's statistics and caches the results. The server uses one encoder for all clients. */
 export class StatsEncoder {
   /** At most one entry for each section of the statistics. */
   readonly #kept = new Map<string, KeptSection>();
@@ -22,7 +19,7 @@ export class StatsEncoder {
 
   /**
    * Appends the encoded statistics.
-   * @param stats the sections by name. If a value changes, the caller must pass a new object for its section.
+   * @param stats the sections, keyed by name. Sections are cached by object identity, so never modify one in place.
    */
   encode(writer: MsgpackWriter, stats: Readonly<Record<string, Section>>): void {
     writer.mapHeader(Object.keys(stats).length);

@@ -81,7 +81,7 @@ export interface OwnedEngine extends SerfEngine {
   tags: ReadonlyMap<string, string>;
 }
 
-/** The bytes that memberlist adds to a gossip packet holding one message: packet type, message count and length. */
+/** The framing overhead of a single-message gossip packet: the packet type, message count and message length. */
 const COMPOUND_OVERHEAD_BYTES = 4;
 
 /** @param onEvent called for each event. Events are not coalesced. */

@@ -1,4 +1,4 @@
-/** Replicates this node's user events to one other member (the keeper), so that they survive if this node exits. */
+/** Backs up this node's user events to another member, called the keeper, so that they survive if this node exits. */
 import { Timer } from "../../base/timer_heap.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
@@ -10,18 +10,18 @@ import type { Peers } from "./peers.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { RECENT_BYTES, type Spreader } from "./spreader.ts";
 
-/** If more than this many bytes of events are awaiting confirmation, callers that send new events have to wait. */
+/** The maximum total size of unconfirmed events. Above this limit, callers that send new events have to wait. */
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
 /** The maximum number of pushes (TCP requests that carry events) in flight. */
 const RUNNING_MAX = 16;
-/** After pushing several events, wait this long for the next batch to build up. A full batch is sent sooner. */
+/** The delay after a multi-event push, which lets the next batch build up. A full batch is sent without delay. */
 const PUSH_GAP_MS = 10;
-/** When events cannot be sent over TCP, they are sent as datagrams instead, at most this many at a time. */
+/** The maximum number of datagrams sent in one burst when falling back from TCP to UDP. */
 const DATAGRAMS_MAX = 32;
 /** The size of an event log message, excluding the events and the sender and receiver names. */
 const HEADER_BYTES = 80;
 
-// Only one message is encoded at a time, so all instances can share the writer.
+// All couriers can share this writer, because only one message is encoded at a time.
 const writer = new MsgpackWriter();
 
 interface Parcel {
@@ -33,8 +33,8 @@ interface Parcel {
 }
 
 /**
- * A caller waiting for its event to be sent. The callback is not stored in `Parcel`, because a parcel lives much longer
- * and would keep the caller's whole request in memory.
+ * A caller waiting for an event to be sent. This is separate from `Parcel` because parcels live much longer. Storing
+ * the callback in a parcel would keep the caller's whole request in memory.
  */
 interface Waiter {
   readonly end: number;
@@ -42,12 +42,13 @@ interface Waiter {
 }
 
 /**
- * Batches the events from each event loop turn and sends them to the keeper, the member that holds a backup of them. A
- * small batch goes in a datagram, and a larger one is pushed over TCP. The keeper confirms only TCP pushes. Events sent
- * by datagram are therefore pushed later too, once they fill a batch or when this node shuts down.
+ * Sends this node's events to another member, called the keeper, as a backup. Events are batched per event loop turn.
+ * - Large batches are sent over TCP, and the keeper confirms them.
+ * - Small batches are sent over UDP, with no confirmation. These events are resent over TCP once a full batch has built
+ *   up, or at shutdown.
  *
- * If the keeper does not reply promptly, the courier is "stuck" and tries other members one at a time. Meanwhile,
- * callers are not kept waiting unless the backlog reaches {@linkcode UNCONFIRMED_BYTES_MAX}.
+ * If the keeper does not reply promptly, the courier is "stuck" and tries other members one at a time. In that state,
+ * callers have to wait only if the backlog exceeds {@linkcode UNCONFIRMED_BYTES_MAX}.
  */
 export class Courier {
   readonly #engine: SerfEngine;
@@ -56,7 +57,7 @@ export class Courier {
   readonly #loopTurnEnd = new Timer(() => this.#onLoopTurnEnd());
   readonly #patience = new Timer(() => this.#onStuck());
   readonly #gap = new Timer(() => this.#continue());
-  /** Events that no member has confirmed yet. Callers have to wait once these exceed UNCONFIRMED_BYTES_MAX. */
+  /** Events that no member has confirmed yet. Callers have to wait if the total size exceeds UNCONFIRMED_BYTES_MAX. */
   readonly #unconfirmed: Parcel[] = [];
   /** Events added during the current event loop turn. */
   readonly #fresh: Parcel[] = [];
@@ -64,7 +65,7 @@ export class Courier {
   readonly #unanswered: Waiter[] = [];
   /** The callbacks of pending {@linkcode handOver} calls. */
   readonly #handOvers: (() => void)[] = [];
-  /** The names of the members that events are currently being pushed to. At most RUNNING_MAX entries. */
+  /** The names of the members with a push in progress. At most RUNNING_MAX entries. */
   readonly #running = new Set<string>();
   #keeper: string | undefined = undefined;
   #isStuck = false;
@@ -81,7 +82,10 @@ export class Courier {
     this.#spreader = spreader;
   }
 
-  /** True if sending over TCP has stalled, and events already reported to callers as sent are still unconfirmed. */
+  /**
+   * True if TCP pushes have stalled with events still unconfirmed. Callers were already told that those events were
+   * sent.
+   */
   get isBehind(): boolean {
     return this.#isStuck && this.#keeper !== undefined && this.#confirmed < this.#urgent;
   }
@@ -148,8 +152,8 @@ export class Courier {
 
   #sendDatagrams(parcels: readonly Parcel[]): void {
     const keeper = this.#chooseKeeper();
-    // If there is only one event and it is already being gossiped, send it in the gossip format. An event log message
-    // would make the receiver notify other members, which gossip will reach anyway.
+    // Use the gossip format for a single event that is already being gossiped. The event log format would make the
+    // receiver notify other members, which is unnecessary here.
     if (keeper === undefined || parcels.length === 1 && parcels[0]!.isGossiped) {
       return this.#sendAsGossip(parcels);
     }
@@ -190,7 +194,7 @@ export class Courier {
     return events;
   }
 
-  /** Sends the next batch over TCP if it is due, and calls back any callers that no longer need to wait. */
+  /** Sends the next TCP batch if one is due, and unblocks the callers whose events have been sent. */
   #continue(): void {
     const keeper = this.#chooseKeeper();
     // Don't push events that predate a cluster merge or are older than KEEP_MS: no member needs them.
@@ -202,8 +206,8 @@ export class Courier {
     const isDue = this.#confirmed < this.#urgent && !this.#gap.armed ||
       this.#added - this.#confirmed >= BATCH_BYTES_MAX;
     if (keeper === undefined) {
-      // No member is available, so trim the backlog. The events stay in the log, where members can fetch them later.
-      // Trim many entries at a time, because each removal shifts the rest of the array.
+      // No member is available, so trim the backlog. Members can still fetch these events from the log later. Trim in
+      // bulk, because each removal shifts the rest of the array.
       const end = this.#added - UNCONFIRMED_BYTES_MAX / 2;
       if (end - this.#confirmed >= BATCH_BYTES_MAX) this.#confirm(end);
       this.#sent = this.#added;

@@ -13,21 +13,27 @@ import { decodeUserEvent } from "../events/event_messages.ts";
 import type { NewestEvents } from "./newest_events.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
-/** Delivery is rate-limited, because the queues for RPC streams and library users hold only 512 to 1024 events. */
+/**
+ * The rate limit for delivery. The limit protects the queues of RPC streams and library users, which hold only 512 to
+ * 1024 events.
+ */
 const BURST = 128;
 const PER_SECOND = 20_000;
 const PAUSE_MS = 5;
 /** The maximum number of logs compared when picking the earliest event. Any other logs wait their turn. */
 const COMPARED_MAX = 256;
-/** The capacity of the queue for events with no sequence number. A full queue is flushed, ignoring the rate limit. */
+/**
+ * The maximum number of queued events without a sequence number. When the queue fills up, it is flushed regardless of
+ * the rate limit.
+ */
 const PLAIN_MAX = 4096;
 /** The maximum number of entries in {@linkcode Delivery.copies}. */
 export const COPIES_MAX = 8192;
 
 export class Delivery {
   /**
-   * The events that arrived in a push/pull and were delivered. The same event may arrive again through its sender's
-   * log, so each entry suppresses one later event with the same content. At most COPIES_MAX entries.
+   * Content keys of the events that were delivered from a push/pull. The same event may arrive again through the
+   * sender's log, and must not be delivered twice. Each entry suppresses one duplicate. At most COPIES_MAX entries.
    */
   readonly copies = new Map<string, true>();
   /** Called when an event is taken from its log, just before it is delivered. */
@@ -69,7 +75,7 @@ export class Delivery {
     else this.#wake();
   }
 
-  /** Calls `add`, then immediately delivers the events it queued. A timer would cost an extra event loop turn. */
+  /** Calls `add` to queue events, then delivers them immediately instead of waiting for the next event loop turn. */
   runAfter(add: () => void): void {
     this.#isAwake = true;
     try {
@@ -88,7 +94,7 @@ export class Delivery {
       if (!this.#deliverNext()) return clock.disarm(this.#timer);
       this.#pace.take(1);
     }
-    // Don't restart a running timer, or a caller that sends continuously would postpone it forever.
+    // Don't restart a running timer. Otherwise, a steady stream of new events would keep the timer from firing.
     if (!this.#timer.armed) clock.arm(this.#timer, PAUSE_MS);
   }
 

@@ -1,7 +1,7 @@
 /**
- * Restores the event log after a restart, using the snapshot and the position file (the record of delivered events).
- * These two files determine whether the node resumes its membership. They also determine its floor: the point in time
- * from which it should receive events (see floor.ts).
+ * Restores the event log after a restart. The inputs are the snapshot and the position file, which records the events
+ * already delivered. Depending on these files, the node either resumes its old membership or starts over. The files
+ * also determine the floor, a cutoff time: the node only receives events sent after it (see floor.ts).
  *
  * ```
  * snapshot        position file            membership
@@ -23,7 +23,7 @@ import type { LogParts } from "./log_parts.ts";
 import { parsePositions, type PositionLine } from "./position_lines.ts";
 
 export interface EarlierRun {
-  /** The records that the agent saved in the position file. If the file was rejected, they go in `discarded`. */
+  /** The agent's records from the position file. If the file was rejected, the records are in `discarded` instead. */
   readonly records: readonly unknown[];
   readonly discarded: readonly unknown[];
   /** Add this offset to a monotonic clock reading to convert it to a timestamp for the position file. */
@@ -78,8 +78,8 @@ function belongsTo(
 }
 
 /**
- * Returns the highest saved Lamport time, which is normally the `clock` field. In files from version 1.2.0, the time in
- * `joined` may be higher. Those files can be recognized by their missing `node` field.
+ * Returns the highest Lamport time in the position file. This is normally the `clock` field, but version 1.2.0 could
+ * write a higher time to `joined`. A missing `node` field identifies a file from that version.
  */
 function timeOf(lines: readonly PositionLine[]): LamportTime {
   const { node, joined } = lines[0]!;
@@ -111,8 +111,8 @@ function restoreLogs(
       const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
       const log = Object.assign(store.open(id, last), { last, mergePoint });
       log.restore(done, reportedOf.get(id) ?? 0, nowMs);
-      // Restore the number of the first accepted event. If an earlier event arrives, it may predate this node's join,
-      // so it has to be checked again.
+      // Restore the number of the first accepted event. Events with lower numbers still need to be checked, because
+      // they may have been sent before this node joined.
       log.first = Math.min(log.first, (firstOf.get(id) ?? done[0]) || Infinity);
       store.update(log, nowMs);
     }

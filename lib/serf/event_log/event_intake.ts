@@ -16,13 +16,13 @@ import { ACTIVE_MS } from "./log_store.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { judge, type Moment, VERDICTS } from "./verdict.ts";
 
-/** An event larger than this might not fit in a batch, so it is not stored in a log. Senders allow at most 9 KiB. */
+/** The maximum size of an event in a log. Larger events might not fit in a batch. Senders limit events to 9 KiB. */
 const EVENT_BYTES_MAX = 16 * 1024;
-/** Once the gossip queue holds this many events, stop rebroadcasting new ones and tell members to fetch them. */
+/** The maximum number of events queued for gossip. Above this limit, members are told to fetch new events instead. */
 const QUEUE_DEPTH_MAX = 32;
 /**
- * The margin of error in the age of a relayed event. Only the original sender knows the exact age. Other members
- * measure it from when they received the event, which may be this much later.
+ * The margin of error for the age of a relayed event. Only the original sender knows the exact age. A relaying member
+ * starts counting when the event arrives, and therefore underestimates the age.
  */
 const RELAYED_MS = 60_000;
 
@@ -31,9 +31,9 @@ export class EventIntake {
   onSkipped: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
-  /** The last log in which events were skipped. Cleared once a push/pull has been requested from the log's sender. */
+  /** The log that most recently had events skipped. Cleared after requesting a push/pull from that log's sender. */
   #skipped: SenderLog | undefined = undefined;
-  /** True if events were skipped and this node does not yet know how high their timestamps may be. */
+  /** True if this node skipped some events and has no upper bound for their timestamps yet. */
   #lacksStamp = false;
 
   constructor(engine: SerfEngine, parts: LogParts) {
@@ -107,16 +107,16 @@ export class EventIntake {
     const { fetcher, spreader, newest, floor } = this.#parts;
     const grown: SenderLog[] = [];
     const skippedBefore = this.#skipped;
-    // Only the process that wrote a log knows the exact ages of its events. A member's name also matches the logs it
-    // wrote before a restart, so use the ID of its current log (`own`) if it sent one.
+    // Event ages are exact only if they come from the process that wrote the log. Identify that process by its log ID
+    // (`own`) when possible. Matching by member name would also match logs from before a restart.
     const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
       const log = this.#onHead(head, tookMs < Infinity);
       if (log === undefined || log.gaps.length === 0) continue;
       // This member told us about the missing events, so ask it for them first.
       log.source = from;
-      // Fetch the missing events. If the message only mentioned them alongside other events, they may still be on their
-      // way from their sender, so wait briefly first.
+      // Fetch the missing events. If this message also carried events, wait briefly first, because the missing ones may
+      // still be in transit.
       if (tookMs === Infinity) fetcher.hurry(events.length === 0);
     }
     if (tookMs === Infinity && events.length > 0) spreader.onSpread(heads);
@@ -142,10 +142,10 @@ export class EventIntake {
   }
 
   /**
-   * Recovers recent events that were skipped during a cluster merge, by requesting a push/pull from their sender. The
-   * next periodic push/pull could be too late, because it carries only the most recent events.
-   * @param substitute the member to ask if the sender is not in the member list yet. This member may have skipped the
-   *   same events, so the sender is still asked once it is known.
+   * Requests a push/pull from the log's sender, to recover recent events that were skipped during a cluster merge. A
+   * push/pull carries only the latest events, so the next scheduled one could be too late.
+   * @param substitute the member to ask if the sender is not in the member list yet. The sender is still asked later,
+   *   because the substitute may have skipped the same events.
    */
   #askForCopies(log: SenderLog, substitute: string | undefined): void {
     const { floor, peers } = this.#parts;
@@ -194,8 +194,8 @@ export class EventIntake {
 
   /**
    * Handles another member's report of the highest event number in a log.
-   * @param isStartTrue false if `start` cannot be trusted. If a request is delayed, the other member assumes that this
-   *   node joined later than it really did.
+   * @param isStartTrue true if the report's `start` field is reliable. The other member computes `start` from this
+   *   node's join time, and a delayed request makes that time appear too recent.
    * @returns the log, if the report revealed new events.
    */
   #onHead(
@@ -210,9 +210,11 @@ export class EventIntake {
     log.mergePoint = Math.max(log.mergePoint, Math.min(mergePoint, number));
     if (number <= head && log.gaps.length === 0) return undefined;
     this.#raise(log, number, last);
-    // Check whether any of the missing events can be skipped. There are three candidate ranges: events from before this
-    // node joined, events from before a cluster merge, and the whole log. Only the last event of each range is checked,
-    // using its latest possible send time.
+    // Try to skip missing events in three ranges:
+    // - events sent before this node joined
+    // - events sent before a cluster merge
+    // - the whole log
+    // For each range, it is enough to check the latest possible send time of the last event.
     const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };
     if (isStartTrue) this.#admit(log, Math.min(start, number, log.first - 1), beforeFloor, Infinity);
     this.#admit(log, Math.min(log.mergePoint, log.first - 1), last, Infinity);
@@ -221,7 +223,10 @@ export class EventIntake {
   }
 
   /**
-   * Decides whether to deliver event `number`, skip it along with all earlier events, or leave it to be fetched.
+   * Decides what to do with event `number`. There are three outcomes:
+   * - Deliver the event.
+   * - Skip the event and all earlier ones.
+   * - Wait and fetch the event later.
    * @returns true if the event must be delivered.
    */
   #admit(log: SenderLog, number: number, sent: Moment, slackMs: number): boolean {

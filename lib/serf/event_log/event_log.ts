@@ -61,9 +61,14 @@ export type SkipCause = keyof typeof SKIP_TEXTS;
 export class EventLog {
   readonly intake: EventIntake;
   readonly sender: EventSender;
-  /** Called when missing events fail to arrive in time, before later events from the same sender are delivered. */
+  /**
+   * Called when this node stops waiting for missing events. The sender's later events are delivered after this call.
+   */
   onGap: (gap: EventGap) => void = () => {};
-  /** Called when events reported as missed arrive after all, or turn out to predate this node's join. */
+  /**
+   * Called to correct a report of missed events. Either the events arrived late, or they were sent before this node
+   * joined.
+   */
   onLate: (sender: string, count: number) => void = () => {};
   /** Called when this node rejoins and skips earlier events. The number of skipped events is unknown. */
   onSkipped: (cause: SkipCause) => void = () => {};
@@ -129,7 +134,10 @@ export class EventLog {
     return this.#parts.floor.isSet;
   }
 
-  /** True while this node may need push/pulls to supply recent events that it will not fetch from the logs. */
+  /**
+   * True if this node may still need recent events from push/pulls. For example, events sent before a cluster merge are
+   * not fetched from the logs.
+   */
   get takesCopies(): boolean {
     return this.#parts.floor.takesCopies;
   }
@@ -139,7 +147,10 @@ export class EventLog {
     return this.#parts.floor.cluster;
   }
 
-  /** Returns a new revision: a sort key higher than that of every known coalescing event with this name. */
+  /**
+   * Returns a new revision (a sort key) for an event name. The revision sorts after all known coalescing events with
+   * that name.
+   */
   nextRevision(name: string): EventNumber {
     const { clock, localName, random } = this.#engine;
     const stamp = this.#parts.newest.nextStamp(name, clock.wallMs());
@@ -201,7 +212,7 @@ export class EventLog {
       : NO_BYTES;
   }
 
-  /** Handles a member's summary of its logs. If it differs from this node's, asks the member which logs differ. */
+  /** Compares another member's log summary with the local one. On a mismatch, asks that member which logs differ. */
   onSummary(name: string, bytes: Uint8Array): void {
     const { floor, store, fetcher, spreader } = this.#parts;
     const theirs = readSummary(bytes);
@@ -227,7 +238,7 @@ export class EventLog {
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isModern) return;
     this.onSummary(log.name, log.summary);
-    // If the cluster has no identifying number yet, send a request. The member that receives it will choose one.
+    // If the cluster has no identifying number yet, send a request so that the other member assigns one.
     if (floor.cluster === 0 && join !== "none") fetcher.compare(log.name);
   }
 
@@ -255,8 +266,8 @@ export class EventLog {
     }
     this.intake.onMessage(message, Infinity);
     floor.found();
-    // A higher cluster number means that the requester's cluster is merging into this one. Send no events yet: the
-    // requester must first work out which events to skip, and will then ask again.
+    // A higher cluster number means that the requester's cluster is merging into this one. Don't send any events yet.
+    // The requester will ask again after working out which events to skip.
     const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);
     return peers.encode(message.from, {
       ...answer,

@@ -9,15 +9,15 @@ import type { EventIntake } from "./event_intake.ts";
 import { createLogId } from "./log_id.ts";
 import type { LogParts } from "./log_parts.ts";
 
-/** Once the gossip queue holds this many events, enter burst mode, in which members are told to fetch new events. */
+/** The gossip queue length that triggers burst mode. In burst mode, members are told to fetch new events. */
 const QUEUE_DEPTH_MAX = 16;
 /** Burst mode ends when no event has been sent for this long. */
 const BURST_GAP_MS = 50;
 /** The timeout for handing events over to other members. */
 const HAND_OVER_MS = 2_000;
 /**
- * Before this node exits, it sends its pending events to at most this many older agents. The others get the events from
- * their periodic push/pulls.
+ * The maximum number of older agents that this node sends its pending events to at shutdown. Any remaining agents get
+ * the events through periodic push/pulls.
  */
 const OLDER_MEMBERS_MAX = 16;
 
@@ -146,9 +146,9 @@ export class EventSender {
   }
 
   /**
-   * Also gossips the event if some member cannot be reached directly, for example because it is behind a hub. During a
-   * burst, only the first few events are gossiped. Members that receive those events then tell others to fetch the rest
-   * (see spreader.ts).
+   * Gossips the event as a fallback when a member cannot be reached directly, as in a hub-and-spoke network. During a
+   * burst, only the first few events are gossiped. The receivers then tell other members to fetch the rest (see
+   * spreader.ts).
    */
   #gossipIfCutOff(message: Uint8Array): void {
     const { broadcasts, clock, memberlist } = this.#engine;
@@ -163,8 +163,9 @@ export class EventSender {
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {
     const { clock, localName, random } = this.#engine;
     const { newest, fetcher: { ownLog } } = this.#parts;
-    // Start a new log in two cases: the current log has been idle so long that version 1.2.0 would have forgotten it,
-    // or someone has corrupted it by forging a higher event number.
+    // Start a new log in either of these cases:
+    // - The current log has been idle for so long that agents running version 1.2.0 would have discarded it.
+    // - The current log was corrupted by a forged message with a higher event number.
     const isUsable = ownLog !== undefined && ownLog.isActive && ownLog.head === this.#number;
     this.#number = isUsable ? this.#number + 1 : 1;
     const log = isUsable ? ownLog.id : createLogId(localName, random);

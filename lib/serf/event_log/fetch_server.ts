@@ -38,8 +38,8 @@ export class FetchServer {
   }
 
   /**
-   * Builds a reply with the requested events. The reply also gives the highest event number of each log that was
-   * requested or that may differ between the two members.
+   * Builds a reply with the requested events. The reply also lists the highest event number in each requested log, and
+   * in any other log that may be out of sync.
    */
   answer(request: LogMessage): Partial<LogMessage> {
     return this.#time.waitMs > 0 ? {} : this.#time.spend(() => this.#answer(request));
@@ -55,7 +55,8 @@ export class FetchServer {
       const log = this.#store.get(id);
       if (log === undefined) continue;
       logs.add(log);
-      // A member that asks for event 1 is new to this log. Leave out events from before its join or a cluster merge.
+      // A request for event 1 means that the member is new to this log. Omit events sent before the member joined, and
+      // events sent before a cluster merge.
       if (from === 1) starts.set(log, Math.max(log.mergePoint, log.lastBefore(joined)));
       const index = log.indexOf(Math.max(from, (starts.get(log) ?? 0) + 1));
       const end = log.indexOf(to + 1);

@@ -10,18 +10,21 @@ import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
 import type { Floor } from "./floor.ts";
 
-/** The minimum interval between fetches. A missing event also gets this long to arrive by gossip before a fetch. */
+/**
+ * The minimum interval between fetches. This is also how long to wait before fetching a missing event, since the event
+ * may still arrive by gossip.
+ */
 const GAP_MS = 20;
 /** The maximum backoff between fetch attempts, in probe intervals. */
 const PAUSE_INTERVALS_MAX = 8;
 /**
- * If fetching makes no progress for this long, assume that no member has the missing events. By that point, they have
+ * How long to fetch without progress before assuming that no member has the missing events. By then, the events have
  * already been reported as missed.
  */
 const IN_VAIN_MS = 20_000;
 /** The maximum number of fetches in flight. A fetch from an unreachable member holds its slot until the TCP timeout. */
 const RUNNING_MAX = 16;
-/** If a reply contains at least this many bytes of events, the member probably has more to send. */
+/** The size at which a reply counts as full, meaning that the member probably has more events to send. */
 const FULL_BYTES = 32 * 1024;
 
 interface Parts {
@@ -31,20 +34,22 @@ interface Parts {
 }
 
 /**
- * Requests the missing events from all logs in a single fetch. If a member is known to have the events, it is asked
- * first. Otherwise, attempts alternate between the next member in the list and the original sender. The fetcher backs
- * off while nothing arrives, and moves on if a member is slow to reply.
+ * Fetches missing events. A single request covers all logs.
+ *
+ * The fetcher prefers a member that is known to have the events. Failing that, it alternates between asking the
+ * original sender and asking the next member in the list. Slow members are skipped, and retries back off while no
+ * events arrive.
  */
 export class Fetcher {
   /**
    * Handles a reply.
-   * @param tookMs the round-trip time, or Infinity if the reply was too slow for its event ages to be trusted.
+   * @param tookMs the round-trip time. Infinity means that the reply was slow, so the event ages are unreliable.
    * @returns true if the reply contained new events, or if the fetch must be repeated.
    */
   onReply: (reply: LogMessage, tookMs: number) => boolean = () => false;
   /**
-   * The log of the events that this node sent. Requests to compare logs include its highest event number, in case the
-   * other member is the one that is behind.
+   * The log of events sent by this node. When comparing logs, this node includes its latest event number so that the
+   * other member can catch up too.
    */
   ownLog: SenderLog | undefined = undefined;
   readonly #engine: SerfEngine;
@@ -57,7 +62,7 @@ export class Fetcher {
   /** The member to compare logs with in the next fetch. */
   #differing: string | undefined = undefined;
   #lastMs = -Infinity;
-  /** When a fetch last made progress, or {@linkcode hurry} was last called. The backoff grows from this time. */
+  /** When the backoff was last reset, either by a fetch that made progress or by {@linkcode hurry}. */
   #newsMs = -Infinity;
   #attempts = 0;
 
@@ -79,7 +84,7 @@ export class Fetcher {
     else this.#armAt((isAnnounced ? this.#lastMs : nowMs) + GAP_MS);
   }
 
-  /** Schedules a request to the named member, to find out how its logs differ from this node's. */
+  /** Schedules a request to compare logs with the named member. */
   compare(name: string): void {
     this.#differing = name;
     this.#armAt(this.#lastMs + (this.#awaited === undefined ? GAP_MS : this.#patienceMs));
@@ -93,7 +98,10 @@ export class Fetcher {
     return this.#engine.options.memberlist.probeTimeoutMs / 2;
   }
 
-  /** A request says how long ago this node joined. This margin is added to allow for the request's time in transit. */
+  /**
+   * The allowance for network delay. Each request states how long ago this node joined, and this margin is added to
+   * that duration.
+   */
   get #marginMs(): number {
     return this.#engine.options.memberlist.probeIntervalMs;
   }

@@ -1,12 +1,13 @@
 /**
- * Tracks this node's floor: the point in time from which it should receive user events. This is normally the time when
- * it joined. verdict.ts checks events against the floor. Changing the floor never makes an old event deliverable. See
+ * Tracks the floor, which is this node's cutoff for old user events. The floor is normally the time when the node
+ * joined, and verdict.ts skips events sent before it. Changing the floor never makes an old event deliverable. See
  * protocol.md D.14.
  *
- * When two clusters merge, the members on both sides joined long ago, so they would receive each other's old events. To
- * detect a merge, each cluster has an identifying number. Members of the younger cluster adopt the older cluster's
- * number and raise their floor to the time of the merge. They also set a merge point in each log: the last event that
- * the other side should skip.
+ * When two clusters merge, the join time is not enough to stop each side from receiving the other's old events. Each
+ * cluster therefore has a unique number, which lets members detect a merge. Members of the younger cluster then:
+ * - adopt the older cluster's number
+ * - raise their floor to the time of the merge
+ * - set a merge point in each log, marking the last event that the older cluster should skip
  */
 import type { SerfEngine } from "../engine.ts";
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
@@ -49,7 +50,10 @@ export class Floor implements FloorState {
   lTime: LamportTime = 0n;
   earlierTime: LamportTime = 0n;
   replays = false;
-  /** Identifies the cluster, or is 0 if unknown. It is derived from the creation time, so smaller means older. */
+  /**
+   * The number that identifies the cluster, or 0 if unknown. The number is based on the creation time, so older
+   * clusters have smaller numbers.
+   */
   cluster = 0;
   /** Called after the floor (the cutoff for old events) or the cluster number changes. */
   onChanged: () => void = () => {};
@@ -60,7 +64,7 @@ export class Floor implements FloorState {
   #lastSkipped: LamportTime | undefined = undefined;
   /** When this node last discovered a new member. Used as the latest possible time of a cluster merge. */
   #metMs = -Infinity;
-  /** When this node's membership began, on both clocks. Not set if it began before the last restart. */
+  /** When this node became a member, in both monotonic and wall-clock time. Not restored after a restart. */
   #began = { atMs: -Infinity, wallMs: -Infinity };
   /** The time of the push/pull that made this node a member. */
   #joinedMs = -Infinity;
@@ -71,9 +75,11 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Events from older agents or push/pulls are skipped up to this Lamport time. Lamport times wrap around, so a
-   * permanent cutoff would eventually block new events. It is therefore cleared once the ring buffer would reject such
-   * old events anyway.
+   * The Lamport time cutoff for events that come from older agents or from push/pulls. Events up to this time are
+   * skipped.
+   *
+   * The cutoff is cleared once those events are too old for the ring buffer to accept. A permanent cutoff would
+   * eventually block new events, because Lamport times wrap around.
    */
   get ringTime(): LamportTime | undefined {
     const { eventClock, options } = this.#engine;
@@ -83,8 +89,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * True while this node may need push/pulls to supply recent events. After `-replay` or a cluster merge, it does not
-   * fetch earlier events from the logs, but should still receive those that remain in other members' ring buffers.
+   * True if this node may still need recent events from push/pulls. This happens after a cluster merge or a join with
+   * `-replay`. In both cases, earlier events come from other members' ring buffers instead of from the logs.
    */
   get takesCopies(): boolean {
     const { eventClock, options } = this.#engine;
@@ -123,8 +129,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * The first push/pull makes this node a member, whichever side initiated it. After that, only a join without
-   * `-replay` can move the cutoff for old events.
+   * Updates the cutoff for old events after a push/pull. The first push/pull sets the cutoff, no matter which side
+   * connected. Later push/pulls move the cutoff only during a join without `-replay`.
    */
   onPushPull(partner: Partner): void {
     this.replays ||= partner.join === "replays";
@@ -133,10 +139,11 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Corrects the Lamport time recorded for this node's join. That time came from the first member contacted, which may
-   * have been behind. If an event from before the join has a higher Lamport time, the higher time is used instead.
+   * Uses an event to correct the Lamport time at which this node joined. The original value came from the first member
+   * contacted, whose clock may have been behind. If an event sent before the join has a higher Lamport time, that time
+   * is used instead.
    *
-   * Pass only actual events. The age in a `Head` is unreliable, because it depends on the wall clock after a restart.
+   * Do not call this with a `Head`. After a restart, a head's age depends on the wall clock and is unreliable.
    */
   onDated({ atMs, lTime }: Moment): void {
     const { clock, eventClock } = this.#engine;
@@ -172,21 +179,22 @@ export class Floor implements FloorState {
     // This node may hear about a merge before it hears about the other cluster's members.
     if (members > table.size || table.get(from) === undefined) this.onNewMember();
     const merge = { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : this.lTime };
-    // Hosts that boot together may form their own cluster before they find the main one. If they have no events yet,
-    // treat this merge as their first join. This never applies to a member that resumed after a restart, even if it
-    // formed a new cluster after an outage.
+    // Hosts that boot together may form a separate cluster before finding the main one. If no events have been sent
+    // yet, treat the merge as this node's first join. A restarted node that resumed its membership never counts as a
+    // newcomer, even if it formed a new cluster after an outage.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
-    // A newcomer skips the other cluster's recent events, unless older agents are present. Their events carry no age,
-    // and a merge may be noticed several seconds late, so events sent after the merge would be skipped too.
+    // A newcomer normally skips the other cluster's recent events. This is unsafe with older agents, which do not
+    // report when an event was sent. Detecting a merge can take several seconds, and events sent during that delay
+    // would be lost.
     if (isNewcomer && table.isAllModern) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
   }
 
   /**
-   * Called when a log is evicted. Other members may still offer its events, so move the cutoff for old events past them
-   * to avoid delivering them twice.
+   * Advances the cutoff for old events when a log is evicted. Otherwise, this node could fetch the evicted events from
+   * another member and deliver them twice.
    */
   onForgotten(last: Moment): void {
     const { clock, eventClock } = this.#engine;
@@ -195,8 +203,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Chooses a number to identify the cluster, if it has none yet. The receiver of a request makes the choice, so that
-   * all nodes that join through it get the same number.
+   * Assigns the cluster its identifying number, if it has none yet. The member that receives a request picks the
+   * number. That way, all nodes that join through the same member get the same number.
    */
   found(): void {
     const { clock, random } = this.#engine;
@@ -223,8 +231,8 @@ export class Floor implements FloorState {
   #begin({ lTime, cluster, listsThisNode, hasEvents, join }: Partner): void {
     const { broadcasts, clock, localName, options, table } = this.#engine;
     const nowMs = clock.nowMs();
-    // If both nodes were alone and the other one connected, this node founded the cluster. A founder's membership dates
-    // from its startup.
+    // When one standalone node joins another, the node that accepted the connection is the cluster's founder. The
+    // founder counts as a member from the time it started.
     const isFounder = join === "none" && !listsThisNode && table.size <= 2;
     const atMs = isFounder ? this.atMs : nowMs;
     this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
@@ -236,8 +244,8 @@ export class Floor implements FloorState {
     // Share the latest events that this node sent while it was alone, up to the capacity of the ring buffer.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {
       raiseMergePoint(log, log.head - options.eventBuffer);
-      // Other members should skip the events up to `mergePoint`, so stop gossiping them. A member that accepted one
-      // would expect all later events too.
+      // Stop gossiping the events up to `mergePoint`, which other members should skip. If a member accepted one of
+      // these events, it would expect every later event too.
       if (log.find(log.mergePoint) !== undefined) broadcasts.clear("event");
     }
     this.isSet = true;
@@ -246,14 +254,14 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Handles a join when this node is already a member. If it is rejoining the same cluster, for example after a
-   * partition, it must still receive the events it missed.
+   * Handles a join when this node is already a member. Rejoining the same cluster (after a partition, for example) must
+   * not cause missed events to be skipped.
    */
   #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
     const { clock, options } = this.#engine;
     const nowMs = clock.nowMs();
-    // A join can contact several nodes, and the first to answer may not be in the cluster yet. A push/pull that follows
-    // soon afterwards therefore counts as part of the first join.
+    // Treat push/pulls that happen soon after the first one as part of the same join. A join can contact several nodes,
+    // and the first node to answer may not be in the cluster yet.
     const isFirstJoin = nowMs - this.#joinedMs < options.memberlist.tcpTimeoutMs;
     const isOwn = cluster !== 0 && cluster === this.cluster;
     if (isOwn && !isFirstJoin || lTime === 0n) return;
@@ -292,7 +300,10 @@ export class Floor implements FloorState {
   }
 }
 
-/** Marks the events up to `number` for other members to skip, along with any that this node no longer stores. */
+/**
+ * Raises the log's merge point so that other members skip the events up to `number`. Events that this node no longer
+ * stores are skipped too.
+ */
 function raiseMergePoint(log: SenderLog, number: number): void {
   log.mergePoint = Math.max(log.mergePoint, number, (log.events[0]?.number ?? log.head + 1) - 1);
 }

@@ -15,7 +15,10 @@ import type { Floor } from "./floor.ts";
 
 /** The maximum number of senders whose missed events are counted. */
 const SENDERS_MAX = 256;
-/** If the timer fires this late, assume that the process was paused, and allow this much extra time for fetching. */
+/**
+ * How late the timer must fire for the process to be considered paused. This is also the grace period for fetching
+ * missing events after a pause.
+ */
 const PAUSE_MS = 500;
 /** The rate limit for log messages. */
 const LOG_BURST = 20;
@@ -46,7 +49,7 @@ interface Parts {
 }
 
 export class GapReports {
-  /** Keyed by sender name. Only the SENDERS_MAX senders with the most recent gaps are kept. */
+  /** Missed events, keyed by sender name. The map keeps only the most recently affected senders, up to SENDERS_MAX. */
   readonly missed = new Map<string, MissedEvents>();
   onGap: (gap: EventGap) => void = () => {};
   onCountedLate: (sender: string, count: number) => void = () => {};
@@ -84,7 +87,7 @@ export class GapReports {
   }
 
   /**
-   * Call this before skipping the events up to `number`.
+   * Updates the missed-event counts. Call this just before skipping the events up to `number`.
    * @param areMissed true to report the events as missed, because they may have been sent after this node joined.
    */
   onSkipping(log: SenderLog, number: number, areMissed: boolean): void {
@@ -96,7 +99,10 @@ export class GapReports {
     }
   }
 
-  /** Counts events that were reported as missed, but then arrived or turned out to predate this node's join. */
+  /**
+   * Corrects an earlier report of missed events. Either the events arrived late, or they were sent before this node
+   * joined.
+   */
   onLate(log: SenderLog, count = 1): void {
     const sender = log.reportedAs;
     const known = sender === undefined ? undefined : this.missed.get(sender);

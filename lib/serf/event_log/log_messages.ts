@@ -32,7 +32,7 @@ export const EVENT_FRAME_BYTES = 9;
 /** Ages are sent in milliseconds, up to 49 days. */
 const AGE_MS_MAX = 0xffffffff;
 
-/** Sent in the `Own` field by a member that has no log. It cannot be 0, because fields set to 0 are omitted. */
+/** The value of the `Own` field when a member has no log. Zero cannot be used, because zero fields are omitted. */
 export const NO_LOG = 1;
 
 /** What a member knows about a log. */
@@ -131,7 +131,7 @@ export interface LogMessage {
   from: string;
   /** The name of the receiver. Any other node ignores the message. */
   to: string;
-  // The sender's cluster number, member count and Lamport time, and when it joined. See floor.ts.
+  // The sender's cluster number, member count, Lamport time and join time. See floor.ts.
   cluster: number;
   members: number;
   time: LamportTime;
@@ -141,7 +141,7 @@ export interface LogMessage {
   stamp: number;
   /** The sender's current log, or {@linkcode NO_LOG}. Set only in replies. Version 1.2.0 does not send it. */
   own: number;
-  /** Used to compare logs. The sender splits its logs into buckets, and sends a four-byte hash of each bucket. */
+  /** Hashes for comparing logs. The sender groups its logs into buckets and sends a four-byte hash per bucket. */
   buckets: Uint8Array;
   heads: readonly Head[];
   wants: readonly Want[];
