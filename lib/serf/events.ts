@@ -8,7 +8,7 @@ export interface UserEvent {
   readonly type: "user";
   readonly lTime: LamportTime;
   readonly name: string;
-  /** null if there is no payload. The receiver may keep the bytes, but must not modify them. */
+  /** The event's payload, or null if there is none. The receiver may keep the bytes, but must not modify them. */
   readonly payload: Uint8Array | null;
   /** True if the receiver may skip this event when a newer event has the same name. */
   readonly coalesce: boolean;
@@ -17,7 +17,7 @@ export interface UserEvent {
    * a push/pull from an older agent.
    */
   readonly id?: EventNumber;
-  /** True if this event is superseded: it allows coalescing, and a newer event with its name was already delivered. */
+  /** True if a newer event with the same name was already delivered. Applies only to events that allow coalescing. */
   readonly isOutdated?: boolean;
 }
 
@@ -28,13 +28,13 @@ export interface QueryEvent {
   /** An unsigned 32-bit integer. Together with `lTime`, it identifies the query. */
   readonly id: number;
   readonly name: string;
-  /** null if there is no payload. The receiver may keep the bytes, but must not modify them. */
+  /** The query's payload, or null if there is none. The receiver may keep the bytes, but must not modify them. */
   readonly payload: Uint8Array | null;
   /** The name of the node that sent the query. */
   readonly sourceNode: string;
   /**
-   * True if the query is a request, meaning that its sender expects either a response or the reason why there is none.
-   * See {@linkcode reportUnsent} and request_faults.ts.
+   * True if the sender always expects an answer: either a response or an error message. See {@linkcode reportUnsent}
+   * and request_faults.ts.
    */
   readonly isRequest?: boolean;
   /** When the query expires, in monotonic milliseconds. Late responses are rejected. */
@@ -52,15 +52,15 @@ export interface QueryEvent {
   /**
    * Sends the response. A query can be answered only once, and only before the deadline. Delivery is not guaranteed,
    * because responses normally travel over UDP.
-   * @param payload copied, so the caller can reuse the buffer.
-   * @throws {StateError} `response already sent`, `response is past the deadline`, `too many long responses`.
-   * @throws {SizeLimitError} `response exceeds limit of N bytes`: a shorter response is still possible.
-   *   `relayed response exceeds limit of N bytes`: the response was sent directly, but not through relays.
+   * @param payload the response body. The bytes are copied, so the caller can reuse the buffer.
+   * @throws {StateError} `response already sent`, `response is past the deadline` or `too many long responses`.
+   * @throws {SizeLimitError} `response exceeds limit of N bytes`. The caller can retry with a shorter response.
+   * @throws {SizeLimitError} `relayed response exceeds limit of N bytes`. The direct response was still sent.
    */
   respond(payload: Uint8Array): void;
   /**
-   * Tells the query's sender why it will not get a response. For an ordinary query (`isRequest` not set), call this
-   * only if the handler failed or its response could not be sent.
+   * Tells the query's sender why there will be no response. Unless `isRequest` is set, use this only to report a failed
+   * handler or a response that could not be sent.
    */
   reportUnsent?(why: string): void;
 }

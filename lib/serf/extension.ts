@@ -21,17 +21,21 @@ export function hasExtension({ meta }: Pick<MemberRecord, "meta">): boolean {
 export class Extension implements AckTrailer {
   /** A digest of the higher layer's state, as an unsigned 32-bit integer. It is sent in ping acks unless it is 0. */
   digest = 0;
-  /** Called with a member's state digest whenever that member acknowledges a ping, if it supports the extension. */
+  /** Called with the state digest from each ping ack. Not called for members that lack extension support. */
   onDigest: (member: string, digest: number) => void = () => {};
-  /** @param request untrusted input, valid only during the call. @returns the reply, or null to send none. */
+  /**
+   * Handles a request from another member.
+   * @param request untrusted input, valid only during the call.
+   * @returns the reply, or null to send none.
+   */
   onRequest: (request: Uint8Array) => Uint8Array | null = () => null;
   readonly #engine: SerfEngine;
   readonly #before: AckTrailer;
   readonly #beforeBytes: number;
 
   /**
-   * @param before supplies the bytes that precede the digest in an ack.
-   * @param beforeBytes the number of bytes that precede the digest.
+   * @param before provides the ping ack data that the digest is appended to.
+   * @param beforeBytes the length of that data.
    */
   constructor(engine: SerfEngine, before: AckTrailer, beforeBytes: number) {
     this.#engine = engine;
@@ -50,7 +54,7 @@ export class Extension implements AckTrailer {
     });
   }
 
-  /** @param message the request. Both the request and the returned reply start with Serf's type byte. */
+  /** Handles an incoming request and returns the reply. Both messages start with Serf's type byte. */
   answer(message: Uint8Array): Uint8Array | null {
     const reply = this.onRequest(message.subarray(1));
     return reply && concatBytes([TYPE, reply]);

@@ -11,22 +11,22 @@ import type { Moment } from "./verdict.ts";
 
 const HOUR_MS = 60 * 60 * 1_000;
 /**
- * How long events are stored, and how long missing events are requested. An event is stored longer if it is still in
- * the ring buffer of recent events.
+ * How long a node stores an event, and how long it keeps requesting a missing one. Events that are still in Serf's
+ * recent event buffer do not expire.
  */
 export const KEEP_MS: number = HOUR_MS;
 /** A log stays "active" for this long after its last event. Ping acks carry a hash of the active logs. */
 export const ACTIVE_MS: number = 24 * HOUR_MS;
 /**
- * Members compare only "listed" logs. A log stays listed for this long after its last event, or longer if that event is
- * still in the ring buffer of recent events.
+ * How long a log stays "listed" after its last event. Members ignore unlisted logs when they compare logs. A log also
+ * stays listed while its last event is in Serf's recent event buffer.
  */
 const LISTED_MS = 72 * HOUR_MS;
 /** The memory limit for all stored events. */
 const BYTES_MAX = 16 * 1024 * 1024;
 /**
- * The maximum number of logs. At this limit, the logs that have been idle longest are evicted. Logs never expire by age
- * alone, so an incorrect clock cannot erase the record of what was delivered.
+ * The maximum number of logs. When the store is full, the least recently active logs are evicted. There is deliberately
+ * no age limit, because a wrong clock could then erase the record of delivered events.
  */
 export const LOGS_MAX = 16_384;
 /** When a limit is exceeded, free this fraction of the capacity in one go, so that eviction runs only rarely. */
@@ -41,7 +41,10 @@ export class LogStore {
   readonly lacking = new Set<SenderLog>();
   /** Called before undelivered events are evicted. The callback must deliver them. */
   onCrowded: (log: SenderLog) => void = () => {};
-  /** Called after a log is evicted. @param last when the log's last known event was sent. */
+  /**
+   * Called after a log is evicted.
+   * @param last the send time of the last known event in the log.
+   */
   onForgotten: (last: Moment) => void = () => {};
   readonly #engine: SerfEngine;
   // At most LOGS_MAX entries.
@@ -174,7 +177,10 @@ export class LogStore {
     this.#bytes += log.bytes;
   }
 
-  /** Drops the oldest events from the largest logs, so that a flood from one sender cannot evict everyone else's. */
+  /**
+   * Frees memory by dropping the oldest events from the largest logs. This prevents one busy sender from evicting the
+   * events of all other senders.
+   */
   #cutLargest(): void {
     let excess = this.#bytes - BYTES_MAX * (1 - FREED_PART);
     for (const log of [...this.#logs.values()].sort((a, b) => b.bytes - a.bytes)) {
@@ -204,8 +210,8 @@ export class LogStore {
     for (const log of this.#logs.values()) {
       const idleMs = nowMs - log.last.atMs;
       this.#expire(log, nowMs);
-      // Schedule the next sweep for the moment the log becomes inactive, so that all members remove it from their
-      // digests together. Otherwise the digests would differ for a while and trigger needless comparisons.
+      // Sweep again as soon as this log becomes inactive. All members should remove the log from their digests at the
+      // same time, because mismatched digests trigger needless comparisons.
       if (idleMs < ACTIVE_MS) delayMs = Math.min(delayMs, ACTIVE_MS - idleMs);
     }
     if (this.#logs.size > 0) clock.arm(this.#timer, Math.max(SWEEP_MS_MIN, delayMs));

@@ -1,4 +1,4 @@
-/** Tracks the newest coalescing event for each event name, using an ordering that all members agree on. */
+/** Tracks the newest user event with each name, for event coalescing. All members order events the same way. */
 import { setNewest } from "../../base/newest_entries.ts";
 import { hashText } from "../../base/seeded_random.ts";
 import { type EventNumber, NUMBER_MAX } from "../events/event_messages.ts";
@@ -7,7 +7,10 @@ import { type EventNumber, NUMBER_MAX } from "../events/event_messages.ts";
 export const NAMES_MAX = 4096;
 /** Longer names are stored as a hash. */
 const KEY_LENGTH_MAX = 64;
-/** Timestamps wrap around to 0, so that an event with a forged timestamp cannot outrank all future events. */
+/**
+ * The value at which timestamps wrap around to 0. Without wraparound, an event with a forged maximum timestamp would
+ * count as the newest forever.
+ */
 const STAMPS = NUMBER_MAX + 1;
 
 /** Orders events by timestamp (`stamp`), then log ID, then event number. The highest is the newest. */
@@ -18,12 +21,15 @@ export class NewestEvents {
   readonly #heard = new Map<string, number>();
   /** The highest timestamp across all event names. */
   highest: number | undefined = undefined;
-  /** The highest timestamp from before this node joined. Used as the default for event names it has not seen. */
+  /** The highest event timestamp from before this node joined. Used as the default for unknown event names. */
   skippedStamp: number | undefined = undefined;
   /** Called after an entry in {@linkcode delivered} changes. */
   onChanged: (key: string) => void = () => {};
 
-  /** Returns a new event's timestamp: the wall-clock time, but at least 1 more than the last one for this name. */
+  /**
+   * Returns the timestamp for a new event, which is normally the wall-clock time. If necessary, the timestamp is
+   * increased so that it is later than the previous event with the same name.
+   */
   nextStamp(name: string, wallMs: number): number {
     const last = this.#heard.get(keyOf(name)) ?? this.skippedStamp;
     const now = Math.floor(Math.abs(wallMs)) % STAMPS;
@@ -37,8 +43,8 @@ export class NewestEvents {
   }
 
   /**
-   * Records that this node skipped events.
-   * @param stamp the highest timestamp seen by a member that has those events.
+   * Updates the highest known timestamps after this node skips events.
+   * @param stamp the highest timestamp reported by a member that received the skipped events.
    */
   onSkipped(stamp: number): void {
     this.skippedStamp = latest(this.skippedStamp, stamp);
@@ -56,7 +62,7 @@ export class NewestEvents {
   }
 }
 
-/** Returns the map key for an event name. Passing in an existing key returns it unchanged. */
+/** Converts an event name to a map key, hashing long names. Idempotent. */
 function keyOf(name: string): string {
   return name.length <= KEY_LENGTH_MAX ? name : `${hashText(name)} ${name.length} ${name.slice(-32)}`;
 }

@@ -41,7 +41,7 @@ export class Peers {
   sample(count: number, accept = (member: MemberRecord) => member.isModern): MemberRecord[] {
     const { table, memberlist: { nodes }, localName, random } = this.#engine;
     const chosen: MemberRecord[] = [];
-    // A random starting point is enough, because every member keeps reshuffling its own node list.
+    // The node list is already shuffled regularly, so it is enough to start at a random index.
     const first = nodes.length > 0 ? random.below(nodes.length) : 0;
     for (let i = 0; i < nodes.length && chosen.length < count; i++) {
       const node = nodes[(first + i) % nodes.length]!;

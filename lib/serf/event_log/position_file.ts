@@ -13,11 +13,11 @@ import type { LogParts } from "./log_parts.ts";
 import { type PositionLine, POSITIONS_HEADER } from "./position_lines.ts";
 import type { SenderLog } from "./sender_log.ts";
 
-/** The minimum interval between writes. If the process is killed, events since the last write are redelivered. */
+/** The minimum interval between writes. After a crash, events that were not yet recorded are delivered again. */
 const FLUSH_MS = 10;
 /** The minimum interval between background syncs. */
 const SYNC_MS = 500;
-/** Write a line at least this often. If the process is killed, the last line shows how long the node was a member. */
+/** The maximum interval between writes. After a crash, the last write shows roughly when the node went down. */
 const HEARTBEAT_MS = 600_000;
 /** The file is rewritten when it grows beyond this size. */
 const BYTES_MAX = 256 * 1024;
@@ -25,8 +25,8 @@ const BYTES_MAX = 256 * 1024;
 const STEP_MS = 60_000;
 
 /**
- * Lets the agent store its own records in the file that tracks delivered events. A record about an event then reaches
- * the disk in the same write that marks the event as delivered.
+ * Lets the agent add its own records to the position file, which tracks delivered events. This way, a single write can
+ * both mark an event as delivered and save the agent's data about the event.
  */
 export interface EventJournal {
   /** The previous run's records, in order. They come from disk, so validate them. Empty until Serf starts. */
@@ -57,8 +57,8 @@ export class PositionFile implements EventJournal {
   readonly #syncPause = new Timer(() => this.#syncChanges());
   #clock: LamportTime;
   /**
-   * These two offsets convert monotonic time to wall-clock time and to file timestamps, respectively. They can differ
-   * because file timestamps never go backwards across a restart, even if the wall clock does.
+   * The offsets from monotonic time to wall-clock time and to the timestamps in the file. The two offsets can differ if
+   * the wall clock is set back during a restart, because file timestamps must not go backwards.
    */
   #wallOffsetMs: number;
   #fileOffsetMs: number;
@@ -75,8 +75,8 @@ export class PositionFile implements EventJournal {
   #isOutdated = true;
 
   /**
-   * @param onSaved called with this file's Lamport time once it is on disk, so that the snapshot can record it too.
-   *   This order keeps the snapshot from getting ahead of this file. If it is ahead anyway, an older version wrote it.
+   * @param onSaved called with the saved Lamport time once the position file is on disk. The snapshot records that time
+   *   only afterwards. A snapshot with a later time must therefore come from an older Serf version.
    */
   constructor(
     engine: SerfEngine,
@@ -248,8 +248,8 @@ export class PositionFile implements EventJournal {
 
   #onWritten(error: StorageError | undefined): void {
     const { logger } = this.#engine;
-    // After an error, rewrite the whole file. A failed rewrite may have already removed records from the queue, so
-    // appending would never save them.
+    // After an error, rewrite the whole file. Appending is not enough, because the records from a failed rewrite may no
+    // longer be queued.
     if (error !== undefined) this.#file.outdate();
     if (this.#hasFailed === (error !== undefined)) return;
     this.#hasFailed = error !== undefined;

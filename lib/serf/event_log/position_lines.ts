@@ -7,8 +7,9 @@ import { NUMBER_MAX } from "../events/event_messages.ts";
 export const POSITIONS_HEADER = "serf-events 1\n";
 
 /**
- * The saved state of a log. `done` is a flat list of (first, last) ranges of delivered or skipped events. `atMs` and
- * `lTime` refer to the log's last event.
+ * The saved state of a log:
+ * - `atMs`, `lTime`: when the last event was sent
+ * - `done`: the ranges of delivered or skipped events, flattened to `[from, to, from, to, ...]`
  */
 export type LogPosition = readonly [
   id: number,
@@ -18,30 +19,33 @@ export type LogPosition = readonly [
   done: readonly number[],
 ];
 
-/** Times are in milliseconds since the Unix epoch. Lamport times are decimal strings, because they need 64 bits. */
+/**
+ * One line of the position file. Wall-clock times are Unix milliseconds. Lamport times are stored as decimal strings,
+ * because they need 64 bits.
+ */
 export interface PositionLine {
-  /** The Lamport time up to which events may have been delivered or skipped. */
+  /** An upper bound on the Lamport times of all delivered or skipped events. */
   readonly clock: string;
   /** When the line was written. */
   readonly atMs?: number | undefined;
   /** The node name. Present only in the first line. */
   readonly node?: string | undefined;
-  /** The cluster number, and the time from which this node should receive events. Present only in the first line. */
+  /** Which cluster this node joined, and when event delivery starts. Present only in the first line. */
   readonly joined?: readonly [cluster: number, atMs: number, lTime: string] | undefined;
-  /** An upper bound on the time in `joined`. It is calculated as if no time had passed while the node was down. */
+  /** The latest possible join time. Unlike the time in `joined`, this estimate ignores the node's downtime. */
   readonly joinedByMs?: number | undefined;
   /** The highest timestamp of any skipped event. */
   readonly floor?: number | undefined;
   readonly logs?: readonly LogPosition[] | undefined;
-  /** For each entry in `logs`, the event number up to which gaps have been reported. */
+  /** For each entry in `logs`, the highest event number that was reported as missed. */
   readonly reported?: readonly (readonly [id: number, number: number])[] | undefined;
-  /** The number of the first event accepted from each log, or 0 if none was. Only logs with skipped events appear. */
+  /** The first accepted event number of each log that has skipped events. 0 means no event was accepted. */
   readonly firsts?: readonly (readonly [id: number, number: number])[] | undefined;
   /** The newest coalescing event for each name. */
   readonly names?:
     | readonly (readonly [key: string, log: number, number: number, stamp: number])[]
     | undefined;
-  /** Events that were delivered from a push/pull. `waits` is true until the same event arrives through its log. */
+  /** Events that were delivered by a push/pull. `waits` is true while the event log has yet to receive the event. */
   readonly copies?: readonly (readonly [key: string, waits: boolean])[] | undefined;
   /** Records added through `EventJournal`. */
   readonly records?: readonly unknown[] | undefined;

@@ -1,4 +1,4 @@
-/** This node's copy of one sender's log: the user events from a single run of that sender, and any gaps in them. */
+/** Stores the user events from one sender and tracks which are missing. A sender starts a new log on every restart. */
 import { assert } from "../../base/assert.ts";
 import { Slab } from "../../base/slab.ts";
 import { isBefore, type Moment, type Numbered } from "./verdict.ts";
@@ -9,7 +9,7 @@ export const GAP_WAIT_MS = 5_000;
 const GAPS_MAX = 64;
 /** The memory overhead per stored event, in bytes, on top of its message. */
 const EVENT_OVERHEAD_BYTES = 200;
-/** Once a log holds this many events, new messages are packed into shared buffers of CHUNK_BYTES each. */
+/** The number of events at which a log starts packing new messages into shared buffers. */
 const SHARING_MIN = 16;
 const CHUNK_BYTES = 4096;
 
@@ -30,7 +30,7 @@ export interface Gap {
   to: number;
   /** When to report the gap if it has not been filled. */
   dueMs: number;
-  /** Once reported, a gap no longer blocks delivery, but this node keeps requesting its events. */
+  /** True if the events were reported as missed. They are still requested, but no longer hold up later events. */
   isReported: boolean;
 }
 
@@ -43,7 +43,7 @@ export interface Gap {
 export class SenderLog {
   /** The highest event number that this node knows of. */
   head = 0;
-  /** Events up to this number predate a cluster merge, and are skipped by members that are new to this log. */
+  /** The number of the last event before a cluster merge. Members that are new to this log start after it. */
   mergePoint = 0;
   /** The lowest event number that this node has accepted. All later events must be delivered too. */
   first = Infinity;
@@ -63,7 +63,10 @@ export class SenderLog {
   readonly events: LoggedEvent[] = [];
   /** The index of the first undelivered event in {@linkcode events}, or `events.length` if there is none. */
   firstWaiting = 0;
-  /** Events up to this number were sent no later than `#baseMoment`. Used to date events that are not stored. */
+  /**
+   * A reference point for estimating the age of events that are not stored. Events 1 through `#base` were sent at or
+   * before `#baseMoment`.
+   */
   #base = 0;
   #baseMoment: Moment;
   #slab: Slab | undefined = undefined;
@@ -73,7 +76,7 @@ export class SenderLog {
     this.#baseMoment = last;
   }
 
-  /** True once event 1 has been received or skipped, which means that this node knows where delivery starts. */
+  /** True if this node knows which event to deliver first. That requires event 1 to have been received or skipped. */
   get isAnchored(): boolean {
     return this.head > 0 && this.gaps[0]?.from !== 1;
   }
@@ -205,8 +208,8 @@ export class SenderLog {
   }
 
   /**
-   * Restores the {@linkcode doneRanges} saved by a previous run. Events missing before or between those ranges are not
-   * reported again. Neither are missing events with numbers up to `reported`.
+   * Restores the {@linkcode doneRanges} saved before a restart. Any resulting gaps count as already reported.
+   * @param reported the highest event number that was reported as missed before the restart.
    */
   restore(ranges: readonly number[], reported: number, nowMs: number): void {
     for (let i = 0; i < ranges.length; i += 2) this.#restore(ranges[i]!, ranges[i + 1]!, nowMs);
@@ -243,7 +246,7 @@ export class SenderLog {
     if (gap === undefined) return false;
     const isInside = gap.from < number && number < gap.to;
     if (isInside && !(this.#hasRoomForGap() && this.gaps.includes(gap))) return false;
-    // A gap at the end of the log blocks nothing. It may now block the event that just arrived, so reset its deadline.
+    // Reset the deadline of a trailing gap, because until now no later event was waiting for the gap to be filled.
     if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + GAP_WAIT_MS;
     const index = this.gaps.indexOf(gap);
     if (isInside) this.gaps.splice(index + 1, 0, { ...gap, from: number + 1 });
@@ -254,8 +257,8 @@ export class SenderLog {
   }
 
   /**
-   * True if there is room for another gap. To keep stale gaps from blocking the log, a full list loses its oldest gap
-   * once half of its gaps have been reported as missed.
+   * Returns true if there is room for another gap. If the list is full and over half of the gaps were reported as
+   * missed, drops the oldest gap to make room. Otherwise stale gaps could block the log.
    */
   #hasRoomForGap(): boolean {
     const { gaps } = this;

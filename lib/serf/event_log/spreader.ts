@@ -8,8 +8,8 @@
  * large, all modern     gossip                        during a burst
  * with older members    gossip                        during a burst, in addition to gossip
  * ```
- * Members also announce the events that they fetch. In a small cluster, a sender gossips its events as well whenever a
- * live member is not answering its direct pings.
+ * Members also announce the events that they fetch. In a small cluster, a sender adds gossip as a fallback if any
+ * live member stops answering direct pings.
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { transmitLimit } from "../../memberlist/formulas.ts";
@@ -19,8 +19,8 @@ import type { Peers } from "./peers.ts";
 import type { SenderLog } from "./sender_log.ts";
 
 /**
- * The minimum interval between notices that tell members to fetch this node's events. A shorter interval lowers latency
- * but costs more CPU time. Notices about other members' events are sent at most once per gossip interval.
+ * The minimum interval between announcements of this node's own events. A shorter interval lowers latency but costs
+ * more CPU time. For other members' events, the gossip interval is used instead.
  */
 const OWN_GAP_MS = 30;
 /** The maximum number of logs to announce in one datagram, chosen so that it fits in a packet. */
@@ -43,8 +43,8 @@ export class Spreader {
   readonly #peers: Peers;
   readonly #timer = new Timer(() => this.#sendNotice());
   /**
-   * Sends the latest event numbers to all members once this node stops sending events. A lost datagram is normally
-   * revealed by the next one, so the loss of the last one would otherwise go unnoticed for a while.
+   * Sends all members a reminder of the latest event numbers after this node stops sending events. Members normally
+   * detect a lost datagram when the next one arrives. The reminder lets them detect a lost final datagram too.
    */
   readonly #tail = new Timer(() => this.#sendToAll({ heads: this.#headsOf(this.#own, ...this.#recent) }));
   /** Logs with new events, in the order they will be announced. */
@@ -52,11 +52,11 @@ export class Spreader {
   #own: SenderLog | undefined = undefined;
   /** The logs of the last two members that sent events to this node, most recent first. */
   #recent: (SenderLog | undefined)[] = [];
-  /** True if some of the events waiting to be announced were sent by this node or fetched from their sender. */
+  /** True if the next announcement includes an event that originated here or was fetched from its original sender. */
   #isFirstHand = false;
   /**
-   * If a log's sender cannot reach every member, this node tells the others about its events for a while. This map
-   * holds the time to stop doing so for each log. See {@linkcode onGossiped}.
+   * When to stop relaying each log's events. This node relays events temporarily if their sender cannot reach every
+   * member. See {@linkcode onGossiped}.
    */
   readonly #relayUntilMs = new WeakMap<SenderLog, number>();
   #lastMs = -Infinity;
@@ -73,7 +73,7 @@ export class Spreader {
     return table.isAllModern && memberlist.aliveCount <= options.directMembersMax;
   }
 
-  /** Sends this node's events to every member. The events must leave {@linkcode RECENT_BYTES} free in the packet. */
+  /** Sends this node's events to every member. They must fit in a packet with {@linkcode RECENT_BYTES} to spare. */
   send(log: SenderLog, events: readonly BatchedEvent[]): void {
     this.#sendToAll({ events, heads: this.#headsOf(...this.#recent) });
     this.#repeatLater(log);
@@ -111,8 +111,9 @@ export class Spreader {
   }
 
   /**
-   * Handles the event numbers that another sender attached to its broadcast. If they include this node's latest event,
-   * that sender is already telling every member about it, so this node cancels its own reminder.
+   * Cancels the pending reminder (`#tail`) if another member has already announced this node's latest event to
+   * everyone.
+   * @param heads the event numbers that the other member broadcast.
    */
   onSpread(heads: readonly Head[]): void {
     const own = this.#own;
@@ -122,10 +123,10 @@ export class Spreader {
   }
 
   /**
-   * Decides whether to compare logs with a member whose digest differs. While events are in flight, digests differ even
-   * if nothing was lost, so comparisons are rate-limited. The event numbers in datagrams still reveal nearly all
-   * losses.
-   * @returns false if the mismatch can be ignored for now.
+   * Returns true if a digest mismatch should trigger a log comparison now.
+   *
+   * Comparisons are rate-limited while events are in flight, because digests then differ even if nothing was lost. This
+   * is safe because members detect nearly all losses from the event numbers in datagrams.
    */
   isWorthComparing(): boolean {
     const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine;
@@ -174,8 +175,8 @@ export class Spreader {
   }
 
   /**
-   * Describes each log for an announcement. Receivers will fetch the events from this node, so this reports the last
-   * event that it stores, even if it knows that later ones exist.
+   * Builds the announcement entry for each log. Only stored events are announced, because receivers will try to fetch
+   * the events from this node.
    */
   #headsOf(...logs: (SenderLog | undefined)[]): Head[] {
     const nowMs = this.#engine.clock.nowMs();

@@ -18,27 +18,27 @@ export interface FloorState extends Moment {
   /** False until this node becomes a member by completing its first push/pull. */
   readonly isSet: boolean;
   /**
-   * The join time according to the wall clock. After a restart, `atMs` is later than the real join time, because the
-   * monotonic clock does not count downtime. This value never causes a delivery. It only decides whether a skipped
-   * event is reported as missed.
+   * The earliest possible join time, estimated from the wall clock. After a restart, `atMs` is too late because it
+   * ignores downtime. This estimate is used only to decide whether to report a skipped event as missed.
    */
   readonly earliestMs: number;
   /**
-   * Events from older agents or push/pulls are skipped up to this Lamport time. After `-replay` or a cluster merge, it
-   * is lower than `lTime`. Events between the two times are not fetched, but are delivered if a push/pull contains
-   * them.
+   * The cutoff for events that come from a push/pull or an older agent. Events up to this Lamport time are skipped.
+   *
+   * A `-replay` join or a cluster merge sets the cutoff below `lTime`. This lets a push/pull deliver past events that
+   * this node would not fetch itself.
    */
   readonly ringTime: LamportTime | undefined;
   /** True if this node asked to replay earlier events when it joined. */
   readonly replays: boolean;
-  /** Earlier runs of this node may have delivered events up to this Lamport time. */
+  /** The highest Lamport time of any event that this node may have delivered before it restarted. */
   readonly earlierTime: LamportTime;
 }
 
 /** An event with a sequence number. It was sent at `atMs`, or up to `slackMs` earlier. */
 export interface Numbered extends Moment {
   readonly way: "log";
-  /** Infinity if the event's age is unknown, as it is for gossiped events. */
+  /** The uncertainty in the send time. Infinity if the send time is unknown, such as for a gossiped event. */
   readonly slackMs: number;
   /**
    * Where the event falls in its log:
@@ -109,7 +109,7 @@ function judgeUnnumbered({ way, lTime, isInRing, isInLog, hasId }: Unnumbered, f
   if (floor.ringTime !== undefined && !isAfter(lTime, floor.ringTime)) return "beforeFloor";
   if (way === "ring" && !floor.isSet) return "noMembership";
   if (isAfter(lTime, floor.lTime)) return isInLog ? "comesFromLog" : "afterFloor";
-  // A low Lamport time does not prove that the event is old, because new hosts use low times too. If the event can
-  // still be fetched from its log, wait for that, unless this node asked for a replay.
+  // The event may be new despite its low Lamport time, because new hosts start with low times. Prefer to fetch the
+  // event from the sender's log, unless this node asked for a replay.
   return isInLog && hasId && !floor.replays ? "comesFromLog" : "replayed";
 }

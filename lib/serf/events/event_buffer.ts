@@ -11,11 +11,11 @@ import type { EventNumber } from "./event_messages.ts";
 
 /** Extra information stored for an event that has a sequence number in its sender's event log. */
 export interface Logged {
-  /** The event's position in the log. Undefined if a member running version 1.2.0 forwarded the event. */
+  /** The event's position in the log. May be undefined, because version 1.2.0 omits the position in push/pulls. */
   readonly id: EventNumber | undefined;
   /**
-   * The time until which members running version 1.2.0 are expected to fetch the event from an event log, in monotonic
-   * milliseconds. Undefined if this node received the event only in a push/pull, and so does not have it in a log.
+   * The deadline for version 1.2.0 members to fetch the event from an event log, in monotonic milliseconds. Undefined
+   * if the event arrived only in a push/pull, because such events are not stored in a log.
    */
   readonly untilMs: number | undefined;
 }
@@ -37,21 +37,17 @@ export type EventVerdict = RingRefusal | "new" | "duplicate" | "full";
 /** Maximum number of events per Lamport time. Nodes that send concurrently may pick the same Lamport time. */
 const EVENTS_PER_TIME_MAX = 4096;
 /**
- * Maximum total size of the buffered events, in bytes. A push/pull carries these events plus the member list, and is
- * limited to 8 MiB after compression. In the worst case (random payloads), compression makes the data 1.5 times larger.
- * The events therefore use at most 3 MiB, which leaves at least 5 MiB for the members.
+ * Maximum total size of the buffered events, in bytes. The events and the member list must fit in one push/pull, which
+ * is limited to 8 MiB after compression. Compression can expand 2 MiB of random payloads to 3 MiB. That still leaves 5
+ * MiB for the member list.
  */
 const RING_BYTES_MAX = 2 * 1024 * 1024;
 /** Sentinel that marks a slot whose events were evicted to free up space. */
 const DROPPED: StoredEvent[] = [];
-/**
- * If a Lamport time has at most this many events, duplicates are found by linear search. With more events, a Set is
- * faster.
- */
+/** The maximum number of events to search linearly for a duplicate. Above this number, a Set is faster. */
 const COMPARED_MAX = 32;
 /**
- * When building deduplication keys, payloads up to this length are converted to strings with a simple loop. TextDecoder
- * is faster for longer payloads.
+ * The longest payload that is converted to a deduplication key byte by byte. TextDecoder is faster for longer payloads.
  */
 const LOOP_BYTES_MAX = 64;
 /** Maps each byte value to a distinct character. */
@@ -141,11 +137,11 @@ export class EventBuffer {
   }
 
   /**
-   * Evicts whole slots, oldest first, until the buffer is within its size limit. Slots that use no more than their fair
-   * share of the buffer are kept, so a flood of large events cannot push out small ones.
+   * Evicts slots, oldest first, until the buffer is within its size limit. Only slots that exceed their fair share of
+   * the buffer are evicted, so large events cannot push out small ones.
    *
-   * Once a slot is evicted, the buffer cannot recognize duplicates of its events. The slot therefore rejects all events
-   * as `full`. Otherwise, duplicates would be redelivered and rebroadcast forever.
+   * An evicted slot can no longer detect duplicates, so it rejects every event as `full`. Otherwise, duplicates would
+   * be redelivered and rebroadcast forever.
    */
   #makeRoom(): void {
     const { slots } = this.#ring;

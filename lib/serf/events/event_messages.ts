@@ -15,8 +15,8 @@ const reader = new MsgpackReader();
 export const NUMBER_MAX: number = 2 ** 48 - 1;
 
 /**
- * Size of the `ID` value, which is `log:u56be | number:u48be`. Events that allow coalescing append `stamp:u48be`. With
- * its MessagePack key and header, the field takes 17 bytes, or 23 with a stamp.
+ * Size of the `ID` value: a 7-byte log ID followed by a 6-byte event number. Events that allow coalescing append a
+ * 6-byte timestamp. All values are unsigned and big-endian. The MessagePack key and header add another 4 bytes.
  */
 const ID_BYTES = 13;
 const idWithStamp = new Uint8Array(ID_BYTES + 6);
@@ -40,7 +40,7 @@ export interface UserEventMessage {
   payload: Uint8Array | null;
   /** True if receivers can skip this event when there is a newer one with the same name. */
   coalesce: boolean;
-  /** Older agents do not set this field, but preserve it when they forward an event. */
+  /** The event's position in the sender's log. Older agents never set this field, but they forward it unchanged. */
   id?: EventNumber;
 }
 

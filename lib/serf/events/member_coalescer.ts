@@ -6,8 +6,8 @@ import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.
 import type { ListedMember, MemberEvent, MemberEventType } from "../members/member.ts";
 
 /**
- * A shorter coalescing window, used when a member failed because its process exited. Such a failure cannot be a false
- * alarm, so the window only needs to be long enough to group processes that exited together.
+ * The coalescing window for members whose process is known to have exited. It is short because there is no false alarm
+ * to wait out. Its only purpose is to group processes that exit together.
  */
 const ENDED: CoalesceOptions = { coalescePeriodMs: 200, quiescentPeriodMs: 50 };
 
@@ -60,8 +60,8 @@ export class MemberCoalescer {
     for (const member of event.members) {
       const hasEnded = type === "member-failed" && member.reason !== undefined && isCertainEnd(member.reason);
       const waiting = this.#latest.get(member.name);
-      // If the member exited and is already back at a new address, deliver the failure now. Otherwise, the failure and
-      // the join would merge into an update event, which many scripts ignore.
+      // If the member restarted at a new address, deliver the buffered failure now. Otherwise, the failure and the join
+      // would merge into an update event, which many scripts ignore.
       if (waiting?.hasEnded && !isSameAddress(waiting.member, member)) this.#endedWindow.deliverNow();
       const before = this.#latest.get(member.name);
       const isChanged = type === "member-update" ||

@@ -9,9 +9,9 @@ const EVENTS_MAX = 4096;
 const BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Buffers user events briefly, then delivers only the newest event for each name. Events without sequence numbers are
- * compared by Lamport time; if several are equally new, all of them are delivered. An event that does not allow
- * coalescing is delivered immediately, so it can overtake buffered events.
+ * Buffers user events briefly, then delivers only the newest event for each name. There are two special cases:
+ * - Events without sequence numbers are compared by Lamport time. If there is a tie, all tied events are delivered.
+ * - Events that do not allow coalescing are delivered immediately, ahead of any buffered events.
  */
 export class UserCoalescer {
   /** Called when an event enters the buffer, and again when it is removed to be delivered or discarded. */
@@ -49,9 +49,10 @@ export class UserCoalescer {
   }
 
   /**
-   * Delivers an event without buffering it. Events from a push/pull always take this path. A nonzero `stamp` shows that
-   * the event was originally sent with coalescing enabled. In that case, the buffer is flushed first so that the event
-   * does not overtake older ones.
+   * Delivers an event without buffering it.
+   *
+   * Events from a push/pull are never buffered, even if they were sent with coalescing enabled (`stamp` is nonzero).
+   * The buffer is flushed before such an event to keep the events in order.
    */
   #pass(event: UserEvent): void {
     if (event.isOutdated) return;
@@ -62,13 +63,13 @@ export class UserCoalescer {
   #collect(event: UserEvent): void {
     this.#lamportClock.witness(event.lTime);
     const known = this.#latest.get(event.name);
-    // If the events have sequence numbers, Serf has already compared them and marked the outdated ones. This event was
-    // not marked, so it is the newest.
+    // Outdated events with sequence numbers were filtered out earlier. If all the events have sequence numbers, this
+    // event must therefore be the newest.
     const isNewest = event.id !== undefined && known?.every(({ id }) => id !== undefined);
     if (known === undefined || isNewest || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
       for (const old of known ?? []) this.#setBuffered(old, false);
-      // If the event has a sequence number, move its name to the end of the Map. This keeps events with different names
-      // in the order they were sent.
+      // Delete the old entry so that the new one goes to the end of the Map. This preserves the send order of events
+      // that have sequence numbers.
       if (event.id !== undefined) this.#latest.delete(event.name);
       this.#latest.set(event.name, [event]);
       this.#setBuffered(event, true);

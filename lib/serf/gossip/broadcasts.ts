@@ -1,6 +1,6 @@
 /**
- * Serf's three broadcast queues. Memberlist usually fills a packet with its own messages first and leaves the remaining
- * space to Serf, although some packets give Serf priority. See protocol.md C.12.
+ * Serf's three broadcast queues, for joins and leaves, user events, and queries. In most packets, memberlist's messages
+ * go first and these queues fill the remaining space. See protocol.md C.12.
  */
 import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
@@ -20,7 +20,7 @@ export interface BroadcastsOptions {
   readonly memberCount: () => number;
   /** Called after a message is queued. */
   readonly onQueued: (urgency: Urgency) => void;
-  /** A periodic check trims each queue to this many messages. Between checks, a queue can grow to twice this size. */
+  /** Maximum number of messages per queue, enforced periodically. Between checks, a queue can reach twice this size. */
   readonly maxQueueDepth: number;
   /** Interval between queue depth checks, in milliseconds. */
   readonly queueCheckIntervalMs: number;
@@ -56,7 +56,7 @@ export class Broadcasts {
   readonly #waits: BroadcastWaits;
   readonly #checkTimer: Timer;
   readonly #measuring: MeasuringSink;
-  /** False when all queues are known to be empty, which avoids checking them for every packet. */
+  /** True if any queue might contain a message. This flag avoids scanning empty queues for every packet. */
   #mayHaveMessages = false;
 
   constructor(clock: Clock, logger: Logger, options: BroadcastsOptions) {
@@ -100,8 +100,7 @@ export class Broadcasts {
       if (served < 0 && this.#measuring.hasAdded) served = index;
     });
     this.#measuring.sink = undefined;
-    // Move the first queue that added a message to the back of the line. Queues whose messages did not fit stay ahead
-    // of it.
+    // The queue that was served first goes last next time. A queue whose messages did not fit keeps its priority.
     if (served >= 0) this.#inOrder.push(...this.#inOrder.splice(served, 1));
   }
 
@@ -121,9 +120,10 @@ export class Broadcasts {
   }
 
   /**
-   * Queues a join or leave message from the local node, and reports when it has been sent.
-   * @param done called once from a timer, but never after {@linkcode stop}. Receives true if the message reached its
-   *   transmit limit or was dropped, or false if `timeoutMs` elapsed first.
+   * Queues a join or leave message from the local node, and waits up to `timeoutMs` for the broadcast to finish. A
+   * broadcast finishes when the message reaches its transmit limit or is dropped.
+   * @param done called once, asynchronously, with false on timeout and true otherwise. Not called after {@linkcode
+   *   stop}.
    */
   queueAndWait(message: Uint8Array, timeoutMs: number, done: (sent: boolean) => void): void {
     this.queue(
@@ -166,8 +166,8 @@ export class Broadcasts {
   #onDepth(queue: BroadcastQueue): void {
     if (!this.#isDeep(queue)) return;
     if (!this.#checkTimer.armed) this.#clock.arm(this.#checkTimer, this.#options.queueCheckIntervalMs);
-    // Trim here as well, since many messages can arrive before the next check. The factor of 2 avoids trimming a full
-    // queue on every new message.
+    // A burst of messages can arrive before the next periodic check, so trim the queue here too. Waiting until the
+    // queue reaches twice its limit avoids trimming after every message.
     if (queue.size > 2 * this.#options.maxQueueDepth) queue.prune(this.#options.maxQueueDepth);
   }
 

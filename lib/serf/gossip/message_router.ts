@@ -81,7 +81,7 @@ export class MessageRouter {
     return this.#malformed + this.#events.malformed;
   }
 
-  /** Number of messages with an unknown type. Includes types that are valid only inside a payload or a push/pull. */
+  /** Number of messages received with an unknown or unexpected type, such as a push/pull sent as gossip. */
   get unknown(): number {
     return this.#unknown;
   }
@@ -99,7 +99,7 @@ export class MessageRouter {
     return this.#handle(message, true);
   }
 
-  /** Handles a query sent by the local node. @param message see {@linkcode onMessage}. */
+  /** Like {@linkcode onMessage}, but for a query that the local node sent. */
   onOwnQuery(message: Uint8Array): void {
     this.#onQuery(message, true);
   }

@@ -19,9 +19,8 @@ import { SerfMessageType } from "./message_type.ts";
 /** Maximum number of members in a push/pull. */
 const NAMES_MAX = 1_048_576;
 /**
- * Maximum number of user events accepted in a push/pull, which limits decoding time. Legitimate peers stay below this,
- * because an event buffer holds at most 2 MiB / 64 bytes = 32,768 events (event_buffer.ts). The same limit applies to
- * the length of {@linkcode PushPullState.events}.
+ * Maximum number of user events (and of event groups) accepted in a push/pull. This limits decoding time. A legitimate
+ * peer sends at most 32,768 events: its buffer holds 2 MiB, at 64 bytes or more per event (event_buffer.ts).
  */
 const EVENTS_MAX = 131_072;
 /** Number of names to decode before yielding, which is about 0.1 ms of work. */
@@ -29,10 +28,10 @@ const NAMES_PER_STEP = 256;
 const reader = new MsgpackReader();
 
 /**
- * Describes an event in a push/pull:
- * - `no`: the event is treated as having no sequence number.
- * - `inLog`: it has a sequence number, and the node sending the push/pull has it in an event log.
- * - `copy`: it has a sequence number, but that node received it only through another push/pull.
+ * Indicates whether an event in a push/pull can also be fetched from the peer's event log:
+ * - `no`: the event is treated as having no sequence number, so it cannot be fetched.
+ * - `inLog`: the event has a sequence number and is in the log.
+ * - `copy`: the event has a sequence number but is not in the log, because the peer got it from another push/pull.
  */
 export const Numbered = { no: 0, inLog: 1, copy: 2 } as const;
 
@@ -70,7 +69,7 @@ export interface StatusLTimes {
  */
 export interface PushPullState {
   lTime: LamportTime;
-  /** Maps each member's name to the Lamport time of the newest join or leave message about it, or 0 if none. */
+  /** The Lamport time of each member's latest join or leave (0 if there was none), keyed by member name. */
   statusLTimes: ReadonlyMap<string, LamportTime>;
   /** The names of the members that left. The list can also contain members that are still leaving. */
   leftMembers: readonly string[];
@@ -140,10 +139,11 @@ function writeEvents(writer: MsgpackWriter, slot: Readonly<BufferedEvents>): voi
 
 /**
  * Decodes Serf's part of a push/pull incrementally, so that other work can run between steps.
- * @param bytes must not change before the last step, or while the result is in use: payloads are views into `bytes`.
- * @param isNews called for each `statusLTimes` entry. Return false if the entry is already known. Known entries are
- *   omitted from the result unless the member left or failed.
- * @throws {WireError} when the message is malformed, or has more than 1,048,576 names or 131,072 events.
+ * @param bytes the encoded message. Decoded payloads point into this buffer, so do not modify it until you are done
+ *   with the result.
+ * @param isNews returns true for the `statusLTimes` entries to keep. Entries for members that left or failed are always
+ *   kept.
+ * @throws {WireError} if the message is malformed, or has more than 1,048,576 names or 131,072 events.
  */
 export function* readPushPull(
   bytes: Uint8Array,

@@ -19,7 +19,7 @@ import {
   readPushPull,
 } from "./push_pull_messages.ts";
 
-/** The kinds of join that this node can start. If several joins are in progress, the kind listed first applies. */
+/** The kinds of join that this node can start, in order of precedence when joins overlap. */
 const OWN_JOINS = ["skips", "replays", "returns"] as const satisfies JoinKind[];
 export type OwnJoin = typeof OWN_JOINS[number];
 
@@ -63,9 +63,9 @@ export class StateExchange {
   }
 
   /**
-   * Encodes Serf's part of a push/pull, including each member's latest intent (join or leave).
+   * Encodes Serf's part of a push/pull, including each member's latest join or leave.
    * @param isBrief true to omit events that are in this node's event logs.
-   * @returns Serf's type byte and the state; valid until the next call on any instance.
+   * @returns the message, starting with Serf's type byte. All instances share one buffer, which the next call reuses.
    */
   encode(isBrief = false): Uint8Array {
     const { memberClock, eventClock, queryClock, table, localName } = this.#engine;
@@ -90,7 +90,7 @@ export class StateExchange {
 
   /**
    * Incrementally merges the state that a peer sent in a push/pull.
-   * @param bytes Serf's type byte and the state; must not change before the last step.
+   * @param bytes the message, starting with Serf's type byte. Do not modify it until the merge finishes.
    * @param join true if the push/pull is part of a join.
    * @throws {WireError} if the state is malformed, in which case nothing is merged.
    */
@@ -103,8 +103,8 @@ export class StateExchange {
       return this.#isNews(name, lTime);
     });
     this.#mergeClocks(state);
-    // A join decides which old events to skip. Make that decision before #mergeIntents() yields, because another member
-    // could send those events while the merge is paused.
+    // If this node is joining, decide now which old events to skip. #mergeIntents() yields, and old events could arrive
+    // from another member in the meantime.
     const ownJoin = OWN_JOINS.find((kind) => join && this.#joins[kind] > 0);
     this.#events.onPushPull(state, isListed, ownJoin ?? "none");
     yield* this.#mergeIntents(state);

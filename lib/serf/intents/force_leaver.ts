@@ -6,11 +6,12 @@ import type { Intents } from "./intents.ts";
 import { MemberStatus } from "../members/member.ts";
 
 /**
- * Broadcasts a leave message on behalf of the named member.
- * @param prune true to also erase the member. A running member must not be erased, but one listed as alive may have
- *   just crashed. Such a member is pinged first, and the call fails if it answers.
- * @param done called once, but never after shutdown. Receives an error if the member answered the ping or the broadcast
- *   timed out. If no other member is alive, the call succeeds without sending anything.
+ * Broadcasts a leave message on behalf of the named member. If no other member is alive, nothing is sent and the call
+ * succeeds.
+ * @param prune true to also erase the member. To avoid erasing a running member, any member listed as alive is pinged
+ *   first.
+ * @param done receives an error if the member answered the ping or the broadcast timed out. Called once, but never
+ *   after shutdown.
  */
 export function forceLeave(
   { localName, memberlist, options, table }: SerfEngine,

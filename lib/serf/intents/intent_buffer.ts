@@ -10,9 +10,9 @@ import type { LamportClock, LamportTime } from "../lamport/lamport_clock.ts";
 const GENERATION_MIN = 2_048;
 
 /**
- * Stores messages in two maps, so that they expire without a timer. Messages are added to the newer map. When that map
- * is full or reaches the timeout, it replaces the older map, whose messages are discarded. A message is therefore kept
- * for at least the timeout, unless many others push it out.
+ * Stores messages in two rotating maps, so that no expiry timer is needed. New messages go into `#newer`. When `#newer`
+ * fills up or times out, it replaces `#older`. Each message is kept for at least the timeout, unless the buffer
+ * overflows.
  */
 export class IntentBuffer {
   #newer = new Map<string, LamportTime>();
@@ -23,7 +23,7 @@ export class IntentBuffer {
   readonly #memberCount: () => number;
   readonly #timeoutMs: number;
 
-  /** @param memberClock must have advanced past the Lamport times of all messages in the buffer. */
+  /** @param memberClock used to compare Lamport times. Advance this clock before adding each message. */
   constructor(memberClock: LamportClock, memberCount: () => number, timeoutMs: number) {
     this.#memberClock = memberClock;
     this.#memberCount = memberCount;

@@ -20,9 +20,11 @@ const LEAVE_MESSAGE: StatusReason = { kind: "leaveMessage" };
 const LISTED_LEFT: StatusReason = { kind: "listedLeft" };
 
 /**
- * Handles join and leave messages ("intents"). A message about another member updates that member's status (see
- * transitions.ts). A message about an unknown node is buffered. A message wrongly claiming that the local node is
- * leaving is refuted. If a running member was erased, it can rejoin by sending a newer join message.
+ * Handles join and leave messages ("intents"). The effect depends on which node the message is about:
+ * - Another member: the member's status is updated (see transitions.ts).
+ * - An unknown node: the message is buffered.
+ * - An erased member that is still running: a newer join message restores the member.
+ * - The local node: a false leave message is refuted.
  */
 export class Intents {
   readonly #engine: SerfEngine;
@@ -64,8 +66,8 @@ export class Intents {
     const member = table.get(node);
     if (member === undefined) return this.#remember(lTime, node);
     if (node === localName && state === "alive") {
-      // This node is not leaving, so refute the message unless it is older than this node's latest join message. Equal
-      // Lamport times also need a refutation, because each member keeps whichever message it received first.
+      // This node is not leaving, so refute the message. That is unnecessary only if this node's last join is strictly
+      // newer. In a tie, members keep whichever message arrived first.
       if (!memberClock.isLater(member.statusTime, lTime)) this.#refute();
       return false;
     }
@@ -82,17 +84,18 @@ export class Intents {
   }
 
   /**
-   * Handles a push/pull that reports that `node` left. If this node considers the member failed, the leave message was
-   * probably lost in a partition. Other nodes may have missed it too, so it is gossiped again.
+   * Handles a member that a push/pull lists as having left. If the member is marked as failed here, the leave message
+   * was probably lost in a partition. This node then gossips the leave again for others that missed it.
    *
-   * HashiCorp's agents can make an old leave look newer than the member's rejoin (protocol.md D.8). In a cluster with
-   * such agents, the report is therefore never gossiped, and is ignored if the member was last known to have rejoined.
+   * HashiCorp's agents can make a stale leave look recent (protocol.md D.8). If the cluster contains such agents:
+   * - The leave is not gossiped.
+   * - The leave is ignored if the member is known to have rejoined.
    */
   onListedLeft(lTime: LamportTime, node: string): void {
     const { table } = this.#engine;
     const member = table.get(node);
-    // The report is reliable only if the cluster has no older agents. Check failed members too, because just after a
-    // partition heals, the peer that sent the report may still be marked as failed.
+    // Trust the push/pull only if the cluster has no older agents, alive or failed. Failed agents count because the
+    // sender may still be marked as failed just after a partition heals.
     const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;
     if (member === undefined || member.returnIncarnation > 0 && !isExact) return;
     const isMissed = member.status === MemberStatus.failed && isExact;
@@ -111,9 +114,9 @@ export class Intents {
   }
 
   /**
-   * Handles the Lamport time that a push/pull reports for the local node. If `lTime` is newer than any join or leave
-   * message this node has sent since startup, the peer may believe that this node is leaving: HashiCorp's agents report
-   * a leaving member that way. This node then sends a new join message to correct the peer.
+   * Sends a new join message if a peer seems to think that this node is leaving. HashiCorp's agents do not flag leaving
+   * members in a push/pull. The only sign is a Lamport time later than this node's last join.
+   * @param lTime the Lamport time that the peer reported for this node.
    */
   onOwnStatusTime(lTime: LamportTime): void {
     const { memberClock, table, localName, state } = this.#engine;
@@ -131,19 +134,17 @@ export class Intents {
   }
 
   /**
-   * Applies a leave message about `node`, and gossips it if another member is alive.
+   * Applies a leave message about `node`, and gossips the message if another member is alive.
    * @param prune true if the members must also erase `node`.
-   * @param done called once. Receives false if the message could not be sent within `timeoutMs`, in which case it still
-   *   takes effect locally.
+   * @param done called once, with false if the broadcast timed out. The leave takes effect locally either way.
    */
   announceLeave(node: string, prune: boolean, timeoutMs: number, done: (sent: boolean) => void): void {
     const { memberClock, broadcasts, localName } = this.#engine;
-    // Check for receivers before onLeave() marks `node` as leaving, so that `node` still counts as a receiver. It needs
-    // the message even if it is the only other member, since it may have to refute the leave.
+    // Check for receivers first, because onLeave() marks `node` as leaving. `node` must count as a receiver so that it
+    // gets a chance to refute the leave.
     const hasReceivers = this.#hasReceivers();
-    // A push/pull between two peers can add 1 to the Lamport time that they store for this node. They would ignore a
-    // leave message with that same time, and later report this node as failed. To avoid this, advance the clock by one
-    // extra step when the local node leaves.
+    // When the local node leaves, skip one Lamport time. Peers may have incremented this node's time during a
+    // push/pull. Without the skip, they would ignore the leave as stale and later report this node as failed.
     const lTime = node === localName && hasReceivers ? memberClock.increment() : memberClock.time;
     // onLeave() returns false if the local node refuted the leave, in which case there is nothing to send.
     if (!this.onLeave(lTime, node, prune, { kind: "requested", by: localName }) || !hasReceivers) {
@@ -165,9 +166,8 @@ export class Intents {
   }
 
   /**
-   * Tells the cluster that the local node is not leaving, despite a leave message that says so. That message came from
-   * an operator, or from this node before it restarted. Without this correction, a later failure of this node would be
-   * reported as a graceful leave.
+   * Tells the cluster that the local node is not leaving. This overrides a force-leave, or a leave from before a
+   * restart. Otherwise, a later crash of this node would be reported as a graceful leave.
    */
   #refute(): void {
     this.#limiter.log(LogLevel.debug, "serf: Refuting an older leave intent");

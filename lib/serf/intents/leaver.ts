@@ -7,12 +7,14 @@ import type { NameConflicts } from "../members/name_conflict.ts";
 import type { Intents } from "./intents.ts";
 
 /**
- * Sends Serf's leave message, followed by memberlist's. Both are needed: without Serf's message, HashiCorp's agents
- * would report this node as failed. After waiting for the messages to propagate, the node hands over any user events
- * that its peers may be missing. If a step times out, the next one starts anyway.
+ * Leaves the cluster gracefully. If a step times out, the next step starts anyway.
+ * 1. Send Serf's leave message. Without it, HashiCorp's agents would report this node as failed.
+ * 2. Send memberlist's leave message.
+ * 3. Wait for both messages to propagate.
+ * 4. Send peers any user events that they may be missing.
  *
- * Both messages identify the node only by name. If another node (such as a clone) may be using the same name, neither
- * message is sent, because peers would think that the other node had left.
+ * Steps 1 to 3 are skipped if another node, such as a clone, may have the same name. Leave messages identify a node
+ * only by name, so peers would think that the other node had left.
  */
 export class Leaver {
   readonly #engine: SerfEngine;

@@ -1,7 +1,7 @@
 /**
- * Waits before applying a leave message to a member marked as failed, so that the member can refute the message if it
- * is actually running. For example, a member may leave and rejoin during a partition. When the partition heals, this
- * node may hear about the leave before it hears about the rejoin.
+ * Delays leave messages about failed members. A member that is actually running then has time to refute the message.
+ * For example, a member may leave and rejoin during a partition. After the partition heals, news of the leave may
+ * arrive first.
  */
 import type { StatusReason } from "../../base/status_reason.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -9,8 +9,8 @@ import type { SerfEngine } from "../engine.ts";
 import { applyNews } from "../members/transitions.ts";
 
 /**
- * How long a member has to refute a leave message, in probe intervals. A node that was cut off needs time to reconnect,
- * because it pings only one failed member per interval.
+ * How long a member has to refute a leave message, in probe intervals. Reconnecting after a partition can take several
+ * intervals, because a node pings only one failed member per interval.
  */
 const REFUTE_INTERVALS = 3;
 

@@ -26,6 +26,7 @@ export interface KeyResult {
   /** Number of nodes that responded. This includes nodes that reported an error. */
   readonly responseCount: number;
   /**
+   * The overall error message:
    * - Empty if all nodes reported success.
    * - `n/m nodes reported failure` if a node reported an error.
    * - `n/m nodes reported success` if there was no error, but some nodes did not respond.
@@ -33,7 +34,7 @@ export interface KeyResult {
   readonly error: string;
 }
 
-/** Shown for a member that did not respond. All key requests are safe to retry. */
+/** The message for a member that did not respond. It suggests a retry, which is safe for all key requests. */
 const MISSING_TEXT = "no answer; run the command again";
 const LACKING_TEXT =
   "lacks the key, and would be cut off, so nothing was changed; run 'serf keys -install' again";
@@ -45,15 +46,14 @@ type ListListener = (from: string, keys: readonly string[]) => void;
 const DISTINCT_KEYS_MAX = 4096;
 
 /**
- * Sends key requests to all members, including the local node. A request completes when every member has responded or
- * the default query timeout expires. Until then, it is retried for members that have not responded. A member that never
- * responds may still have applied the request.
+ * Sends key requests to all members, including the local node. A request is retried until every member responds or the
+ * default query timeout expires. A member that never responds may still have applied the request.
  *
- * Rotate keys only while all members are reachable. A request queued on an isolated member could otherwise reach the
- * cluster late and undo subsequent steps of the rotation.
+ * Rotate keys only while all members are reachable. Otherwise, a request from an isolated member could arrive late and
+ * undo later steps of the rotation.
  *
- * All methods throw the same errors as {@linkcode QuerySender.send}, plus a StateError if unencrypted messages are
- * allowed ({@linkcode Keyring.isStrict}). If a method throws, `done` is not called.
+ * All methods throw the same errors as {@linkcode QuerySender.send}. They also throw a StateError if unencrypted
+ * messages are allowed ({@linkcode Keyring.isStrict}). If a method throws, `done` is not called.
  */
 export class KeyManager {
   readonly #engine: SerfEngine;
@@ -71,9 +71,8 @@ export class KeyManager {
   }
 
   /**
-   * Makes an installed key the primary key on all nodes. A node without the key could not decrypt this request or any
-   * later one. The keyrings are therefore checked first, and nothing changes if another node reports that it lacks the
-   * key.
+   * Makes an installed key the primary key on all nodes. First lists every node's keys, and aborts if a node reports
+   * that the key is missing. That node would be unable to decrypt any messages after the switch.
    */
   use(key: Uint8Array, done: (result: KeyResult) => void): void {
     const { keyring, memberlist } = this.#engine;
@@ -99,8 +98,9 @@ export class KeyManager {
   }
 
   /**
-   * @param ask called after this node removes a key. The key bytes are valid only during the call. This node responds
-   *   to the removal request only after `ask` supplies a warning ("" for none).
+   * Sets a hook that can add a warning to this node's response after a key is removed.
+   * @param ask receives the removed key, which is valid only during the call. The response is delayed until the hook
+   *   supplies a warning or an empty string.
    */
   set warningOnRemoval(ask: NonNullable<SerfEngine["warningOnRemoval"]>) {
     this.#engine.warningOnRemoval = ask;

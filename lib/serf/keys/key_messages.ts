@@ -3,7 +3,7 @@ import { message } from "../../wire/message.ts";
 import { bytes, flag, list, nullable, type Of, record, single, text } from "../../wire/record.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 
-/** A key request contains the raw key, which may be any length. The key is empty in a list request. */
+/** Encodes and decodes key requests. The raw key may be any length, and is empty in a list request. */
 export const { encode: encodeKeyRequest, decode: decodeKeyRequest } = message(
   SerfMessageType.keyRequest,
   single("Key", bytes),

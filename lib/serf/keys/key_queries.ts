@@ -127,8 +127,8 @@ export class KeyQueries {
         if (message !== "") this.#limiter.log(LogLevel.warn, `serf: ${message}`);
         return answer;
       }
-      // The response is too large, so shorten the list in proportion to the excess. This estimate never removes more
-      // keys than necessary. Removing thousands of keys one at a time would block the agent.
+      // The response is too large, so estimate how many keys will fit. The estimate is never too low. Removing keys one
+      // at a time would block the agent if there were thousands.
       count = Math.max(0, Math.min(count - 1, Math.floor(count * bytesMax / bytes)));
     }
   }

@@ -4,9 +4,8 @@
 export type LamportTime = bigint;
 
 /**
- * Lamport times wrap around to 0 after 2^64-1. If two times differ by more than this distance, the smaller one is
- * assumed to have wrapped and counts as later. The value is large because {@linkcode LamportClock.witness} must accept
- * large jumps.
+ * The threshold for detecting wraparound from 2^64-1 to 0. If two Lamport times are further apart than this, the
+ * smaller one counts as later. The threshold is high so that {@linkcode LamportClock.witness} accepts large jumps.
  */
 const DISTANCE_MAX = 2n ** 64n - 2n ** 32n;
 const TIME_MAX = 2n ** 64n - 1n;
@@ -51,10 +50,9 @@ export class LamportClock {
   }
 
   /**
-   * Advances the clock past a message's Lamport time. Jumps of up to {@linkcode DISTANCE_MAX} are accepted, because if
-   * this clock fell behind, peers would drop this node's messages as too old.
-   * @returns true if the clock is now past `time`. Returns false if the clock has wrapped around to 0 and `time` is
-   *   from before the wraparound. The caller must then drop the message.
+   * Advances the clock past a message's Lamport time. Even huge jumps are accepted, up to {@linkcode DISTANCE_MAX}.
+   * Otherwise this clock could fall behind, and peers would drop this node's messages as too old.
+   * @returns false if `time` is from before the clock wrapped around to 0. The caller must then drop the message.
    */
   witness(time: LamportTime): boolean {
     if (this.isUnused(time)) {
@@ -77,12 +75,12 @@ export class LamportClock {
     return time < this.#time ? this.#time - 1n - time : TIME_MAX - (time - this.#time);
   }
 
-  /** Returns true if `a` is later than `b`. The clock must have advanced past both times. */
+  /** Returns true if `a` is later than `b`. Both must be earlier than the clock's current time. */
   isLater(a: LamportTime, b: LamportTime): boolean {
     return a !== b && this.age(a) < this.age(b);
   }
 
-  /** Comparator for `Array.sort`, earliest first. The clock must have advanced past both times. */
+  /** Comparator that sorts times from earliest to latest. Both must be earlier than the clock's current time. */
   compare(a: LamportTime, b: LamportTime): number {
     return Number(this.age(b) - this.age(a));
   }

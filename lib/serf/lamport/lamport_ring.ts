@@ -50,7 +50,7 @@ export class LamportRing<Entry> {
     return this.#slots;
   }
 
-  /** Starts ignoring messages at or before `lTime`. The clock must have advanced past `lTime`. */
+  /** Starts ignoring messages up to and including `lTime`, which must be earlier than the clock's current time. */
   ignoreUntil(lTime: LamportTime): void {
     if (this.#ignoredUntil === undefined || this.#clock.isLater(lTime, this.#ignoredUntil)) {
       this.#ignoredUntil = lTime;

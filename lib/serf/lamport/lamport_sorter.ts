@@ -4,8 +4,8 @@ import { Timer } from "../../base/timer_heap.ts";
 import type { LamportClock, LamportTime } from "./lamport_clock.ts";
 
 /**
- * Packets can arrive out of order, so this class buffers the messages received in one event loop turn and delivers them
- * in Lamport time order. It does not wait for missing messages.
+ * Sorts incoming messages by Lamport time, because packets can arrive out of order. Messages are buffered for only one
+ * event loop turn. The sorter does not wait for missing messages.
  */
 export class LamportSorter<Message extends { readonly lTime: LamportTime }> {
   readonly #clock: Clock;
@@ -14,7 +14,7 @@ export class LamportSorter<Message extends { readonly lTime: LamportTime }> {
   readonly #timer = new Timer(() => this.flush());
   #messages: Message[] = [];
 
-  /** @param lamportClock must have advanced past each message's Lamport time before the message is added. */
+  /** @param lamportClock used to compare Lamport times. Advance this clock before adding each message. */
   constructor(clock: Clock, lamportClock: LamportClock, deliver: (message: Message) => void) {
     this.#clock = clock;
     this.#lamportClock = lamportClock;

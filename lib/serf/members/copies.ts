@@ -1,14 +1,16 @@
 /**
- * Encodes and decodes the service instances ("copies") that a member advertises in its metadata. They are stored after
- * the byte that holds the protocol extension level, as a flat array with three values per copy. See protocol.md D.9.
+ * Encodes and decodes the service instances ("copies") that a member advertises in its metadata. See protocol.md D.9.
+ * The extension level byte is followed by a flat array with three values per instance:
  * ```
- * service   its name, or the index of its tag among the member's tags
- * value     a string, or nil for the value of that tag
- * number    state + 8 * weight; the default weight is 0
+ * service   the service name, or an index into the member's tags
+ * value     a string, or nil to use that tag's value
+ * number    state + 8 * weight; the default weight is encoded as 0
  * ```
- * An optional second array lists the indexes of the copies that are being deployed, followed by the names of retained
- * deployments (those saved for hosts that missed them) whose last run failed on this member. The array is omitted when
- * empty, and versions before 1.5.0 ignore it.
+ * An optional second array holds the deployment status:
+ * - the indexes of the instances that are being deployed
+ * - the names of retained (saved) deployments whose last run failed on this member
+ *
+ * The second array is omitted when empty, and versions before 1.5.0 ignore it.
  */
 import { NO_BYTES } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
@@ -31,9 +33,10 @@ const INDEX_LIMIT = 0x80;
 const reader = new MsgpackReader();
 
 /**
- * Encodes service instances and their deployment status in at most `bytesMax` bytes. If they do not fit, the names of
- * failed deployments are omitted first, then the rest of the deployment status. If the instances alone do not fit, the
- * result is empty.
+ * Encodes service instances and their deployment status. To fit within `bytesMax`, data is dropped in this order:
+ * 1. The names of failed deployments.
+ * 2. The rest of the deployment status.
+ * 3. All the instances, leaving an empty result.
  * @param tags the member's tags, in encoding order.
  */
 export function encodeNews({ copies, failedRuns }: ServiceNews, tags: TagList, bytesMax: number): Uint8Array {

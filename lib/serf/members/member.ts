@@ -15,7 +15,7 @@ export interface ListedMember {
   /** The IP address that the member announced: 4 or 16 bytes. */
   ip: Uint8Array;
   port: number;
-  /** Reading this field can be slow, because the tags are decoded on every access. */
+  /** The member's tags. They are decoded on every access, which can be slow. */
   readonly tags: ReadonlyMap<string, string>;
   status: MemberStatus;
   /** The reason for the last status change, as observed by this node. */

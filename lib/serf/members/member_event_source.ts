@@ -27,7 +27,10 @@ export class MemberEventSource {
     this.#emit("member-join", member, "EventMemberJoin", member.address.host);
   }
 
-  /** @param forced true if the status changed from failed to left, usually by `serf force-leave`. */
+  /**
+   * Reports that a member left.
+   * @param forced true if the status changed from `failed` to `left`, usually because of `serf force-leave`.
+   */
   left(member: MemberRecord, forced: boolean): void {
     if (!forced) this.#metrics.counter("serf.member.left", 1);
     const kind = forced ? "EventMemberLeave (forced)" : "EventMemberLeave";

@@ -1,6 +1,6 @@
 /**
- * Logs member events, normally one per line. During a burst, events of the same kind within one second are merged into
- * a single line that names each member once. This way every name is logged, even if 10,000 members join simultaneously.
+ * Logs member events, normally one per line. During a burst, events are collected for one second and grouped by kind.
+ * Grouping lets the log name every member, even if 10,000 join simultaneously.
  * ```
  * serf: EventMemberJoin: web-1 10.0.0.1
  * serf: EventMemberJoin: 3 members: web-2, web-3 (12 times), web-4

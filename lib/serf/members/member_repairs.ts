@@ -1,10 +1,9 @@
 /**
- * Periodically checks whether failed or leaving members are in fact still running. Each check is submitted to
- * memberlist as a repair request, which pings the member and can then exchange state with it. See protocol.md D.3 and
- * D.11.
+ * Periodically checks whether failed or leaving members are actually still running. Each check asks memberlist to ping
+ * the member and, if needed, follow up with a push/pull. See protocol.md D.3 and D.11.
  *
- * Each timer picks one member at random, so a node's workload stays constant no matter how many members fail or leave.
- * The timers run only while there are members to pick.
+ * Each check covers one random member, so the workload stays constant no matter how many members fail or leave. The
+ * timers stop when there are no members to check.
  */
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -14,25 +13,22 @@ import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
 /**
- * Limits the pings that the whole cluster sends to failed members per probe interval. Below this limit, each failed
- * member is pinged about once per interval, like a live member. Above it, each is pinged less often. That is
- * sufficient, because a single reply can heal a partition.
+ * The cluster-wide limit on pings to failed members per probe interval. Each failed member normally gets about one ping
+ * per interval. If many members fail, they share this budget. A few pings are enough, because a single reply can heal a
+ * partition.
  */
 const PINGED_PER_INTERVAL_MAX = 10;
 /**
- * An agent from another cluster may take over a failed member's address. That agent logs every ping meant for the old
- * member, so the ping rate is divided by this factor. Pings don't stop entirely, because the diagnosis can be wrong: a
- * proxy that closes connections looks the same.
+ * The factor by which pings are slowed when a failed member's address seems to belong to another cluster's agent. This
+ * avoids flooding that agent's log. Pings never stop entirely, because a proxy that closes connections can be mistaken
+ * for such an agent.
  */
 const REPLACED_ONE_IN = 10;
-/**
- * How long to wait before first checking on a member that is leaving. A normal leave finishes within this time, since
- * it only waits for the leave message to be gossiped.
- */
+/** Delay before the first check on a leaving member. This is long enough for a normal leave message to be gossiped. */
 const LEAVING_MS = 2_000;
 /**
- * Maximum delay between checks on members that are leaving. Some members cannot refute a mistaken leave message and
- * stay in that state, so the checks use exponential backoff.
+ * Maximum delay between checks on leaving members. The checks back off exponentially, because a member that cannot
+ * refute a false leave message stays `leaving` indefinitely.
  */
 const LEAVING_PAUSE_MS_MAX = 60_000;
 /** Roughly how many checks per second a leaving member should receive from the whole cluster. */
@@ -44,8 +40,8 @@ export class MemberRepairs {
   readonly #reconnectTimer = new Timer(() => this.#reconnect());
   readonly #leavingTimer = new Timer(() => this.#repairLeaving());
   /**
-   * Failed members whose address is now used by another agent. A member that comes back gets a new record, and so drops
-   * out of this set.
+   * Failed members whose address is now used by another agent. No cleanup is needed when a member rejoins, because the
+   * member gets a new record.
    */
   readonly #replaced = new WeakSet<MemberRecord>();
   #leavingPauseMs = LEAVING_MS;
@@ -93,8 +89,8 @@ export class MemberRepairs {
   }
 
   /**
-   * Schedules the next ping to a failed member. The delay is exponentially distributed, so the timer can be reset at
-   * any time without affecting the rate. In a large cluster with a single failed member, the timer rarely fires.
+   * Schedules the next ping to a failed member. The delay is exponentially distributed, so resetting the timer does not
+   * change the average ping rate.
    */
   #armFailed(): void {
     const { clock, random, options, table } = this.#engine;
@@ -114,8 +110,8 @@ export class MemberRepairs {
   }
 
   /**
-   * Occasionally tries to reconnect to a failed member. The probability is chosen so that each failed member gets about
-   * one attempt per reconnect interval from the whole cluster, as with HashiCorp's agents.
+   * Occasionally tries to reconnect to a failed member. Attempts are skipped at random, so that the cluster as a whole
+   * tries each failed member about once per reconnect interval. HashiCorp's agents do the same.
    */
   #reconnect(): void {
     const { clock, random, logger, memberlist, options, table: { failed } } = this.#engine;
@@ -157,10 +153,10 @@ export class MemberRepairs {
   }
 
   /**
-   * Checks on a random member whose status is `leaving`. If the member is not really leaving, a push/pull lets it see
-   * and refute the leave message. Without that, a later failure would be misreported as a leave.
-   *
-   * If the member's process has already exited, the member is marked as suspect, so that it reaches `left` sooner.
+   * Checks on a random member whose status is `leaving`:
+   * - If the member is running, a push/pull gives it a chance to refute the leave. Otherwise, a later crash could be
+   *   misreported as a leave.
+   * - If the member has exited, it is marked as suspect, which speeds up the transition to `left`.
    */
   #repairLeaving(): void {
     const { memberlist, random, table } = this.#engine;

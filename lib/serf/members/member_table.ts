@@ -24,8 +24,8 @@ export class MemberRecord implements ListedMember {
   /** The encoded tags. */
   readonly meta: Uint8Array;
   /**
-   * True if the member supports the protocol extensions, such as direct queries. Members that don't will log an error
-   * for every unknown message type. After the member restarts, this value is stale until its `alive` message arrives.
+   * True if the member supports the protocol extensions, such as direct queries. Older agents log an error for every
+   * extension message. After a member restarts, this flag may be stale until the member's `alive` message arrives.
    */
   readonly isModern: boolean = false;
   readonly status: MemberStatus = MemberStatus.alive;
@@ -39,9 +39,7 @@ export class MemberRecord implements ListedMember {
   readonly lastIntent: Intent = "join";
   /** If the member left and then rejoined, the incarnation number it rejoined with. Otherwise 0. */
   readonly returnIncarnation: number = 0;
-  /**
-   * When the member last left or failed, in monotonic milliseconds, or 0 if it never has. Not reset when it rejoins.
-   */
+  /** The time of the member's last leave or failure, in monotonic milliseconds, or 0. A rejoin does not reset it. */
   readonly goneMs: number = 0;
   readonly revision: number = 0;
 
@@ -61,7 +59,7 @@ export class MemberRecord implements ListedMember {
     return this.address.port;
   }
 
-  /** Decoded on every access. Tags are rarely read, and caching them would double the memory used per member. */
+  /** The member's tags, decoded on every access. They are rarely read, and a cache would double the record's size. */
   get tags(): ReadonlyMap<string, string> {
     return decodeTags(this.meta);
   }
@@ -72,8 +70,8 @@ export class MemberRecord implements ListedMember {
   }
 
   /**
-   * The member's service instances, and the names of deployments whose last run failed on that member. Only retained
-   * deployments (those saved for hosts that missed them) are listed. Decoded on every access.
+   * The member's service instances and failed deployments, decoded on every access. A deployment is listed only if it
+   * is retained (saved for hosts that missed it) and its last run failed.
    */
   get news(): ServiceNews | undefined {
     return readNews(this.meta);
@@ -109,7 +107,7 @@ export class MemberTable {
     this.#observer = observer;
   }
 
-  /** Increases when a member is added, changed or erased. Calls to {@linkcode note} do not count as changes. */
+  /** A counter that increases when a member is added, changed or erased. {@linkcode note} does not affect it. */
   get revision(): number {
     return this.#revision;
   }
@@ -182,8 +180,7 @@ export class MemberTable {
   }
 
   /**
-   * Changes the status of a member. Sets `goneMs` when the member leaves or fails. When the status changes from failed
-   * to left, `goneMs` stays the same.
+   * Changes a member's status. If a live member leaves or fails, also records the time in `goneMs`.
    * @returns the new record.
    */
   setStatus(member: MemberRecord, status: MemberStatus, reason = member.reason): MemberRecord {
@@ -218,7 +215,7 @@ export class MemberTable {
     return entry;
   }
 
-  /** @param member any record for the member, even a stale one. @returns the current record. */
+  /** Returns a member's current record, given a record that may be stale. */
   #entryOf({ name }: MemberRecord): MemberRecord {
     const entry = this.#byName.get(name);
     assert(entry !== undefined, "the member is in the table");

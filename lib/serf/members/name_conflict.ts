@@ -35,9 +35,11 @@ const VOTE_PAUSE_MS = 30_000;
  *   +------no majority--> asking the other node --no answer----> quiet
  *                               +-----------------answer-------> onVoteLost
  * ```
- * If the other node exits during the vote, it is assumed to have been an earlier run of this agent at an old address.
- * If no member responds, this node keeps running. Otherwise, an attacker could shut it down by forging a conflict. A
- * response counts only if it comes from another live member and contains an address.
+ * A response counts only if it comes from another live member and contains an address.
+ *
+ * This node keeps running without a majority in two cases:
+ * - No member responds. Shutting down would let an attacker stop this node by forging a conflict.
+ * - The other node is no longer running. It was probably this same agent, before a restart at a new address.
  */
 export class NameConflicts {
   readonly #engine: SerfEngine;
@@ -51,7 +53,7 @@ export class NameConflicts {
   #nextVoteMs = 0;
   /** The address of the node that has the same name as this node. */
   #other: Address | undefined;
-  /** True if this node is winning the latest vote: most of the responses so far contain its address. */
+  /** True if most responses so far in the latest vote support this node. */
   #hasMajority = false;
 
   /** @param onVoteLost called if this node loses the vote and must shut down. */
@@ -62,7 +64,7 @@ export class NameConflicts {
     this.#limiter = new LogLimiter(engine.clock, engine.logger, LOG_BURST, LOG_PER_SECOND);
   }
 
-  /** Handles a conflict: a node at `otherIp` (4 or 16 bytes) uses the name of `existing`. */
+  /** Handles a node that claims the same name as `existing`. `otherIp` is the claimant's IP address (4 or 16 bytes). */
   onConflict(existing: NodeState, otherIp: Uint8Array, otherPort: number): void {
     const { localName, clock, state, options: { resolveNameConflicts } } = this.#engine;
     const other = Address.fromBytes(otherIp, otherPort)!;
@@ -79,7 +81,7 @@ export class NameConflicts {
   }
 
   /**
-   * Checks whether another running node has this node's name and might be its rightful owner.
+   * Checks whether another running node might be the rightful owner of this node's name.
    * @param done called once, but never after shutdown. Called immediately if there has been no conflict.
    */
   findRival(done: (rival: Address | undefined) => void): void {
@@ -159,9 +161,9 @@ export class NameConflicts {
   }
 
   /**
-   * Reads a member's response in a vote about the local node's name.
-   * @returns whether the address in the response is the local node's, or undefined if the response is malformed or
-   *   contains no address.
+   * Reads one member's vote in a name conflict.
+   * @returns true for a vote for this node, false for a vote for another node, or undefined if the response is
+   *   malformed or contains no address.
    */
   #readAnswer(payload: Uint8Array): boolean | undefined {
     if (payload[0] !== SerfMessageType.conflictResponse) {

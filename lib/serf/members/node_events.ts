@@ -39,9 +39,8 @@ export class NodeEvents {
   }
 
   /**
-   * Handles a push/pull that reports that a node left. If the member has rejoined, the report may refer to the earlier
-   * leave. It counts as a new leave only if `incarnation` is at least the incarnation number that the member rejoined
-   * with.
+   * Handles a node that a push/pull lists as having left. If the node has rejoined, this information may be stale. It
+   * is therefore ignored if `incarnation` is from before the rejoin.
    */
   onListedLeft(name: string, incarnation: number): void {
     const { table } = this.#engine;
@@ -56,8 +55,7 @@ export class NodeEvents {
     const member = table.get(node.name);
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
-    // The metadata also changes when an agent is upgraded or downgraded, or when a service changes state. Member events
-    // do not include those details, so emit no event if nothing else changed.
+    // Emit no event if only the extension level or service state changed, because member events include neither.
     const hasChangedRest = updated.isModern !== member.isModern || !bytesEqual(member.meta, updated.meta);
     const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&
       member.address.equals(updated.address);
@@ -74,8 +72,8 @@ export class NodeEvents {
   }
 
   /**
-   * Makes room for a new member by erasing one that recently failed or left. Older entries are kept because they are
-   * more likely to be real if an attacker is flooding the table with fake members.
+   * Makes room for a new member by erasing one that recently failed or left. If an attacker is flooding the table, the
+   * newest entries are the most likely to be fake.
    */
   #eraseGone(): void {
     const { failed, left } = this.#engine.table;

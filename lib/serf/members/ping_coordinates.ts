@@ -60,7 +60,7 @@ export class PingCoordinates {
   #encoded = false;
   #trailerBytes = 0;
 
-  /** Coordinates are stored only for nodes that pass `isMember`. Call {@linkcode forget} when a member is erased. */
+  /** @param isMember limits stored coordinates to members. Call {@linkcode forget} when a member is erased. */
   constructor(
     clock: Clock,
     random: Random,
@@ -99,8 +99,7 @@ export class PingCoordinates {
   /** Updates the coordinates when a node answers a ping. @param payload the ack payload, which may be empty. */
   onPing(node: string, rttMs: number, payload: Uint8Array): void {
     if (payload.length === 0) return;
-    // Ignore nodes that are not members. If a coordinate is already stored, the member lookup can be skipped, because
-    // erasing a member also deletes its coordinate.
+    // Ignore nodes that are not members. Only members have a stored coordinate, so check that first to save a lookup.
     if (!this.#client.knows(node) && !this.#isMember(node)) return;
     const version = payload[0]!;
     if (version !== COORDINATE_PAYLOAD_VERSION) {

@@ -53,10 +53,7 @@ export class Reaper {
     for (const member of table.left) this.#armBy(this.#expiryMs(member));
   }
 
-  /**
-   * Schedules the next scan for `atMs`, or for `reapIntervalMs` from now if that is later. Does nothing if an earlier
-   * scan is already scheduled.
-   */
+  /** Schedules a scan for `atMs`, unless an earlier scan is pending. The minimum delay is `reapIntervalMs`. */
   #armBy(atMs: number): void {
     if (!this.#running) return;
     const { clock, options } = this.#engine;

@@ -1,10 +1,10 @@
 /**
  * Encodes and decodes member metadata: tags, protocol extension level and service instances ("copies").
  * ```
- * Serf protocol 3 and later   ff | MessagePack map {key: value}, both strings | level | copies, each if there is room
- * Serf protocol 2             the value of the tag "role"
+ * Serf protocol 3 and later   ff | MessagePack map {key: value}, both strings | level | copies
+ * Serf protocol 2             the value of the "role" tag
  * ```
- * See protocol.md D.9.
+ * The level and the copies are each included only if there is room. See protocol.md D.9.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
@@ -62,7 +62,7 @@ export function extensionLevelOf(meta: Uint8Array): number {
   return meta[tagsEnd(meta)] ?? 0;
 }
 
-/** Returns the member's service instances, or undefined if it cannot report them. Never throws. */
+/** Returns a member's service instances, or undefined if the metadata does not include them. Never throws. */
 export function readCopies(meta: Uint8Array): readonly ServiceCopy[] | undefined {
   return readNews(meta)?.copies;
 }

@@ -1,17 +1,17 @@
 /**
  * The state machine for member status. All status changes go through this file. See protocol.md D.2 for the rationale.
  *
- * Updates about a member are ordered by two clocks. Memberlist uses the incarnation to decide whether the member is
- * live (precedence.ts), and reports each change. Serf uses the Lamport time to decide which join or leave message
- * ("intent") is the latest. Together they determine the status:
+ * A member's status depends on two things:
+ * - Whether the member is live. Memberlist decides this using incarnation numbers (precedence.ts).
+ * - Whether the member's last "intent" message was a join or a leave. Serf decides this using Lamport times.
  * ```
  *          last intent: join    last intent: leave
  * live     alive                leaving
  * gone     failed               left
  * ```
- * A member that is gone does not switch between `failed` and `left` immediately, because it may be about to come back.
- * After a join message, it stays `left` until it is live or another member lists it as failed. After a leave message,
- * it stays `failed` until the leave is final (`leaveStands`).
+ * Changes between `failed` and `left` are delayed, because the member may be about to come back:
+ * - After a join message, a `left` member keeps that status until it is live or a peer lists it as failed.
+ * - After a leave message, a `failed` member keeps that status until the leave is final (`leaveStands`).
  */
 import type { StatusReason } from "../../base/status_reason.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -38,7 +38,7 @@ const TRANSITIONS = {
   leaveIntent:  ["leave",     leaving,   leaving,     left,     failed],
   // The leave is final: the member cannot refute it, or did not do so in time (pending_leaves.ts).
   leaveStands:  ["leave",     leaving,   leaving,     left,     left  ],
-  // A peer lists the member as failed, which means that the peer saw it join and then die.
+  // A peer lists the member as failed. This implies that the last intent the peer saw was a join.
   listedFailed: ["join",      alive,     alive,       failed,   failed],
 } as const satisfies Record<string, Row>;
 
@@ -51,7 +51,7 @@ const FLAP_MS = 60_000;
 /**
  * Applies an update to a member and emits the resulting event, if any.
  * @param reason recorded if the status changes.
- * @param lTime the update's Lamport time, which the clock must have witnessed. Omitted for updates from memberlist.
+ * @param lTime the update's Lamport time. Pass it to the clock's `witness()` first. Omit for memberlist updates.
  * @returns false if the update was ignored because it is no newer than the member's last join or leave.
  */
 export function applyNews(
@@ -63,13 +63,13 @@ export function applyNews(
 ): boolean {
   const { memberClock, table } = engine;
   if (lTime !== undefined && !memberClock.isLater(lTime, member.statusTime)) {
-    // Ignore stale updates, with one exception. A member may leave, rejoin and then fail. A peer that missed the join
-    // message reports that failure with the Lamport time of the leave, so an equal time is accepted.
+    // Ignore stale updates, but accept a failure with an unchanged Lamport time. That happens when a member leaves,
+    // rejoins and then fails, and the reporting peer missed the join message.
     if (news !== "listedFailed" || lTime !== member.statusTime) return false;
   }
   const [lastIntent = member.lastIntent] = TRANSITIONS[news];
-  // If memberlist reports a leave but Serf's leave message was lost, the Lamport time of the leave is unknown.
-  // Push/pulls need a time to propagate the leave, so assume the earliest possible one.
+  // If Serf's leave message was lost, only memberlist reports the leave, and there is no Lamport time. Push/pulls need
+  // a Lamport time to spread the leave, so use the time of the last join plus 1.
   const isAssumed = lastIntent === "leave" && member.lastIntent === "join";
   const statusTime = lTime ?? (isAssumed ? nextTime(member.statusTime) : member.statusTime);
   if (isAssumed) memberClock.witness(statusTime);
