@@ -1,4 +1,4 @@
-/** Defines and validates Serf's options, and applies their defaults. See protocol.md D and interfaces.md 6.1. */
+/** Defines Serf's options, applies defaults and validates the values. See protocol.md D and interfaces.md 6.1. */
 import { OptionError } from "../base/errors.ts";
 import { META_BYTES_MAX } from "../memberlist/state/node_state.ts";
 import { type MemberlistOptions, type ProfileName, resolveMemberlistOptions } from "../memberlist/options.ts";
@@ -37,39 +37,37 @@ export interface SerfOptions {
   /** Interval between attempts to contact a failed member. @default {30000} */
   readonly reconnectIntervalMs: number;
   /**
-   * How long to keep trying to reach a failed member before erasing it.
+   * How long to keep trying to reconnect to a failed member before removing it from the member list.
    * @default {86400000}
    */
   readonly reconnectTimeoutMs: number;
   /** Per-tag overrides for `reconnectTimeoutMs`. The first matching entry wins. @default {[]} */
   readonly reconnectTimeoutByTag: readonly TagTimeout[];
-  /** How long to keep a member that left before erasing it. @default {86400000} */
+  /** How long a member stays in the member list after leaving. @default {86400000} */
   readonly tombstoneTimeoutMs: number;
   /** Minimum time to keep a join or leave message about an unknown node. @default {300000} */
   readonly recentIntentTimeoutMs: number;
   /**
-   * A periodic check trims each broadcast queue to this many messages. Between checks, a queue can grow to twice this
-   * size.
+   * Maximum number of messages in each broadcast queue. The limit is enforced periodically, so a queue can temporarily
+   * grow to twice this size.
    * @default {4096}
    */
   readonly maxQueueDepth: number;
   /** Interval between queue depth checks. @default {30000} */
   readonly queueCheckIntervalMs: number;
   /**
-   * The size of the buffer that detects duplicate user events, as a number of Lamport times. Events too old for the
-   * buffer are ignored.
+   * Size of the deduplication window for user events, in Lamport clock ticks. Older events are ignored.
    * @default {512}
    */
   readonly eventBuffer: number;
   /**
-   * In clusters with at most this many live members, user events are sent directly instead of being gossiped. Each
-   * event then costs the sender one datagram per member.
+   * Maximum number of live members for sending user events directly. Sending directly takes one datagram per member, so
+   * larger clusters use gossip instead.
    * @default {32}
    */
   readonly directMembersMax: number;
   /**
-   * The size of the buffer that detects duplicate queries, as a number of Lamport times. Queries too old for the buffer
-   * are ignored.
+   * Size of the deduplication window for queries, in Lamport clock ticks. Older queries are ignored.
    * @default {512}
    */
   readonly queryBuffer: number;
@@ -86,14 +84,14 @@ export interface SerfOptions {
    */
   readonly queryBytesMax: number;
   /**
-   * Maximum size of an encoded UDP response, in bytes. Also applies to a relay message that wraps the response. Larger
-   * responses are sent over TCP if the receiver supports it.
+   * Maximum size of an encoded UDP response, in bytes. For a relayed response, the size includes the relay header.
+   * Larger responses are sent over TCP if the receiver supports it.
    * @default {1024}
    */
   readonly responseBytesMax: number;
   /**
-   * True to let the members vote when another node has the same name as this node. This node shuts down if it loses the
-   * vote.
+   * Whether to resolve name conflicts by a vote. If another node uses this node's name, the members vote on which node
+   * keeps the name. This node shuts down if it loses.
    * @default {true}
    */
   readonly resolveNameConflicts: boolean;
@@ -103,8 +101,8 @@ export interface SerfOptions {
    */
   readonly rejoinAfterLeave: boolean;
   /**
-   * Whether to replay earlier user events when this node enters a cluster without an explicit join, for example because
-   * another member contacted it.
+   * Whether to replay past user events after an implicit join. A join is implicit when this node did not request it,
+   * for example when another member contacts this node first.
    * @default {true}
    */
   readonly replayOnReturn: boolean;
@@ -128,7 +126,7 @@ export type SerfOptionOverrides = Partial<Omit<SerfOptions, "memberlist">> & {
   memberlist: Partial<MemberlistOptions> & { name: string; profile?: ProfileName };
 };
 
-/** Maximum size of a query or a response over TCP, in bytes. Receivers accept messages of at most 64 KiB. */
+/** Maximum size of a query or response sent over TCP, in bytes. Must stay below the receiver's 64 KiB limit. */
 export const LONG_MESSAGE_BYTES_MAX: number = 60 * 1024;
 
 /** The largest allowed value of {@linkcode SerfOptions.userEventBytesMax}. */

@@ -8,7 +8,8 @@ export class PendingCalls {
   readonly #calls = new Set<() => void>();
 
   /**
-   * Wraps `done` so that it is called with the result of `atShutdown()` if Serf shuts down first.
+   * Registers a pending call. If Serf shuts down before the call finishes, `done` receives the result of
+   * `atShutdown()`.
    * @returns the callback to use in place of `done`.
    */
   guard<Result>(done: (result: Result) => void, atShutdown: () => NoInfer<Result>): (result: Result) => void {

@@ -45,9 +45,8 @@ export interface SerfSizes {
  * ```
  * alive --leave--> leaving --> left        any --shutdown--> shutdown
  * ```
- * Invalid calls throw and have no effect. All other results are passed to the `done` callback, which is called once,
- * possibly before the method returns. As an exception, a shutdown can abort {@linkcode ask} and {@linkcode testLink}
- * without calling `done`.
+ * An invalid method call throws and has no effect. A valid call reports its result by calling `done` once, possibly
+ * synchronously. Only {@linkcode ask} and {@linkcode testLink} may skip `done`, if a shutdown interrupts them.
  *
  * The `onEvent` callback must not modify Serf's state synchronously.
  */
@@ -62,9 +61,9 @@ export class Serf {
 
   /**
    * @param options the result of `resolveSerfOptions`.
-   * @param local the announced address, and the port on which the transport receives packets.
-   * @param onEvent called for each event. Events are not coalesced. The first event is the join of the local node.
-   * @param keyring the keys of an encrypted cluster; undefined for a cluster without encryption.
+   * @param local this node's advertised IP address and listening port.
+   * @param onEvent called for each event, without coalescing. The first event reports that the local node joined.
+   * @param keyring the encryption keys, or undefined if encryption is off.
    */
   constructor(
     options: SerfOptions,
@@ -96,9 +95,9 @@ export class Serf {
   }
 
   /**
-   * Starts the node as a single-member cluster and begins answering other nodes. Call once.
-   * @param onRejoined called when the node joins a member from its snapshot, or runs out of members to try. May be
-   *   called more than once, but never after shutdown.
+   * Starts the node as a single-member cluster, then tries to rejoin any peers listed in the snapshot. Call once.
+   * @param onRejoined called after each successful rejoin, and when no peers are left to try. Never called after
+   *   shutdown.
    */
   start(onRejoined: () => void = () => {}): void {
     const { memberClock, eventClock, queryClock, broadcasts, coordinates, options, tags } = this.#engine;
@@ -138,7 +137,7 @@ export class Serf {
     reaper.stop();
     this.#parts.intents.stop();
     repairs.stop();
-    // Cancel any rejoin attempt first. Otherwise, stopping memberlist would make it fail and log the failure.
+    // Cancel any rejoin attempt before stopping memberlist, to avoid logging a spurious join failure.
     this.#recovery?.stop();
     this.memberlist.stop();
     leaver.stop();
@@ -201,7 +200,7 @@ export class Serf {
     });
   }
 
-  /** Joins a peer that already lists this node as a member, rather than waiting for the next periodic push/pull. */
+  /** Joins a peer that already lists this node as a member. This avoids waiting for the next periodic push/pull. */
   #joinCaller(address: Address, done: () => void): void {
     const { logger, state } = this.#engine;
     if (state !== "alive") return done();
@@ -221,8 +220,8 @@ export class Serf {
     if (engine.state === "leaving") throw new StateError("Leave already in progress");
     if (engine.state === "shutdown") throw new StateError("Leave called after Shutdown");
     engine.state = "leaving";
-    // Stop checking on failed members, because a node that is leaving must not contact them. Stop the reaper, because
-    // it would eventually erase the local node.
+    // A leaving node must not contact failed members, so stop the repairs. Also stop the reaper, which would eventually
+    // remove the local node from the member list.
     this.#parts.repairs.stop();
     this.#parts.reaper.stop();
     this.#recovery?.leave();
@@ -234,10 +233,10 @@ export class Serf {
   }
 
   /**
-   * Asks all members to mark a failed member as left, even if this node does not know that member. If the member is
-   * actually alive, it refutes the request and stays in the cluster.
-   * @param prune true to also erase the member. A member listed as alive is pinged first, and nothing changes if it
-   *   answers.
+   * Asks the cluster to mark a failed member as left. The name need not be in the local member list. A member that is
+   * actually alive refutes the request and stays in the cluster.
+   * @param prune true to also remove the member from the member list. If the member is listed as alive, it is pinged
+   *   first, and a reply cancels the operation.
    * @param done receives an error if the member answered the ping, the broadcast timed out, or Serf shut down. After a
    *   timeout, the status change still applies locally.
    * @throws {StateError} after shutdown.
@@ -277,13 +276,11 @@ export class Serf {
   }
 
   /**
-   * Sends a user event to all members. It is delivered locally before this method returns, unless delivery is being
-   * rate-limited.
-   *
+   * Sends a user event to all members. Local delivery is synchronous unless the rate limit delays it.
    * @param payload the bytes to send, or null for no payload. The bytes are copied.
    * @param coalesce true if receivers may skip this event when a newer event has the same name.
    * @param done called once, when the event is first sent to another member, or at shutdown.
-   * @throws {SizeLimitError} `... exceeds configured limit of N bytes ...`.
+   * @throws {SizeLimitError} if the event exceeds the configured size limit.
    * @throws {StateError} after shutdown.
    */
   userEvent(
@@ -306,26 +303,25 @@ export class Serf {
   }
 
   /**
-   * Forwards user events that may exist only on this node to its peers. Takes at most 2 s. {@linkcode leave} does this
-   * automatically.
+   * Hands off user events that peers may still be missing, so that the events survive this node's shutdown. Takes at
+   * most 2 s. {@linkcode leave} does this automatically.
    */
   handOver(done: () => void): void {
     if (this.state === "shutdown") done();
     else this.#parts.eventLog.sender.handOver(done);
   }
 
-  /** The parts of the event log that the agent and the library use, such as reports of missed user events. */
+  /** The event log's interface for the agent and the library. For example, it reports missed user events. */
   get events(): EventReports {
     return this.#parts.eventLog;
   }
 
   /**
-   * Sends a query to all nodes that match the filters in `params`, including the local node.
+   * Sends a query to all nodes that match the filters, including the local node. Nothing is sent if this method throws.
    * @param payload the bytes to send, or null for no payload. The bytes are copied.
-   * @param sink receives acks and responses. Only its `onAsked` can be called before this method returns.
-   * @throws {SizeLimitError} `query exceeds limit of N bytes`.
-   * @throws {StateError} after shutdown, with Serf protocol 3 or earlier, or if too many queries are running. If this
-   *   method throws, nothing was sent.
+   * @param sink receives acks and responses asynchronously. Only `sink.onAsked` may be called synchronously.
+   * @throws {SizeLimitError} if the query is too large.
+   * @throws {StateError} after shutdown, with Serf protocol 3 or earlier, or if too many queries are running.
    */
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
     if (this.state === "shutdown") throw new StateError("Queries can't be sent after Shutdown");
@@ -383,10 +379,7 @@ export class Serf {
     return this.#engine.coordinates.coordinateOf(name);
   }
 
-  /**
-   * Returns Serf's statistics, sorted by name to match HashiCorp's agents. Returns the same object until a value
-   * changes.
-   */
+  /** Returns Serf's statistics, sorted by name as in HashiCorp Serf. The result is cached until a value changes. */
   stats(): Readonly<Record<string, string>> {
     return this.#stats.of(figuresOf(this.#engine, this.memberlist.healthScore));
   }

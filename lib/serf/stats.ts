@@ -1,7 +1,7 @@
 /** The `serf` section of an agent's statistics. See interfaces.md 1.7. */
 import type { SerfEngine } from "./engine.ts";
 
-/** Caches the statistics, because monitoring clients request them often, and they rarely change. */
+/** Caches Serf's statistics, which rarely change but are polled often by monitoring clients. */
 export class SerfStats {
   #figures: Readonly<Record<string, unknown>> = {};
   #section: Readonly<Record<string, string>> = {};

@@ -1,4 +1,4 @@
-/** Extends the simulated cluster to run Serf on every node and check its invariants. */
+/** A simulated cluster that runs Serf on every node and checks Serf's invariants. */
 import type { SerfEvent } from "../serf/events.ts";
 import { SerfChecker } from "./serf_checkers.ts";
 import { type MemberSight, SerfLife, type SerfLifeOptions } from "./serf_life.ts";

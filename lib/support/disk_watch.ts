@@ -1,6 +1,6 @@
 /**
- * Monitors the file writes of an agent or embedded member. Reports a slow or full disk, and waits for pending writes at
- * shutdown.
+ * Monitors file writes and reports a slow or full disk. Also waits for pending writes at shutdown. Used by both the
+ * agent and the library.
  */
 import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.ts";
 import { LogLimiter } from "../base/log_limiter.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads and writes a state file stored next to the snapshot. A header line gives the format and version, and is
- * followed by one JSON value per line.
+ * Reads and writes a state file stored next to the snapshot. The first line identifies the format and version. Each
+ * remaining line is a JSON value.
  */
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";

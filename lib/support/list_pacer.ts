@@ -1,6 +1,6 @@
 /**
- * Throttles the building of long lists, such as reports on all members. Lists are built one at a time, with pauses in
- * between. Otherwise, requests from many clients could keep the agent from gossiping.
+ * Throttles requests for long lists, such as a report on all members. The lists are built one at a time, with pauses in
+ * between, so that a flood of requests cannot starve gossip.
  */
 import { PacedWork } from "../base/paced_work.ts";
 import type { Clock } from "../base/ports.ts";

@@ -6,12 +6,15 @@ import type { Member } from "../library/member.ts";
 const { setTimeout, clearTimeout } = timers;
 
 /**
- * How long to wait, in real time, before printing the hint. The hint must appear before the test times out, which takes
- * 2 s in Mocha and 5 s in Jest and Vitest.
+ * Real-time delay before the hint is printed. Must be shorter than the default test timeout: 2 s in Mocha, and 5 s in
+ * Jest and Vitest.
  */
 const PATIENCE_MS = 1_000;
 
-/** A promise that reports when it is awaited. It must be a subclass, because `await` skips `then` on plain promises. */
+/**
+ * A promise that calls `onAwaited` when it is awaited. A subclass is needed because `await` ignores an overridden
+ * `then` method on a plain promise.
+ */
 class WatchedPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   onAwaited: () => void = () => {};
@@ -21,7 +24,7 @@ class WatchedPromise<T> extends Promise<T> {
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     const next = super.then(onValue, onError);
-    // Calling `catch` alone does not count as awaiting, because the caller may leave the promise in the background.
+    // `catch()` does not count as awaiting, because it is also used on fire-and-forget promises.
     if (!onValue) return watched(next, this.onAwaited);
     this.onAwaited();
     return next;
@@ -35,14 +38,14 @@ function watched<T>(promise: Promise<T>, onAwaited: () => void): Promise<T> {
 }
 
 /**
- * Detects calls that a test awaits while virtual time is stopped. It prints a hint rather than failing the call,
+ * Prints a hint when a test awaits a member's method while virtual time is stopped. This is not treated as an error,
  * because the test may still advance time later.
  *
- * Calls that are awaited while time is advancing are ignored. They come from the program under test, and may outlive
- * the test.
+ * An `await` that starts while time is advancing never triggers the hint. Such an `await` belongs to the program under
+ * test, and may still be pending when the test ends.
  */
 export class HangHint {
-  /** The calls that the test is waiting for, with their display names. Cleared when a hint is printed. */
+  /** Maps each promise that the test is awaiting to a description of the call. Cleared when a hint is printed. */
   readonly #calls = new Map<Promise<unknown>, string>();
   /** The number of calls that are currently advancing virtual time. */
   #drivers = 0;
@@ -77,8 +80,9 @@ export class HangHint {
   }
 
   /**
-   * @param isEndless true for a stream that applications normally read in a background loop. Such a loop is expected to
-   *   wait, so it does not trigger the hint.
+   * Wraps the stream's `next` method so that a hanging read triggers the hint.
+   * @param isEndless true to exempt `for await` loops. Use this for streams that are normally read in the background,
+   *   where waiting is expected.
    */
   #watchStream(stream: AsyncIterableIterator<unknown>, call: string, isEndless: boolean): void {
     const next: () => Promise<unknown> = stream.next.bind(stream);

@@ -28,8 +28,9 @@ export class Machine {
   }
 
   /**
-   * Kills any previous process, starts a new one, and returns the platform for its member.
+   * Starts a new process, after killing any previous process.
    * @param onBound called when the member opens its sockets.
+   * @returns the simulated platform APIs for running a member in the new process.
    */
   boot(onBound: () => void = () => {}): LibraryPlatform {
     this.crash();
@@ -62,7 +63,7 @@ export class Machine {
     this.#transport?.close();
     this.#process = undefined;
     this.#transport = undefined;
-    // Reopening each file revokes the old process's write access, so any data that it has not written yet is lost.
+    // Reopen each file to invalidate the old process's handle. As in a real crash, pending writes are lost.
     for (const disk of this.#disks.values()) disk.open();
   }
 

@@ -9,8 +9,8 @@ import { Machine } from "./machine.ts";
 import { VirtualTime } from "./virtual_time.ts";
 
 /**
- * The limit on how long new members may take to discover their peers, in virtual time. On a healthy network, they need
- * only a few milliseconds.
+ * Timeout for new members to discover their peers, in virtual time. On a healthy network, discovery takes only a few
+ * milliseconds.
  */
 const START_MS = 60_000;
 
@@ -126,8 +126,8 @@ export class TestNetwork {
   }
 
   /**
-   * Restarts a member with the same options and files, and waits until it and its peers have discovered each other. If
-   * the member is still running, it is killed first.
+   * Restarts a member with the same options and files. A running member is killed first. Resolves once the member and
+   * its peers have discovered each other.
    */
   async restart(name: string): Promise<Member> {
     this.crash(name);
@@ -137,9 +137,10 @@ export class TestNetwork {
   }
 
   /**
-   * Advances virtual time. Code that is waiting on a member resumes at the correct virtual time, but `setTimeout`, file
-   * I/O and the like still take real time. If your program uses timers, enable your test framework's fake timers. Then
-   * alternate between advancing those timers and calling this method, in small steps.
+   * Advances virtual time by `durationMs`. Promises returned by members settle at the correct virtual time.
+   *
+   * This method does not speed up your program's timers or file I/O. If your program uses `setTimeout`, enable your
+   * test framework's fake timers. Then advance the fake timers and virtual time together, in small steps.
    */
   async run(durationMs: number): Promise<void> {
     await this.#hint.whileTimePasses(() => this.#time.run(durationMs));

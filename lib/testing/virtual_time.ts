@@ -9,9 +9,9 @@ const { setImmediate } = timers;
 const CONDITION_CHARS_MAX = 100;
 
 /**
- * Interleaves a simulation with asynchronous code. After each simulation step, such as the delivery of one packet, all
- * pending promise callbacks are allowed to run. The code therefore reacts to each step before virtual time moves on,
- * and the execution order depends only on the seed.
+ * Advances virtual time one step at a time, for example by delivering one packet. All pending promise callbacks run
+ * between steps. This lets async code keep up with the simulation, and makes the execution order deterministic for a
+ * given seed.
  */
 export class VirtualTime {
   readonly #clock: SimClock;

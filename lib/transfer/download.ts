@@ -1,6 +1,6 @@
 /**
- * Downloads the pieces that are missing from a set of files. request_scheduler.ts decides which pieces to request from
- * which peer.
+ * Downloads a set of files, fetching only the pieces that are not already stored locally. request_scheduler.ts decides
+ * which pieces to request from which peer.
  */
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the list of files in a transfer. The list contains each file's name and size, and the SHA-256
- * hashes of the pieces that the files are split into. See protocol.md D.16.
+ * Encodes and decodes the list of files in a transfer. Files are transferred in pieces. The list contains the name and
+ * size of each file, and the SHA-256 hash of each piece. See protocol.md D.16.
  */
 import { Buffer } from "node:buffer";
 import { WireError } from "../base/errors.ts";

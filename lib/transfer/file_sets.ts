@@ -1,6 +1,7 @@
 /**
- * Manages the sets of files stored on this member. A set is kept, and served to other members, if a caller has reserved
- * it with a claim or with {@linkcode FileSets.keep}. All other sets are deleted. See protocol.md D.16.
+ * Manages the file sets stored on this member. Callers reserve a set with {@linkcode FileSets.claim} or
+ * {@linkcode FileSets.keep}. Reserved sets stay on disk and are served to other members. All other sets are deleted.
+ * See protocol.md D.16.
  */
 import { errorText } from "../base/error_text.ts";
 import type { MetricsSink } from "../base/metrics.ts";

@@ -1,6 +1,6 @@
 /**
- * Tracks a limited number of peers to download from. These peers either have the files already or are downloading them
- * too. Requests and replies include peer names, which is how peers discover each other.
+ * A bounded table of peers to download from. Each peer either has the files or is also downloading them. Members
+ * discover more peers through the names included in requests and replies.
  */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";

@@ -1,6 +1,6 @@
 /**
- * Chooses which piece of a file to send when a peer asks for several. It prefers the pieces that this member has sent
- * least often, so the member that first had the files sends every piece once before repeating any.
+ * Chooses which piece of a file to send when a peer asks for several. The piece that has been sent least often wins.
+ * This way, the original source sends every piece once before sending any piece twice.
  */
 import type { Random } from "../base/ports.ts";
 

@@ -1,7 +1,9 @@
 /**
- * Flow control for downloads. TCP on its own would fill router queues with seconds' worth of data, delaying the failure
- * detector's probes. This module therefore allows only as much data in flight as this member received in the last 150
- * ms. That keeps the queues short, but still lets the speed double with each round trip until the link is saturated.
+ * Flow control for downloads. Without it, TCP would fill router queues with several seconds of data and delay the
+ * failure detector's probes.
+ *
+ * The amount of data in flight is limited to the amount received in the last 150 ms. This keeps router queues short.
+ * Throughput can still double with each round trip until the link is saturated.
  */
 
 /** The failure detector waits 500 ms for an answer. Packets come in bursts, so the queue can be twice as long for a moment. */

@@ -1,9 +1,9 @@
 /**
- * Decides which peer a download should ask next, and for which pieces. A request lists several pieces and the peer
- * sends one of them (see piece_picker.ts), so there is no need to track which peer has which piece.
+ * Plans the next request of a download: which peer to ask, and for which pieces. Each request lists several pieces, and
+ * the peer picks one to send (see piece_picker.ts). This avoids tracking which peer has which piece.
  *
- * The first request to a peer is a _probe_, which does not ask for any pieces. A firewall may make that request hang
- * for several seconds, and this way the rest of the download is not held up.
+ * The first request to a peer is a _probe_, which tests the connection. Probes ask for no pieces, because a firewall
+ * can stall a connection for several seconds, and the requested pieces would be delayed.
  */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";

@@ -1,6 +1,8 @@
 /**
- * Lets file transfers share the gossip port. The first byte of a stream distinguishes a file request from gossip. An
- * agent that does not use files loads only this module and file_set.ts from lib/transfer.
+ * Lets file transfers share the gossip port. The first byte of a stream distinguishes a file request from gossip.
+ *
+ * This module and file_set.ts are always loaded. The rest of lib/transfer is loaded only if the agent uses file
+ * transfers.
  */
 import type { Address } from "../base/address.ts";
 import type { TransportError } from "../base/errors.ts";

@@ -1,15 +1,14 @@
 /**
- * Defines the layout of the directory where transferred files are stored. The agent never deletes an entry that does
- * not fit this layout.
+ * Defines the layout of the directory where transferred files are stored. The agent only deletes entries that match
+ * this layout.
  *
  * ```
- * HASH           a piece or a list, named by its SHA-256 in hexadecimal
- * HASH.part      a piece or a list that is still being written
+ * HASH           a piece of a file, or a file list, named by its SHA-256 hash in hexadecimal
+ * HASH.part      a piece or file list that is still being written
  * copy-ID/       one handler's private copy of the files
  * ```
  *
- * Each agent also writes a small file that identifies it as a user of the directory. See
- * lib/platform/files/store_notes.ts.
+ * Each agent that uses the directory also writes a small marker file there. See lib/platform/files/store_notes.ts.
  */
 import type { Random } from "../base/ports.ts";
 import type { DiskEntry } from "../platform/platform.ts";

@@ -1,6 +1,6 @@
 /**
- * Represents a set of files that this member stores in full or in part. Handling one piece takes the same time no
- * matter how large the set is.
+ * Tracks which pieces of a file set are stored on this member. Per-piece operations take constant time, regardless of
+ * the size of the set.
  */
 import type { Random } from "../base/ports.ts";
 import { decodeFileList, type FileList, LIST_BYTES_MAX, type Piece } from "./file_list.ts";

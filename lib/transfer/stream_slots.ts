@@ -1,4 +1,4 @@
-/** Limits how many pieces of files a member can send and receive at the same time. */
+/** Limits the number of concurrent file transfer streams on a member. */
 
 export const STREAMS_MAX = 4;
 /** After this time, a stream can be _overdue_. It then frees its slot, because the other member may have stopped. */

@@ -1,6 +1,6 @@
 /**
- * Groups related diagnostic findings so that the dashboard shows each failure only once. For example, when a deployment
- * fails on a host, `serf doctor` also reports the failed handler or health check as a separate finding.
+ * Groups related `serf doctor` findings so that the dashboard shows each failure only once. For example, a failed
+ * deployment is grouped with the failed handler or health check that caused it.
  */
 import type { Finding, FindingCode } from "../doctor/finding.ts";
 import { type FindingGroup, groupAlike } from "../doctor/finding_groups.ts";

@@ -1,7 +1,4 @@
-/**
- * Draws a map of the cluster, on which the distance between two members represents the estimated round-trip time
- * between them.
- */
+/** Draws a map of the cluster. Distances on the map represent estimated round-trip times between members. */
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { MemberReport } from "../report/report.ts";
 import type { MemberCoordinate } from "../http/cluster_source.ts";

@@ -1,6 +1,6 @@
 /**
- * Describes what changed in a `member-update` event. The event contains only the new tags and address, so they are
- * compared with the previous values.
+ * Describes what changed in a `member-update` event by comparing the member's old and new tags and address. The event
+ * itself contains only the new values.
  */
 import type { MemberReport } from "../report/report.ts";
 import { listNames } from "../base/human_text.ts";

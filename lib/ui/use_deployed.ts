@@ -1,6 +1,6 @@
 /**
- * A hook that polls for deployed versions and rollouts, because no event reports changes to them. Each poll causes the
- * agent to contact every member.
+ * A hook that polls for deployed versions and rollouts. Polling is needed because the event stream does not include
+ * this data. Each poll causes the agent to contact every member.
  */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deployed } from "../deploy/model/inventory.ts";

@@ -1,5 +1,6 @@
 /**
- * Safely displays text received from members, so that a name cannot hide characters or reorder the surrounding text.
+ * Escapes untrusted text for display. Otherwise, a member name could contain invisible characters, or Unicode direction
+ * marks that reorder the surrounding text.
  */
 import { type ComponentChildren, options } from "preact";
 import { printableLine } from "../base/printable.ts";

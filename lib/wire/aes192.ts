@@ -1,7 +1,8 @@
 /**
- * AES-192-GCM from @noble/ciphers. The package is slow to load, so import this file dynamically, and only if the
- * cluster is encrypted. AES-192 is only used with 24-byte keys, but any member can install such a key later, so every
- * agent that uses encryption must load this file.
+ * Provides AES-192-GCM, the cipher for 24-byte keys, using @noble/ciphers. That package is slow to load, so import this
+ * file dynamically, and only when encryption is enabled.
+ *
+ * Load the file even if the keyring has no 24-byte key yet, because any member can install one later.
  */
 import { gcm } from "npm:@noble/ciphers@2.4.0/aes.js";
 import type { Aes192Gcm } from "./packet_cipher.ts";

@@ -4,7 +4,7 @@
  * ```
  * 0c | CRC-32/IEEE of the rest, u32 big-endian | rest
  * ```
- * Only the label and encryption headers may precede it. See protocol.md A.5.
+ * Only the label and encryption headers may come before the checksum header. See protocol.md A.5.
  */
 import { crc32 } from "node:zlib";
 import { readU32, writeU32 } from "../base/bytes.ts";

@@ -4,8 +4,8 @@
  * ```
  * f4 | length u8 (1..255) | label
  * ```
- * In an encrypted cluster, the label is also authenticated. There is no label by default. HashiCorp's Serf never uses
- * one, and rejects labeled packets. See protocol.md A.8.
+ * In an encrypted cluster, the label is also authenticated. There is no label by default. HashiCorp's Serf does not use
+ * labels, and rejects labeled packets. See protocol.md A.8.
  */
 import { containsAt } from "../base/bytes.ts";
 import { OptionError, WireError } from "../base/errors.ts";

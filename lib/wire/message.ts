@@ -1,4 +1,4 @@
-/** Builds codecs for gossip messages, which consist of a type byte followed by a body defined with record.ts. */
+/** Builds codecs for gossip messages. A message is a type byte followed by a MessagePack body (see record.ts). */
 import { MsgpackReader } from "./msgpack_reader.ts";
 import type { MsgpackWriter } from "./msgpack_writer.ts";
 import type { Codec } from "./record.ts";

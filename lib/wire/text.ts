@@ -1,6 +1,6 @@
 /**
- * Decodes text received from the network. It is normally UTF-8, but node names can contain arbitrary bytes.
- * base/byte_text.ts explains how invalid bytes are represented, and converts them back. See protocol.md F.2.1.
+ * Decodes text received from the network. Most text is UTF-8, but node names can contain arbitrary bytes. See
+ * base/byte_text.ts for how invalid bytes are preserved and re-encoded. See also protocol.md F.2.1.
  */
 
 export { encodeText, encodeTextInto } from "../base/byte_text.ts";

@@ -18,10 +18,13 @@ const RELAYS = 2;
 const writer = new MsgpackWriter(1024);
 
 /**
- * Sends the query over UDP, or over TCP if it is large. After the member confirms receipt, its response can still be
- * lost. Retries therefore continue, but as `_serf_ping` queries with the same ID, which make the member resend its
- * response. Unlike the original query, a ping cannot run the handler again if the member no longer remembers the ID.
- * Retries stop when the member responds, declines to respond, fails or leaves. They also stop when the query ends.
+ * Delivers one query to one member. Small queries use UDP, and large queries use TCP. Delivery has two phases:
+ * 1. Resend the query until the member confirms receipt.
+ * 2. Send `_serf_ping` queries with the same ID. Each ping makes the member resend a response that may have been lost.
+ *
+ * Phase 2 uses pings because the member may forget the ID. Resending the query could then run the handler twice.
+ *
+ * Delivery stops when the query ends, or when the member responds, declines, fails or leaves.
  */
 export class DirectDelivery {
   readonly #timer = new Timer(() => this.send());
@@ -30,7 +33,8 @@ export class DirectDelivery {
 
   /**
    * @param query must not be modified while the query is running.
-   * @param mayRelay decides whether a retry may use relays. Called before each retry until the member confirms receipt.
+   * @param mayRelay returns true if a retry may also be relayed through other members. Called before each retry, until
+   *   the target confirms receipt.
    */
   constructor(
     readonly engine: SerfEngine,
@@ -63,7 +67,7 @@ export class DirectDelivery {
   }
 
   #sendLong(to: Address, bytes: number): void {
-    // The message includes the query's age, so encode it only when it reaches the front of the queue.
+    // Delay encoding until the message reaches the front of the queue, so that `ageMs` is up to date.
     const take = () => this.#address() === undefined ? undefined : this.#encode();
     if (!this.streams.add({ to, bytes, take, onEnd: () => this.#armRepeat() })) this.#armRepeat();
   }
@@ -77,8 +81,8 @@ export class DirectDelivery {
   /** @returns the member's address, or undefined if no more attempts are needed. */
   #address(): Address | undefined {
     const { running, member } = this;
-    // A member never reports that it will not respond to an internal query (one without the `extended` flag). Retries
-    // of an internal query therefore stop as soon as the member confirms receipt.
+    // For internal queries (no `extended` flag), stop retrying as soon as the member confirms receipt. Members never
+    // decline an internal query explicitly, so there may be no other reply to wait for.
     const isDone = this.query.flags & QueryFlag.extended
       ? running.hasSettled(member)
       : running.hasReached(member);

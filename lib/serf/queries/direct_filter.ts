@@ -7,12 +7,12 @@ import type { Clock } from "../../base/ports.ts";
 
 /** Maximum number of queries to remember (about 2 MB of memory). */
 const REMEMBERED_MAX = 16_384;
-/** Safety margin for network delay: a retry may take this much longer to arrive than the first attempt did. */
+/** Safety margin for network jitter, because a retry can spend longer in transit than the first attempt. */
 const TRAVEL_MS_MAX = 1_000;
 
 /**
- * `unsure` means that the query is too old to tell whether it is a duplicate: it may have been evicted from the filter,
- * or handled before a restart.
+ * The result of a duplicate check. `unsure` means that the query is older than the filter's records, which are lost on
+ * eviction or restart.
  */
 export type DirectVerdict = "new" | "duplicate" | "unsure";
 
@@ -21,7 +21,7 @@ export class DirectFilter {
   readonly #clock: Pick<Clock, "nowMs">;
   /** The arrival time of each query, oldest first. At most {@linkcode REMEMBERED_MAX} entries. */
   readonly #arrivals = new Map<string, number>();
-  /** The time from which `#arrivals` is complete. Queries first sent before this time may be missing from it. */
+  /** Start of the period that `#arrivals` covers. Queries first sent before this time may be missing. */
   #sinceMs: number;
 
   constructor(clock: Pick<Clock, "nowMs">) {

@@ -12,16 +12,16 @@ import type { ResponseSender, ResponseTarget } from "./response_sender.ts";
 const NS_PER_MS = 1_000_000;
 
 /**
- * An incoming query moves through these states:
+ * A query that this node received. The query moves through these states:
  * ```
  * open --respond()------------------------> answered
  *   +----no handler or client responds----> declined
  *   +----deadline-------------------------> closed
  * ```
- * "declined" means that this node told the sender not to expect a response. Declines are never sent to HashiCorp's
- * agents, which do not understand them.
+ * To decline a query, this node tells the sender not to expect a response. HashiCorp's agents do not support that
+ * message, so it is never sent to them.
  *
- * The payload is copied, because the packet buffer is only valid briefly.
+ * The constructor copies the payload, because the packet buffer is only valid briefly.
  */
 export class IncomingQuery implements QueryEvent, ResponseTarget {
   readonly type = "query";
@@ -43,8 +43,8 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   /** Why the latest response was not sent. */
   #fault: string | undefined = undefined;
   /**
-   * Number of event handlers and RPC clients that may still respond. When it drops to 0, this node tells the sender not
-   * to expect a response. It starts at 1 so that it cannot reach 0 before every handler and client has seen the query.
+   * Number of event handlers and RPC clients that may still respond. The query is declined when the count reaches 0.
+   * Starting at 1 prevents that from happening while the query is still being dispatched.
    */
   #claims = 1;
 
@@ -73,7 +73,7 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   }
 
   claim(): void {
-    // A handler or client has taken the query, so "no handler" is no longer a valid reason for not responding.
+    // Clear the default "no handler" error, now that a handler or client has claimed the query.
     if (this.#fault === RequestFault.noHandler) this.#fault = undefined;
     this.#claims++;
   }
@@ -101,8 +101,8 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   }
 
   /**
-   * Immediately tells the query's sender why no response was sent. release() also reports the reason, but possibly too
-   * late, because an RPC client can keep the query open until the deadline.
+   * Immediately tells the querying node why the response could not be sent. The report cannot wait for release(),
+   * because an RPC client may keep the query open until the deadline.
    */
   reportUnsent(why: string): void {
     if (this.#isAnswered) return;

@@ -1,4 +1,4 @@
-/** Names of Serf's internal queries. The key queries are in key_queries.ts. See protocol.md D.7 and D.10. */
+/** Names of Serf's internal queries. Keyring queries are defined in key_queries.ts. See protocol.md D.7 and D.10. */
 
 /** Name prefix for internal queries. Serf answers them itself and does not emit an event. */
 export const INTERNAL_PREFIX = "_serf_";

@@ -11,8 +11,10 @@ const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
 /**
- * What to do with an incoming query. A `new` query must be handled. `repeated` means that the sender retried a query
- * that already arrived, so this node only needs to repeat its reply.
+ * What to do with an incoming query:
+ * - `new`: handle the query.
+ * - `repeated`: the query is a retry, so just resend the earlier reply.
+ * - `dropped`: ignore the query.
  */
 export type Admission = "new" | "repeated" | "dropped";
 
@@ -48,8 +50,8 @@ export class QueryAdmission {
     }
     if (verdict === "full") this.#warn(`dropped query ${name}: too many messages with time ${lTime}`);
     if (verdict !== "new") return "dropped";
-    // Large queries carry the `noBroadcast` flag only because HashiCorp's agents cannot forward them. This node can
-    // forward them, so it ignores the flag in that case.
+    // Ignore `noBroadcast` on large queries. In that case the flag is meant only for HashiCorp's agents, which cannot
+    // forward large messages.
     const isPassedOn = (flags & QueryFlag.noBroadcast) === 0 || broadcasts.isLong(message.length);
     // Rebroadcast the query even if its filters do not match this node.
     if (isOwn) broadcasts.queue("query", message);

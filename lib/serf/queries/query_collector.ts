@@ -16,8 +16,7 @@ export interface QuerySink {
   onResponse(from: string, payload: Uint8Array): void;
   /**
    * Called once, when the query ends or Serf shuts down. Not called for a cancelled query.
-   * @param lost the failure reason for each node whose response was lost or whose handler failed. Undefined if there
-   *   are no such nodes.
+   * @param lost maps node names to error messages, for lost responses and failed handlers. Undefined if nothing failed.
    */
   onDone(lost?: ReadonlyMap<string, string>): void;
   /**
@@ -32,11 +31,11 @@ export interface QuerySink {
 /** Maximum number of concurrent queries from the local node. */
 const RUNNING_MAX = 4096;
 /**
- * A query accepts one response per member that was alive when it started, plus this many extra. The margin allows for
- * nodes that join later. The limit stops a malicious node from sending endless responses under fake names.
+ * Number of extra responses to allow from nodes that join during a query. The total limit is the initial number of live
+ * members plus this margin. Without a limit, a malicious node could send endless responses under fake names.
  */
 const NEWCOMERS_MAX = 64;
-/** How many queries to remember after they end early, so that late responses to them do not cause warnings. */
+/** Maximum size of `#endedEarly`, the set that suppresses warnings about late responses. */
 const ENDED_EARLY_MAX = 64;
 /** Failure reasons come from other nodes, so they are truncated to this length. */
 const REASON_BYTES_MAX = 200;
@@ -50,13 +49,13 @@ export interface RunningQuery {
   cancel(): void;
 }
 
-/** A running query that can be ended in two ways: {@linkcode end} calls `onDone`, `cancel` does not. */
+/** A handle to a running query. Unlike `cancel`, the {@linkcode end} method calls `onDone`. */
 export interface CollectedQuery extends RunningQuery {
   /** False once the query has ended or been cancelled. */
   readonly isRunning: boolean;
-  /** Ends the query early, and calls `onDone` at the end of this turn of the event loop. */
+  /** Ends the query early. `onDone` is deferred until the current event loop turn finishes. */
   end(): void;
-  /** True if the query is known to have reached the named node, because the node sent a reply of some kind. */
+  /** True if the named node has sent any kind of reply, which proves that the query arrived. */
   hasReached(name: string): boolean;
   /** True if the named node has responded, or has said that it will not respond. */
   hasSettled(name: string): boolean;
@@ -72,7 +71,7 @@ interface Running {
   /** The deadline, in monotonic milliseconds. Responses after it are dropped, even if the timer fires late. */
   readonly endMs: number;
   // Each of the next four collections holds at most `answersMax` names.
-  /** The nodes heard from so far. The value is true once the node has responded or said that it will not. */
+  /** The nodes that have replied so far. The value is true for a response or decline, and false for an ack. */
   readonly reached: Map<string, boolean>;
   readonly acked: Set<string>;
   readonly answered: Set<string>;
@@ -97,8 +96,8 @@ export class QueryCollector {
   // The running queries, keyed by keyOf(). At most RUNNING_MAX entries.
   readonly #running = new Map<string, Running>();
   /**
-   * The keys of queries that ended early. Late responses to them are not logged. At most ENDED_EARLY_MAX entries;
-   * the oldest is removed first.
+   * The keys of queries that ended early, used to suppress warnings about late responses. Holds the most recent
+   * ENDED_EARLY_MAX keys.
    */
   readonly #endedEarly = new Set<string>();
 
@@ -168,8 +167,8 @@ export class QueryCollector {
     const { lTime, id, from, flags, payload } = response;
     const key = keyOf(response);
     const running = this.#running.get(key);
-    // Two kinds of status message also use the `ack` bit: `receipt` ("the query arrived") and `announcement` ("I have a
-    // response"). They count as acks only if the query requested acks.
+    // A notice is a status update: either `receipt` ("the query arrived") or `announcement` ("I have a response").
+    // Notices always have the `ack` bit set, even if the query did not request acks.
     const isNotice = (flags & (ResponseFlag.receipt | ResponseFlag.announcement)) !== 0;
     if (running === undefined) {
       if (isNotice || this.#endedEarly.has(key)) return;
@@ -183,7 +182,7 @@ export class QueryCollector {
     if ((flags & ResponseFlag.announcement) !== 0 || isDecline && payload !== null) {
       noteMissing(running, from, payload);
     }
-    // An ack can be lost or delayed, so any other message from the node also counts as one.
+    // Treat any reply as an implicit ack, because the real ack may have been lost or delayed.
     if (isAck && !isNotice || running.wantsAck && !acked.has(from)) {
       if (this.#isFirst("acks", acked, answersMax, from)) sink.onAck(from);
     }
@@ -221,7 +220,7 @@ export class QueryCollector {
     const running = this.#take(key);
     if (running === undefined) return;
     const { name, missing, sink, isRequest } = running;
-    // If `isRequest` is set, the caller receives a lost response as an error, so there is no need to log it.
+    // Do not log lost responses for a request (`isRequest`), because the caller already gets an error.
     for (const [from, why] of isRequest ? [] : missing) {
       if (isHandlerFailure(why)) continue;
       this.#metrics.counter("serf.query_lost_responses", 1);
@@ -257,8 +256,8 @@ function keyOf({ lTime, id }: Pick<QueryMessage, "lTime" | "id">): string {
 }
 
 /**
- * Records that a node's response is missing, and why. Called when the node reports that its response is on the way or
- * could not be sent. Does nothing if the response has already arrived.
+ * Records why a node's response is missing. Called when a node reports that the response is still on the way or could
+ * not be sent. Does nothing if the response already arrived.
  */
 function noteMissing(
   { answered, missing, answersMax }: Running,

@@ -5,14 +5,14 @@ import type { MemberRecord } from "../members/member_table.ts";
 import type { CollectedQuery, QuerySink } from "./query_collector.ts";
 
 /**
- * Detects when a query is complete. The query's targets are the alive or leaving members that matched its filters when
- * it was sent. The query ends when it times out, or as soon as every target has:
+ * Ends a query before the timeout if every target member has:
  *
  * - responded,
  * - declined because it has no handler for the query (HashiCorp's agents never decline), or
  * - failed or left.
  *
- * Responses from other nodes are delivered, but do not affect when the query ends.
+ * The targets are fixed when the query is sent. They are the members that match the filters and have the status `alive`
+ * or `leaving`. Responses from other nodes are delivered, but do not affect when the query ends.
  *
  * This class sits between `QueryCollector` and the {@linkcode QuerySink} passed to the constructor.
  */

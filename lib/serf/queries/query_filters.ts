@@ -10,8 +10,8 @@ type TagFilter = Extract<QueryFilter, { kind: "tag" }>;
 /** Maximum number of filters per query. Queries with more are ignored. */
 const FILTERS_MAX = 256;
 /**
- * Maximum number of regular expressions per query, since each can take several milliseconds to evaluate. Queries with
- * more are ignored.
+ * Maximum number of tag filters per query. Each filter is a regular expression that can take several milliseconds to
+ * evaluate. Queries that exceed the limit are ignored.
  */
 export const TAG_FILTERS_MAX = 8;
 /** Maximum number of queries waiting for regular expression results. Additional queries are ignored. */

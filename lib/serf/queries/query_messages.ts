@@ -40,15 +40,16 @@ export const QueryFlag = {
   request: 1 << 18,
 } as const;
 /**
- * Flag bits for {@linkcode QueryResponseMessage.flags}. A message with `ack` or `decline` set is not an actual
- * response. `decline` means that the node will not respond, and is sent only if the query has the `extended` flag.
- *
- * Two more bits are sent only to members that support the protocol extensions. They are always combined with `ack`,
- * even if no ack was requested:
+ * Flag bits for {@linkcode QueryResponseMessage.flags}. A normal response has none of these bits set.
+ * - `ack`: the message is an acknowledgement.
+ * - `decline`: the node will not respond. Used only if the query has the `extended` flag.
  * - `receipt`: the node received a direct query.
  * - `announcement`: the node has a response that does not fit in this message.
  *
- * If `decline` or `announcement` is set, the payload (if any) explains why a response was not sent.
+ * `receipt` and `announcement` are sent only to members that support the protocol extensions. Both are always combined
+ * with `ack`, even if no ack was requested.
+ *
+ * The payload of a `decline` or `announcement` message may explain why a response was not sent.
  */
 export const ResponseFlag = { ack: 1, decline: 1 << 16, receipt: 1 << 17, announcement: 1 << 18 } as const;
 
@@ -60,7 +61,7 @@ const FILTERS: Codec<readonly Uint8Array[]> = {
 };
 const QUERY = record({
   lTime: ["LTime", uint64],
-  /** Identifies the query, together with `lTime`. Random for gossiped queries, and sequential otherwise. */
+  /** The query ID: random for gossiped queries, otherwise sequential. The pair (`lTime`, `id`) identifies a query. */
   id: ["ID", uint32],
   /** The sender's IP address: 4 or 16 bytes. May be any length if the query is malformed. */
   addr: ["Addr", bytes],
@@ -120,7 +121,10 @@ export function encodeFilter(filter: QueryFilter): Uint8Array {
   return writer.copy();
 }
 
-/** @throws {WireError} when the filter is malformed, empty, or of an unknown type. Such a filter does not match. */
+/**
+ * Decodes a query filter.
+ * @throws {WireError} when the filter is malformed, empty or of an unknown type. Callers treat this as a mismatch.
+ */
 export function decodeFilter(bytes: Uint8Array): QueryFilter {
   if (bytes.length === 0) throw new WireError("empty filter", 0);
   reader.reset(bytes, 1);

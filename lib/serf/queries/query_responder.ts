@@ -59,7 +59,7 @@ export class QueryResponder {
     const query = new IncomingQuery(message, to, clock, this.#responses);
     this.#filters.check(message.filters, () => {
       if (admission === "repeated") return this.#onRepeated(query);
-      // A query sent directly (without gossip) reaches only a few members, so their responses need no random delay.
+      // Skip the random delay for direct queries, because only a few members will respond.
       if (isOwn || query.isDirect) this.#onAccepted(query, true);
       else this.#delay.schedule(query.deadlineMs - clock.nowMs(), () => this.#onAccepted(query, false));
     });
@@ -71,7 +71,10 @@ export class QueryResponder {
     this.#responses.stop();
   }
 
-  /** @param isAtOnce true to deliver the query immediately, false to sort it with other incoming queries first. */
+  /**
+   * Handles a query that passed the filters.
+   * @param isAtOnce true to deliver the query immediately. If false, the query is buffered for in-order delivery.
+   */
   #onAccepted(query: IncomingQuery, isAtOnce: boolean): void {
     const { querySorter } = this.#engine;
     if (query.wantsAck || query.isDirect) this.#acknowledge(query);
@@ -99,9 +102,10 @@ export class QueryResponder {
   }
 
   /**
-   * Responds with the address on record for the requested node name. If the name is unknown, still sends an empty
-   * response, because a HashiCorp agent shuts down if its conflict query gets no responses. Ignores queries about the
-   * local node's own name.
+   * Answers a name conflict query, which asks for the address of a named node.
+   * - For a known node, responds with the address.
+   * - For an unknown node, sends an empty response. A HashiCorp agent would shut down if nobody responded.
+   * - For the local node, does not respond.
    */
   #onConflict(query: IncomingQuery): void {
     const { localName, table } = this.#engine;

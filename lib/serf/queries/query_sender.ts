@@ -16,8 +16,8 @@ import { StreamQueue } from "./stream_queue.ts";
 /** Query options: filters, acks, relays and timeout. */
 export interface QueryParams {
   /**
-   * Names of the target nodes, or empty for all nodes. A query with only a few targets bypasses gossip, provided that
-   * they all support direct queries. Any other query is gossiped, and also sent to each named member over UDP.
+   * Names of the target nodes, or empty for all nodes. Gossip is skipped if there are only a few targets and all of
+   * them support direct queries. Otherwise, the query is gossiped, and each named target also gets a copy over UDP.
    */
   readonly filterNodes: readonly string[];
   /**
@@ -27,18 +27,18 @@ export interface QueryParams {
   readonly filterTags: ReadonlyMap<string, string>;
   /** True to request an ack from each node that matches. */
   readonly requestAck: boolean;
-  /** How many other members forward each ack and response, as a backup for the direct path: 0..255. */
+  /** Number of other members that relay each ack and response for redundancy. Range: 0 to 255. */
   readonly relayFactor: number;
-  /** If 0, the default timeout is used. If negative, the query ends immediately. */
+  /** How long to wait for responses. Use 0 for the default. A negative value ends the query immediately. */
   readonly timeoutMs: number;
   /**
-   * True for a request, which is a query to exactly one live member. `queryBytesMax` does not apply if the request is
-   * sent directly rather than gossiped.
+   * True if this query is a request, meaning that it targets exactly one live member. Requests that bypass gossip are
+   * exempt from `queryBytesMax`.
    */
   readonly isRequest?: boolean | undefined;
   /**
-   * True if the caller is sending more queries in quick succession than gossip can carry. In a small cluster, the query
-   * is then sent directly to each live member.
+   * True if this query is part of a burst that would overload gossip. In a small cluster, such queries are sent
+   * directly to each live member.
    */
   readonly isBurst?: boolean | undefined;
 }
@@ -51,26 +51,25 @@ export const QUERY_DEFAULTS: QueryParams = Object.freeze({
   timeoutMs: 0,
 });
 
-/** The default query timeout is this many gossip intervals for each decimal digit in the node count. */
+/** Multiplier for the default query timeout: gossip interval * TIMEOUT_ROUNDS * ceil(log10(nodes + 1)). */
 const TIMEOUT_ROUNDS = 16;
 /** The first Serf protocol version that supports queries. */
 const PROTOCOL_MIN = 4;
 /** Exclusive upper bound for query IDs, so that they fit in a Go int32. */
 const ID_BOUND = 2 ** 31;
 /**
- * Queries with more targets than this are gossiped. Up to this limit, sending directly takes no more packets than
- * gossip would.
+ * Maximum number of targets for a query that bypasses gossip. Up to this limit, sending directly takes no more packets
+ * than gossip would.
  */
 const DIRECT_MEMBERS_MAX = 8;
 /**
- * In clusters up to this size, queries marked `isBurst` are sent directly to each member instead of being gossiped.
- * Members of such a small cluster all respond immediately anyway, and sending one packet to each costs no more than
- * receiving their responses.
+ * Maximum cluster size at which `isBurst` queries bypass gossip and go directly to each member. At this size, members
+ * respond without a random delay. Sending one packet per member costs no more than receiving the responses.
  */
 export const BURST_MEMBERS_MAX = 64;
 /**
- * Retries are normally also relayed through other members. During a burst of queries, relaying is skipped if more than
- * this many members have not replied. The likely cause is overload, which relaying would make worse.
+ * Maximum number of unresponsive members for relaying retries during a burst of queries. If more members are
+ * unresponsive, the cluster is probably overloaded, and relaying would only add load.
  */
 const RELAYED_MEMBERS_MAX = 2;
 const NS_PER_MS = 1_000_000;
@@ -85,11 +84,11 @@ export class QuerySender {
   readonly #engine: SerfEngine;
   readonly #router: MessageRouter;
   readonly #writer = new MsgpackWriter(1024);
-  /** This queue does not need to be stopped: shutdown ends all queries, so their queued messages are discarded. */
+  /** Queue for queries sent over TCP. Needs no cleanup at shutdown, because ended queries are discarded. */
   readonly #streams: StreamQueue;
   /**
-   * The ID of the last query sent without gossip. These IDs are sequential: receivers remember thousands of them to
-   * detect duplicates, so random IDs would sometimes collide.
+   * The ID of the last query sent without gossip. These IDs are sequential to avoid collisions. Receivers remember
+   * thousands of IDs, so a random ID would sometimes be mistaken for a duplicate.
    */
   #directId: number | undefined = undefined;
 
@@ -102,9 +101,9 @@ export class QuerySender {
   /**
    * Sends a query. If this method throws, nothing was sent.
    * @param payload the bytes to send, or null for no payload. The bytes are copied.
-   * @throws {SizeLimitError} `query exceeds limit of N bytes`, or too many tag filters.
-   * @throws {StateError} `Feature not supported` with Serf protocol 3 and below; `too many queries are running`;
-   *   `There is no live member NAME` for a request.
+   * @throws {SizeLimitError} if the query is too large or has too many tag filters.
+   * @throws {StateError} if the Serf protocol version is 3 or lower, or too many queries are running. Also thrown if
+   *   `isRequest` is set and the target is not a live member.
    */
   send(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
     const { collector, memberlist, options } = this.#engine;
@@ -141,7 +140,7 @@ export class QuerySender {
     return table.all.map(({ name }) => name).filter((name) => memberlist.liveNode(name) !== undefined);
   }
 
-  /** True if all named members are live, and both they and the local node support direct queries. */
+  /** True if the local node and all named members are live and support direct queries. */
   #isDirect(named: ReadonlySet<string>): boolean {
     const { table, memberlist, localName } = this.#engine;
     return named.size > 0 &&
@@ -163,8 +162,8 @@ export class QuerySender {
   }
 
   /**
-   * Also sends a gossiped query straight to the named members, in case gossip misses one. Skips large queries, which
-   * are sent to every member anyway.
+   * Sends an extra copy of a gossiped query to each named member, because gossip can miss a member. Skips large
+   * queries, which are sent to every member anyway.
    */
   #assistGossip(message: Uint8Array, members: ReadonlySet<string>): void {
     const { broadcasts, memberlist } = this.#engine;
@@ -176,8 +175,8 @@ export class QuerySender {
   }
 
   /**
-   * @returns a copy of the encoded query, because a local handler may immediately send another query and reuse the
-   *   buffer.
+   * Encodes a query into a new array. Returning the shared buffer would be unsafe, because a local handler may
+   * immediately send another query.
    * @throws {SizeLimitError} when the query is too long.
    */
   #encode(query: QueryMessage, bytesAllowed: number): Uint8Array {
@@ -186,8 +185,8 @@ export class QuerySender {
     const bytes = this.#writer.length - 1;
     const bytesMax = Math.min(bytesAllowed, LONG_MESSAGE_BYTES_MAX);
     if (bytes > bytesMax) throw new SizeLimitError(`query exceeds limit of ${bytesMax} bytes`);
-    // Set `noBroadcast` on a query that does not fit in a packet. HashiCorp's agents could never forward it, so it
-    // would stay in their gossip queues forever.
+    // Set `noBroadcast` if the query does not fit in a packet. Otherwise, HashiCorp's agents would keep the query in
+    // their gossip queues forever, unable to send it.
     if (broadcasts.isLong(bytes)) {
       encodeQuery(this.#writer.reset().byte(MessageType.user), {
         ...query,
@@ -220,8 +219,8 @@ export class QuerySender {
       filters,
       flags: (params.requestAck ? QueryFlag.ack : 0) | (isInternal(name) ? 0 : QueryFlag.extended) |
         (params.isRequest ? QueryFlag.request : 0) |
-        // The target may have just been downgraded to a version that ignores the `direct` flag. `noBroadcast` stops
-        // that version from gossiping the query.
+        // Also set `noBroadcast`, so that the query is not gossiped even if the target ignores `direct`. That can
+        // happen if the target was just downgraded.
         (isDirect ? QueryFlag.direct | QueryFlag.noBroadcast : 0),
       relayFactor: params.relayFactor,
       timeoutNs: Math.max(
@@ -235,8 +234,8 @@ export class QuerySender {
 }
 
 /**
- * True for an internal query. Unlike other queries, internal queries do not end early once all live members have
- * answered, because `serf reachability` also waits for acks from members marked as failed.
+ * True for an internal query. Internal queries keep running even after all live members have answered. This lets
+ * `serf reachability` collect acks from members that are marked as failed.
  */
 function isInternal(name: string): boolean {
   return name.startsWith(INTERNAL_PREFIX);

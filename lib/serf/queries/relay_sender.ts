@@ -17,9 +17,9 @@ const RELAY_PROTOCOL_MIN = 5;
 const writer = new MsgpackWriter(1024);
 
 /**
- * Wraps a message for relaying to node `destName` at the given address.
- * @param message starts with memberlist's type byte, as does the result.
- * @returns bytes that are valid until the next call.
+ * Wraps a message for relaying to node `destName` at the given address. Both the input and the output start with
+ * memberlist's type byte.
+ * @returns the wrapped message, which is valid only until the next call.
  */
 export function wrapForRelay({ ip, port }: Address, destName: string, message: Uint8Array): Uint8Array {
   encodeRelay(writer.reset().byte(MessageType.user), { ip, port, destName, inner: message.subarray(1) });

@@ -28,20 +28,19 @@ export interface RepeatedQueryOptions {
 /** When to retry the query, as fractions of its timeout. */
 const REPEATS_AT: readonly number[] = [1 / 2, 3 / 4];
 /**
- * Each retry includes the names of the members that have not responded. This is the maximum total size of those names,
- * in bytes: half the default size limit for a query.
+ * Maximum total size of the member names in a retry's node filter, in bytes. This is half the default size limit for a
+ * query.
  */
 const NAMES_BYTES_MAX = 512;
 
 /**
  * Sends a query, and retries it for members that do not respond:
  * ```
- * at the start        the query is sent to all members by gossip
- * at REPEATS_AT       it is sent again, directly to the members that have not responded
- * at the end          onDone is called: when all members have responded, or after the timeout
+ * at the start        gossip the query to all members
+ * at REPEATS_AT       resend the query directly to members that have not responded
+ * at the end          call onDone, once all members have responded or the timeout expires
  * ```
- * Each retry is a new query, so a member whose response was lost handles it again. The query must therefore be
- * idempotent.
+ * The query must be idempotent. Each retry is a new query, so a lost response causes the handler to run again.
  */
 export class RepeatedQuery {
   readonly #clock: Clock;
@@ -82,7 +81,7 @@ export class RepeatedQuery {
     const at = REPEATS_AT[repeat - 1]!;
     const next = REPEATS_AT[repeat] ?? 1;
     const filterNodes = fitting([...this.#missing]);
-    // A retry has room for only some of the names. Move these to the end, so that the others go first next time.
+    // Some names may not fit in this retry. Rotate the list, so that the next retry starts with the names left out.
     for (const name of filterNodes) {
       this.#missing.delete(name);
       this.#missing.add(name);

@@ -1,6 +1,6 @@
 /**
- * Reasons why a request (a query to a single member) can go unanswered. When a member reports that it will not respond,
- * its explanation starts with one of these strings. See protocol.md D.5.
+ * Error message prefixes that a member uses to explain why it will not answer a request. A request is a query to a
+ * single member. See protocol.md D.5.
  */
 export const RequestFault = {
   noHandler: "it has no handler",
@@ -9,10 +9,10 @@ export const RequestFault = {
   declined: "its handler has given no answer",
 } as const;
 
-/** The reason for not responding is truncated to this length, so that it fits in a datagram. */
+/** Maximum length of a failure reason. Longer reasons are truncated to fit in a datagram. */
 export const REASON_LENGTH_MAX = 200;
 
-/** True if `reason` says that the member's handler failed, as opposed to its response being lost. */
+/** True if `reason` describes a handler failure rather than a lost response. */
 export function isHandlerFailure(reason: string): boolean {
   return reason.startsWith(RequestFault.failed);
 }

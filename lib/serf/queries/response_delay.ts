@@ -9,8 +9,8 @@ import { Timer } from "../../base/timer_heap.ts";
 /** Responses are not delayed in clusters up to this size, because all responses and acks fit in the socket buffer. */
 const FEW_MEMBERS = 64;
 /**
- * The maximum response delay grows by this many milliseconds per member. Each member may send two packets (an ack and a
- * response), and a slow agent takes 0.1 ms to read each packet.
+ * Time added to the maximum response delay for each member, in milliseconds. This gives the querying node enough time
+ * to read the member's ack and response. A slow agent needs 0.1 ms per packet.
  */
 const MS_PER_MEMBER = 0.25;
 /** Maximum delay, as a fraction of the query's timeout. */
@@ -19,11 +19,11 @@ const TIMEOUT_RATIO_MAX = 1 / 4;
 const WAITING_MAX = 256;
 
 /**
- * In clusters of more than 64 members, adds a random delay before a query is acknowledged and its handlers run. The
- * maximum delay grows with the cluster size.
+ * Adds a random delay before a query is acknowledged and handled. The delay applies only to clusters of more than 64
+ * members, and grows with the cluster size.
  *
- * Any queries that arrive during the delay are released together when it ends, so that handlers receive them in Lamport
- * time order.
+ * All waiting queries share one timer and are released together. This lets handlers receive the queries in Lamport time
+ * order.
  */
 export class ResponseDelay {
   readonly #clock: Clock;
@@ -40,9 +40,8 @@ export class ResponseDelay {
   }
 
   /**
-   * In a small cluster, calls `respond` before this method returns. In a larger cluster, calls it after a delay of at
-   * most 0.25 ms per member.
-   * @param timeoutMs the timeout of the query. The delay is at most a quarter of this time.
+   * Calls `respond` after a random delay of at most 0.25 ms per member. In a small cluster, the call is synchronous.
+   * @param timeoutMs the query timeout. The delay is capped at a quarter of this value.
    */
   schedule(timeoutMs: number, respond: () => void): void {
     const members = this.#memberCount();

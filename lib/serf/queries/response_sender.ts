@@ -37,8 +37,8 @@ const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
 /**
- * Responses are cached in case the sender retries its query. These constants limit the number of cached responses and
- * the size of each, which keeps the cache under 6 MB.
+ * Limits for the response cache, which is used to answer retried queries. Capping the number and size of entries keeps
+ * the cache under 6 MB.
  */
 const OUTCOMES_MAX = 4_096;
 const OUTCOME_BYTES_MAX = 1_400;
@@ -46,10 +46,11 @@ const OUTCOME_BYTES_MAX = 1_400;
 const ASKER_GONE_TEXT = "the member that asked has failed or left";
 
 /**
- * Sends query responses. Responses of up to `responseBytesMax` bytes are sent over UDP, and also through relays if the
- * query asks for them. Larger responses are sent over TCP if the querying node supports it, and may stay queued until
- * the deadline. For each TCP response, a short notice is also sent over UDP, so that the querying node can tell if the
- * response was lost.
+ * Sends query responses. The transport depends on the response size:
+ * - Up to `responseBytesMax` bytes: UDP. The response is also relayed if the query requested relays.
+ * - Larger: TCP, if the querying node supports large responses. The response may be queued until the query's deadline.
+ *
+ * Each TCP response is also announced over UDP, so that the querying node can detect a lost response.
  */
 export class ResponseSender {
   readonly #engine: SerfEngine;
@@ -89,9 +90,9 @@ export class ResponseSender {
   /**
    * Sends a response, an ack, or a notice that this node will not respond.
    * @param flags a bitmask of ResponseFlag values.
-   * @throws {SizeLimitError} in two cases. If the response is too long, nothing was sent. If only the message to the
-   *   relays is too long, the response was sent directly, but not through relays.
-   * @throws {StateError} `too many long responses`; the response was not sent.
+   * @throws {SizeLimitError} if the response is too large. Nothing was sent.
+   * @throws {SizeLimitError} if the relay header pushes the response over the limit. The direct copy was still sent.
+   * @throws {StateError} if too many large responses are queued. The response was not sent.
    */
   send(target: ResponseTarget, flags: number, payload: Uint8Array | null): void {
     this.#encode(target, flags, payload);
@@ -121,8 +122,8 @@ export class ResponseSender {
   }
 
   /**
-   * Tells the query's sender that a response exists, so that the sender can report it as lost if it never arrives.
-   * @param fault the reason, if the response could not be sent.
+   * Tells the querying node that this node has a response. This lets the querying node detect a lost response.
+   * @param fault the error message, if the response could not be sent.
    */
   announce(target: ResponseTarget, fault?: string): void {
     if (this.#engine.table.get(target.sourceNode)?.isModern !== true) return;
@@ -130,8 +131,9 @@ export class ResponseSender {
   }
 
   /**
-   * True if a response should be sent over TCP. That is the case if it exceeds `responseBytesMax`. TCP is also
-   * preferred for any response that does not fit in one packet, provided that the receiver supports it.
+   * True if a response should be sent over TCP, which happens in two cases:
+   * - The response exceeds `responseBytesMax`.
+   * - The response does not fit in one packet, and the receiver accepts responses over TCP.
    */
   #isLong(bytes: number, bytesMax: number): boolean {
     const { broadcasts, options: { responseBytesMax } } = this.#engine;
@@ -147,7 +149,10 @@ export class ResponseSender {
     }
   }
 
-  /** True if the sender failed or left after its query arrived. Another program may now be using its address. */
+  /**
+   * True if the querying node failed or left after the query arrived. In that case, the reply address may now belong to
+   * another program.
+   */
   #hasGone({ sourceNode, arrivalMs }: ResponseTarget): boolean {
     const member = this.#engine.table.get(sourceNode);
     const isGone = member?.status === MemberStatus.failed || member?.status === MemberStatus.left;

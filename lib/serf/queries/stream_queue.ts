@@ -6,17 +6,17 @@ import { TokenBucket } from "../../base/token_bucket.ts";
 import type { SerfEngine } from "../engine.ts";
 
 /**
- * Maximum number of open connections, in total and per member. For comparison, an application that embeds Serf as a
- * library accepts about 100 concurrent connections.
+ * Maximum number of open connections, in total and per member. Both limits are well below the roughly 100 concurrent
+ * connections that an embedded Serf node accepts.
  */
 const OPEN_MAX = 24;
 const OPEN_PER_MEMBER_MAX = 4;
 /**
- * Maximum total size of queued and in-flight messages. To keep one destination from filling the queue, each may use
- * only half of the space that the others leave free.
+ * Maximum total size of queued and in-flight messages. A single destination can take only half of the available space,
+ * so it cannot fill the queue. For example, if other destinations use 12 MiB, it can take 10 of the remaining 20 MiB.
  */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
-/** Each message counts as at least this many bytes, so the size limit also bounds the number of messages. */
+/** Minimum size counted for each message. This makes the queue's size limit cap the number of messages too. */
 const MESSAGE_BYTES_MIN = 1024;
 /**
  * Rate limit for outgoing bytes. Without it, a member could send small queries to trigger a flood of large responses.
@@ -33,8 +33,8 @@ export interface Parcel {
   readonly to: Address;
   readonly bytes: number;
   /**
-   * Called before each attempt.
-   * @returns the message, with memberlist's type byte; undefined if it is no longer needed.
+   * Supplies the message to send. Called before each attempt.
+   * @returns the message, starting with memberlist's type byte. Return undefined to cancel sending.
    */
   take(): Uint8Array | undefined;
   /**
@@ -58,7 +58,7 @@ interface Link {
   bytes: number;
 }
 
-/** Serves members in round-robin order, so that a slow reader delays only its own messages. */
+/** A queue of outgoing TCP messages. Destinations are served round-robin, so a slow one cannot block the rest. */
 export class StreamQueue {
   readonly #engine: Pick<SerfEngine, "clock" | "memberlist">;
   readonly #rate: TokenBucket;
@@ -106,8 +106,8 @@ export class StreamQueue {
   }
 
   /**
-   * Finds the next destination that has a queued message and room for another connection. The search is short: every
-   * destination it skips has an open connection, and there are at most {@linkcode OPEN_MAX} of those.
+   * Finds the next destination that has a queued message and is below its connection limit. Only destinations with open
+   * connections are skipped, so the loop skips at most {@linkcode OPEN_MAX} entries.
    */
   #nextLink(): Link | undefined {
     for (const link of this.#links.values()) {

@@ -16,7 +16,7 @@ const LEFT_BEFORE_TEXT =
 
 /** How the agent's previous run ended, according to the snapshot. */
 export interface SnapshotEnd {
-  /** `none` if the snapshot is new, or was copied from another host as part of a machine image. */
+  /** How the previous run ended. `none` if the snapshot is new or came from a machine image. */
   readonly ending: "none" | "left" | "stopped";
   readonly eventTime: LamportTime;
 }
@@ -37,8 +37,8 @@ export class Recovery {
   }
 
   /**
-   * Advances the Lamport clocks past the saved times and starts writing the snapshot. Call this after the clocks are
-   * first incremented, and before memberlist starts.
+   * Restores the Lamport clocks from the snapshot and starts recording changes. Call this during startup, after
+   * incrementing the clocks but before starting memberlist.
    */
   restore(): void {
     const { memberClock, eventClock, queryClock, queryBuffer } = this.#engine;
@@ -51,8 +51,8 @@ export class Recovery {
   }
 
   /**
-   * Rejoins the cluster through a member listed in the snapshot. A node that left the cluster before restarting rejoins
-   * only if `rejoinAfterLeave` is set.
+   * Rejoins the cluster by contacting the members listed in the snapshot. After a graceful leave, the node rejoins only
+   * if `rejoinAfterLeave` is set.
    * @param onSettled see {@linkcode Rejoiner.start}.
    */
   rejoin(onSettled: () => void): void {
@@ -87,7 +87,7 @@ export class Recovery {
     if (event.type !== "user" && event.type !== "query") this.#snapshot.onMemberEvent(event);
   }
 
-  /** Saves this Lamport time, so that user events at or before it are not delivered after a restart. */
+  /** Saves the Lamport time of a user event. After a restart, events up to and including `lTime` are skipped. */
   onEventTime(lTime: LamportTime): void {
     this.#snapshot.onUserEvent(lTime);
   }

@@ -1,4 +1,4 @@
-/** Rejoins the cluster after a restart, through a member from the snapshot. See protocol.md D.11. */
+/** Rejoins the cluster after a restart by contacting the members listed in the snapshot. See protocol.md D.11. */
 import { type Address, sameIp } from "../../base/address.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { shuffle } from "../../base/sampling.ts";
@@ -9,13 +9,13 @@ import { MemberStatus } from "../members/member.ts";
 
 /** Maximum number of additional members to contact after the first successful join. */
 const FURTHER_ATTEMPTS_MAX = 3;
-/** If no join attempt finishes within this time, the next one starts in parallel. */
+/** How long to wait for a join attempt before starting another attempt in parallel. */
 const NEXT_ATTEMPT_MS = 1_000;
 /** Maximum number of concurrent attempts. An unresponsive host can block an attempt for up to 30 s. */
 const PARALLEL_MAX = 10;
 
 type Previous = [name: string, address: Address];
-/** Joins the cluster through `member`, provided that the node at its address still has that name. Calls `done` once. */
+/** Joins the cluster through `member`. Fails if a node with a different name answers. Calls `done` once. */
 export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void) => void;
 
 /**
@@ -24,11 +24,11 @@ export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void)
  * idle --start--> trying --(one answers)--> merging --(no attempt left, or all members known)--> done
  *                 trying --(no more members)--> done                                     any --stop--> done
  * ```
- * The order is random, so that nodes restarting together do not all contact the same member. Every host is tried once
+ * Members are tried in random order, to spread the load when many nodes restart together. Every host is tried once
  * before any host is tried again. Otherwise, hundreds of forged members on one host could delay the rejoin.
  *
- * If the whole cluster restarts simultaneously, the first joins can form several separate clusters. To merge them, the
- * node goes on to contact a few members that are in the snapshot but not yet in its member list.
+ * The `merging` state is needed because nodes that all restart together can form several separate clusters. In this
+ * state, the node contacts a few more snapshot members that are still missing from the member list.
  */
 export class Rejoiner {
   readonly #engine: SerfEngine;
@@ -71,7 +71,7 @@ export class Rejoiner {
     this.#onSettled = onSettled;
     const { localName, table } = this.#engine;
     const self = table.get(localName);
-    // Compare addresses too: if the local node was renamed, the snapshot lists it under its old name.
+    // Match by address as well as by name, because this node may have been renamed since the snapshot was written.
     const isSelf = ([name, { ip, port }]: Previous) =>
       name === localName || self !== undefined && port === self.port && sameIp(ip, self.ip);
     this.#previous = latestOfEachAddress(this.#previous.filter((previous) => !isSelf(previous)));
@@ -129,7 +129,7 @@ export class Rejoiner {
   }
 }
 
-/** Keeps one member per address: the one that joined last, since the earlier ones can no longer be there. */
+/** Deduplicates members by address. The member that joined last wins, because it has taken over the address. */
 function latestOfEachAddress(members: readonly Previous[]): Previous[] {
   return [...new Map(members.map((member) => [`${member[1]}`, member])).values()];
 }

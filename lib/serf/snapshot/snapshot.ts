@@ -29,8 +29,8 @@ import {
 /** Maximum time to buffer lines before writing them. Buffered lines are lost if the process is killed. */
 const FLUSH_INTERVAL_MS = 500;
 /**
- * The file is compacted once it exceeds all three thresholds: this many bytes, {@linkcode BYTES_PER_NODE} per live
- * node, and twice its size after the last compaction. A damaged file is compacted regardless of size.
+ * Minimum file size for compaction. The file must also exceed {@linkcode BYTES_PER_NODE} bytes per live node, and must
+ * have doubled in size since the last compaction. A damaged file is compacted regardless of size.
  */
 const COMPACT_BYTES_MIN = 131_072;
 const BYTES_PER_NODE = 256;
@@ -51,16 +51,17 @@ export function isUsableSnapshot(storage: Storage, content: Uint8Array): boolean
 }
 
 /**
- * Records live members and Lamport times in a file. It moves through these states:
+ * Records live members and Lamport times in a file. The states are:
  * ```
  * recording --leave--> left        any --stop--> stopped
  * ```
- * Once the node has left, only two things are still recorded: the Lamport time of the leave, and the Lamport times of
- * user events, which keep arriving until shutdown.
+ * In the `left` state, only the Lamport times of the leave message and of user events are recorded. User events keep
+ * arriving until shutdown.
  *
  * A failed compaction is retried after 30 seconds, or sooner if the node leaves or stops.
  *
- * If the file is not a snapshot, the initial state is `stopped`, so that a wrong path cannot destroy an unrelated file.
+ * If the existing file is not a snapshot, the initial state is `stopped`. This prevents a mistyped path from destroying
+ * an unrelated file.
  */
 export class Snapshot {
   /** False if the file is not a snapshot. */
@@ -69,9 +70,7 @@ export class Snapshot {
   readonly #file: StateFile;
   // The content of the file. `alive` has at most one entry for each node.
   readonly #state: SnapshotState;
-  /**
-   * Saves the member clock after it advances. Saving on member events is not enough, since it can advance without one.
-   */
+  /** Timer that saves the membership Lamport clock. Needed because the clock can advance without a member event. */
   readonly #clockTimer = new Timer(() => this.#onClockTimer());
   #hasLeft = false;
   readonly #earlierRunLeft: boolean;
@@ -110,8 +109,8 @@ export class Snapshot {
   }
 
   /**
-   * True if the snapshot shows that this node left the cluster and has not seen another member since. Always false if
-   * `rejoinAfterLeave` is set.
+   * True if the snapshot shows that this node left the cluster and never rejoined. Always false if `rejoinAfterLeave`
+   * is set.
    */
   get earlierRunLeft(): boolean {
     return this.#earlierRunLeft;
@@ -147,12 +146,13 @@ export class Snapshot {
         alive.delete(name);
         this.#append(notAliveLine(name));
       } else if (event.type === "member-reap" && alive.delete(name)) {
-        // The member was erased while it was alive, so there was no leave or failure event.
+        // A live member was removed directly, without a preceding leave or failure event.
         this.#append(notAliveLine(name));
       }
     }
     this.#recordClock();
-    // Sync now: if a power failure left the snapshot empty, the node could not find its cluster after restarting.
+    // Sync the first entries to disk immediately. Otherwise, a power failure could leave the snapshot empty, and the
+    // node would be unable to rejoin.
     if (isNew && alive.size > 0) this.#file.sync();
   }
 
@@ -170,7 +170,7 @@ export class Snapshot {
     this.#append(clockLine("query-clock", lTime));
   }
 
-  /** Records that the local node is leaving, so that the next run does not rejoin. Later member events are ignored. */
+  /** Records that this node is leaving, so that it does not rejoin after a restart. Stops recording member events. */
   leave(): void {
     if (this.#hasLeft || this.#isStopped) return;
     this.#hasLeft = true;

@@ -1,13 +1,13 @@
 /**
  * Parses and formats snapshot file lines, using HashiCorp's format. See interfaces.md 5 and protocol.md D.11.
  * ```
- * alive: NAME IP:PORT     the name can have spaces; IPv6 in brackets
+ * alive: NAME IP:PORT     NAME may contain spaces; IPv6 addresses are in brackets
  * not-alive: NAME
  * clock: N                event-clock: N      query-clock: N        (decimal)
  * leave
  * coordinate: ...         # ...               (ignored)
  * ```
- * Every line ends with a newline. A final line without one was truncated by a crash, and is ignored.
+ * Every line must end with a newline. A crash can leave the last line unterminated, in which case the line is ignored.
  */
 import { Address, parseIp } from "../../base/address.ts";
 import { splitHostPort } from "../../base/host_port.ts";
@@ -82,7 +82,7 @@ export function clockLine(kind: "clock" | "event-clock" | "query-clock", time: L
 
 export const LEAVE_LINE = "leave\n";
 
-/** Returns the shortest file content that records `state`. @param hasLeft true if the local node has left. */
+/** Serializes `state` as a compacted snapshot. @param hasLeft true if the local node has left. */
 export function compactText(state: SnapshotState, hasLeft: boolean): string {
   const lines: string[] = [];
   for (const [name, address] of state.alive) lines.push(aliveLine(name, address));
@@ -96,8 +96,8 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
 }
 
 /**
- * True if the file looks like a snapshot: either it contains a well-formed entry, or it contains nothing but comments,
- * blank lines and entries truncated by a crash.
+ * True if the file looks like a snapshot. One well-formed entry is enough. A file also qualifies if it contains only
+ * comments, blank lines and truncated entries.
  */
 export function isSnapshot(bytes: Uint8Array): boolean {
   let hasOtherText = false;
@@ -128,8 +128,8 @@ export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): Repla
     if (end < 0) break;
     const line = lineAt(bytes, start, end);
     replayLine(line, state, options);
-    // A `leave` line clears the member list. On restart, the node adds itself to the list again, so it has rejoined the
-    // cluster only if there is more than one member.
+    // After a `leave` line, it takes two members to show that this node rejoined. One is not enough, because the node
+    // always adds itself at startup.
     if (line === "leave") hasLeft = !options.rejoinAfterLeave;
     else if (state.alive.size > 1) hasLeft = false;
     start = end + 1;

@@ -1,4 +1,4 @@
-/** Counts false positives: members declared failed while still running. See section V of the Lifeguard paper. */
+/** Counts false positives: running members wrongly declared failed. See section V of the Lifeguard paper. */
 import type { Roles, SimMember } from "./roles.ts";
 
 /** Numbers of false positives. If several members declare the same member failed, each declaration counts. */

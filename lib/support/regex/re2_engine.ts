@@ -1,14 +1,13 @@
 /**
- * Evaluates RE2 regular expressions from peers and clients. The engine is a separate package, loaded on first use.
+ * Evaluates RE2 regular expressions from peers and clients. The RE2 engine is a separate package, loaded on first use.
  *
- * The engine runs on the agent's only thread and cannot be interrupted. To keep the agent responsive, this module
- * limits:
+ * The engine runs on the agent's only thread and cannot be interrupted. Three safeguards keep the agent responsive:
  *
- * - an expression's length and estimated compilation cost, both checked before compiling;
- * - the size of the compiled expression, which bounds the matching time;
- * - the measured fraction of time spent on expressions ({@linkcode TimeShare}).
+ * - Before compiling, the expression's length and estimated compilation cost are checked.
+ * - After compiling, the program size is checked. This bounds the matching time.
+ * - {@linkcode TimeShare} limits the fraction of time spent on regular expressions.
  *
- * Plain literals bypass the engine, so these limits do not apply to them.
+ * Plain literals bypass both the engine and these safeguards.
  */
 import type { RE2JS } from "npm:re2js@2.10.0";
 import { TimeShare, type WorkClock } from "../../base/time_share.ts";
