@@ -3,7 +3,10 @@
  * command.
  */
 
-/** Each role includes the rights of the roles before it. A guest has sent no token to an agent with `token_dir`. */
+/**
+ * The client roles, from least to most privileged. Each role includes the permissions of the lower roles. If
+ * `token_dir` is set, a client without a token is a guest.
+ */
 export const ROLES = ["guest", "read", "write", "admin"] as const;
 export type Role = typeof ROLES[number];
 

@@ -27,8 +27,8 @@ const LOOK_GAP_MS = 1_000;
 const CHECK_PER_COST = 400;
 const LOOK_GAP_PER_COST = 20;
 /**
- * Number of consecutive scans that must fail to find the advertised address before the agent replaces it. This gives
- * DHCP 10 s to restore the address. The agent doesn't wait if the interface already has a new address.
+ * How many consecutive scans must miss the advertised address before the agent picks a new one. The delay gives DHCP
+ * 10 s to restore the old address. If the interface already has a new address, the agent switches immediately.
  */
 const MISSES = 3;
 
@@ -59,12 +59,12 @@ export class AddressWatch {
   readonly #platform: WatchPlatform;
   readonly #logger: Logger;
   readonly #timer = new Timer(() => void this.#check());
-  /** The advertised address, from the last scan that found it. */
+  /** The interface entry for the advertised address. Keeps its last value if the address disappears. */
   #own: InterfaceAddress | undefined = undefined;
-  /** The interface's IP addresses, as of the last scan that found the advertised address. */
+  /** All IP addresses that the interface had when the advertised address was last seen. */
   #knownHosts: ReadonlySet<string> = new Set();
   #lookedMs = -Infinity;
-  /** Durations of the last two scans. Only the shorter one counts, because a process pause can inflate a duration. */
+  /** How long the last two scans took. The shorter time is used, because a process pause can make a scan look slow. */
   #costsMs: readonly number[] = [];
   #isLost = false;
   #misses = 0;
@@ -82,7 +82,7 @@ export class AddressWatch {
     this.#logger = logger;
   }
 
-  /** Starts watching, unless the address is not listed on any interface (127.0.0.2, for example). */
+  /** Starts watching the advertised address. Does nothing if no interface lists the address, as with 127.0.0.2. */
   start(): void {
     this.#look();
     if (this.#own === undefined) return;
@@ -139,7 +139,10 @@ export class AddressWatch {
     return interfaces ?? [];
   }
 
-  /** @throws {Error} if the member cannot move. The message gives the reason. */
+  /**
+   * Switches the agent to a new address.
+   * @throws {Error} if the switch fails. The message gives the reason.
+   */
   async #move(interfaces: readonly InterfaceAddress[]): Promise<void> {
     const old = this.#memberlist.local.address;
     const route = await this.#platform.defaultRoute?.();
@@ -178,8 +181,8 @@ export class AddressWatch {
 }
 
 /**
- * Guesses whether `other` is a floating IP, which tools such as keepalived move between hosts. Returns true in either
- * case:
+ * True if `other` looks like a floating IP, which a tool such as keepalived can move between hosts. Either of these
+ * signs is enough:
  *
  * - `other` has a label, such as `eth0:1`, that `own` doesn't have.
  * - `other` has a /32 or /128 prefix, and `own` doesn't.

@@ -80,7 +80,7 @@ export class Agent {
   /** Creates reports about this agent and its cluster. */
   readonly reporter: Reporter;
   readonly inquiries: Inquiries;
-  /** What happened to this agent and to the members that it sees. */
+  /** The record of what has happened to this agent and to other members. */
   readonly history: AgentHistory;
   /** Tracks file writes. Some may still be in progress after {@linkcode shutdown}. */
   readonly disk: DiskWatch;
@@ -257,10 +257,7 @@ export class Agent {
     }
   }
 
-  /**
-   * Like {@linkcode join}, but also returns the failures. Does not log the attempt or add it to the list of joins in
-   * the agent's diagnostic report.
-   */
+  /** Like {@linkcode join}, but also returns the failures. The attempt is not logged or shown in the agent's report. */
   async contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult> {
     const reached: Reached[] = [];
     const onReached = (one: Reached) => void reached.push(one);
@@ -388,7 +385,7 @@ export class Agent {
     if (this.#isShutDown) return;
     this.#isShutDown = true;
     this.#log(LogLevel.info, "requesting serf shutdown");
-    // Close the handlers before shutting down Serf. The handlers save events to a file that Serf closes on shutdown.
+    // Close the handlers first. They need to save events to a file, and shutting down Serf closes that file.
     this.handlers.close();
     this.tags.stop();
     this.deployments.stop();

@@ -22,8 +22,8 @@ export class AgentKeys {
   }
 
   /**
-   * Enables a warning for users who remove a key that is still in the configuration. Without a keyring file, the agent
-   * would load that key again on restart.
+   * Sets up a warning that appears when a user removes a key that is still in the configuration. Unless a keyring file
+   * is used, the removed key would come back after a restart.
    */
   warnOfConfiguredKey(nextStart: PacedTrial<NextStart | undefined>): void {
     this.#keys.warningOnRemoval = (key, done) => {

@@ -220,8 +220,7 @@ function keySaver(
   if (path === "") return undefined;
   let newest: readonly Uint8Array[];
   return (keys, done) => {
-    // The keys are saved even if the queue is too full to accept this write, because every queued write saves the
-    // latest keys (`newest`).
+    // If the write queue is full, the keys still get saved. A write that is already queued will pick up `newest`.
     newest = keys;
     void disk.enqueue(path, () => writeKeyringFile(path, newest, files)).then(() => done(), done);
   };

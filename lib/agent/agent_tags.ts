@@ -46,7 +46,7 @@ export class AgentTags {
   readonly #disk: DiskWatch;
   readonly #logger: Logger;
   #own: Tags;
-  /** `#serf` and `#listener` are undefined until {@linkcode start} is called. */
+  /** The running Serf node and its listener. Both are undefined until {@linkcode start} is called. */
   #serf: Serf | undefined = undefined;
   #listener: TagsListener | undefined = undefined;
   /** Settles when the latest tag broadcast finishes. */
@@ -72,7 +72,7 @@ export class AgentTags {
     }, config.snapshotPath);
   }
 
-  /** The agent's own tags, plus the tags of all passing health checks. */
+  /** The user-defined tags, plus the tags published by passing health checks. */
   get all(): Tags {
     return this.services.checks === undefined
       ? this.#own
@@ -192,7 +192,7 @@ export class AgentTags {
     const { all, services: { news } } = this;
     this.#sentNews = JSON.stringify(news);
     this.#sent = finished((done) => this.#serf!.setTags(all, done, news.copies, news.failedRuns));
-    // Defer the callback. It may add or remove services in DNS, which is unsafe in the middle of a tag change.
+    // Defer the callback, because it may change which services are in DNS. Doing that during a tag update is unsafe.
     queueMicrotask(() => this.#listener?.onChanged());
     return this.#sent;
   }

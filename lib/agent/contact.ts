@@ -10,8 +10,8 @@ import type { Serf } from "../serf/serf.ts";
 import { type JoinAddressOptions, resolveJoinAddress } from "./resolver.ts";
 
 /**
- * How long to collect DNS results before contacting the resolved addresses. Batching the addresses into one join limits
- * the number of connections and avoids duplicate `join` broadcasts.
+ * How long to wait for more DNS results before starting a join. Joining several addresses in one batch limits the
+ * number of connections and avoids duplicate `join` broadcasts.
  */
 const GATHER_MS = 100;
 

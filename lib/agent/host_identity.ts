@@ -61,8 +61,8 @@ export class HostIdentity {
 
   /**
    * Saves this host's node name and machine ID, so that the next startup doesn't treat the host as a clone.
-   * @param positions the journal of received user events. On a clone, the journal is flushed first, so that a crash
-   *   can't leave the new identity paired with the original host's journal.
+   * @param positions the journal of received user events. A clone flushes this journal before saving its identity.
+   *   Otherwise, after a crash, the clone could mistake the original host's journal for its own.
    */
   save(positions: Pick<EventJournal, "sync"> | undefined): void {
     const save = (error?: Error) => {

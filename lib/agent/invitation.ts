@@ -13,8 +13,8 @@ import type { AgentConfig } from "./config/agent_config.ts";
 import { literalJoinAddress, SRV_NAME } from "./resolver.ts";
 
 /**
- * An invitation lists at most this many DNS names and this many member addresses. The limit keeps the join secret short
- * enough to paste. A new host needs only one working address.
+ * Maximum number of member addresses in an invitation. The same limit applies separately to DNS names. This keeps the
+ * join secret short enough to paste, and a new host needs only one working address.
  */
 const ADDRESSES_MAX = 3;
 
@@ -38,9 +38,8 @@ export type Invitation = Of<typeof INVITATION>;
 type InvitingConfig = Pick<AgentConfig, "profile" | "label" | "tokenDir" | "cluster" | "bind" | "retryJoin">;
 
 /**
- * Creates an invitation that contains the current primary key, this member's address and the addresses of other live
- * members.
- * @throws {Error} if encryption is off or not yet enforced, since a host using the key could not join.
+ * Creates an invitation with the current primary key and the addresses of live members, including this one.
+ * @throws {Error} if encryption is off or not yet enforced. An invited host would be unable to join such a cluster.
  */
 export function invitationOf(
   serf: Pick<Serf, "memberlist" | "members">,
@@ -83,8 +82,8 @@ export function invitationTo(
 }
 
 /**
- * Appends `port` to addresses that have no port. Without an explicit port, the joining agent would connect to
- * `ownPort`.
+ * Appends `port` to addresses that don't specify a port. Otherwise, the joining agent would default to its own gossip
+ * port.
  * @param ownPort the joining agent's gossip port.
  */
 export function withPort(addresses: readonly string[], port: number, ownPort = DEFAULT_PORT): string[] {

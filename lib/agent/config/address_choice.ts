@@ -107,12 +107,12 @@ export async function chooseBind(
  *
  * - The configured advertise address.
  * - The bound address, unless it is a wildcard.
- * - One of this host's private addresses (see also {@linkcode keepEarlierAddress}). In this case, IPv4 addresses use
- *   the 16-byte v4-mapped form, as in HashiCorp's agent.
+ * - One of this host's private addresses. See also {@linkcode keepEarlierAddress}.
  *
- * @param bound the address of the gossip sockets. Its port is never 0.
+ * An automatically chosen IPv4 address is returned in its 16-byte IPv4-mapped form, to match HashiCorp's agent.
+ * @param bound the address of the gossip sockets. The port is never 0.
  * @param warn called if the chosen address might be wrong.
- * @param optionFor formats the advertise option that the error message suggests.
+ * @param optionFor formats an example of the advertise option for the error message.
  * @throws {Error} `Failed to get final advertise address: ...`.
  */
 export async function chooseAdvertised(
@@ -147,14 +147,16 @@ export async function chooseAdvertised(
 }
 
 /**
- * Decides whether to keep advertising the address from before a restart. Returns the previous address if the host still
- * has it and `chosen` has an interface label, such as `eth0:1`. Otherwise, returns `chosen`.
+ * Prevents a restarted agent from switching to an address with an interface label, such as `eth0:1`. There are two
+ * reasons:
  *
- * A labeled address may be a floating IP. Also, versions before 1.8.0 preferred unlabeled addresses, and an upgrade
- * should not change a member's address.
+ * - A labeled address may be a floating IP.
+ * - Versions before 1.8.0 preferred unlabeled addresses, and an upgrade should not change a member's address.
+ *
  * @param chosen the result of {@linkcode chooseAdvertised}.
  * @param earlier reads the previous address from the snapshot.
- * @param notice receives a message that explains the decision when `chosen` is a new, labeled address.
+ * @param notice receives a message that explains the decision.
+ * @returns the previous address if `chosen` is labeled and the previous address is still available. Otherwise `chosen`.
  */
 export function keepEarlierAddress(
   { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
@@ -204,8 +206,8 @@ export async function bridgeFault(
 }
 
 /**
- * Returns a message that suggests an address to advertise. Container bridges are never suggested. The choice is left to
- * the user, because the suggested address may be public.
+ * Returns a message that suggests an address to advertise, ignoring container bridges. The agent doesn't use this
+ * address automatically, because the address may be public.
  */
 function adviceOnAddress(
   interfaces: readonly InterfaceAddress[],

@@ -40,13 +40,13 @@ export interface AgentOption {
   readonly reload?: true;
   readonly secret?: true;
   /**
-   * The version of HashiCorp's agent that introduced this option. Omit for 0.9.4 or earlier. Use false if HashiCorp's
-   * agent doesn't have the option.
+   * The version of HashiCorp's agent that introduced this option, or false if only this implementation has the option.
+   * Omitted if the option already existed in 0.9.4.
    */
   readonly since?: string | false;
   /**
-   * The user-facing description. Descriptions of flags appear in `serf agent -h`, so they should refer to other options
-   * by flag name where possible.
+   * The help text. For flags, this text appears in `serf agent -h`, so refer to other options by their flag names where
+   * possible.
    */
   readonly about: string;
 }

@@ -183,7 +183,7 @@ class ConfigDecoder {
   #decodeScalar(type: keyof typeof GO_TYPES, name: string, value: unknown): string | boolean | number {
     const goType = GO_TYPES[type];
     if (goType === "int" && typeof value === "number") {
-      // HashiCorp's agent accepts numbers outside this range, but ends up with the wrong value.
+      // Reject numbers that don't fit in an int64. HashiCorp's agent accepts them, but stores the wrong value.
       if (value < -(2 ** 63) || value >= 2 ** 63) {
         this.#refuse(name, type, `is out of range: ${goValueText(value)}`);
       }

@@ -13,7 +13,7 @@ import { hasSecret, isWorldReadable, readableSecretText } from "./secrets.ts";
  */
 const ENDING = /\.(?:json|serf)$/;
 
-/** Like `ENDING`, but also matches misnamed files, such as `KEY.JSON` or `a.json.txt` (Notepad adds `.txt`). */
+/** Matches config file extensions and near misses, such as `KEY.JSON` or `a.json.txt` (Notepad adds `.txt`). */
 const SIMILAR_ENDING = /\.(?:json|serf)(?:\.txt)?$/i;
 
 /**
@@ -76,7 +76,7 @@ export function readConfigPaths(
   return merged;
 }
 
-/** Reads a config file, or all config files in a directory. Each file is read only once, as it may be a pipe. */
+/** Reads a config file, or all config files in a directory. Reads each file once, because pipes can't be reread. */
 export function readConfigFiles(path: string, files: Files): ConfigFile[] {
   if (!isDirectory(path, files)) return [readConfigFile(path, files)];
   let names: string[];

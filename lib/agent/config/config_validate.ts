@@ -111,17 +111,17 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
   return settings;
 }
 
-/** @returns "" for the default cluster. */
+/** Validates and returns the cluster name. Returns "" for the default cluster. */
 function requireClusterName(name: string): string {
   if (name !== "" && !isClusterName(name)) throw new ConfigError(`Invalid 'cluster': ${NAME_RULE}`);
   return name === DEFAULT_CLUSTER ? "" : name;
 }
 
 /**
- * Checks that no other file is configured with the same path as the snapshot.
+ * Checks that the snapshot doesn't share its path with the history file, tags file or keyring file.
  *
- * A conflict with the tags file or keyring file is only a warning, because earlier releases allowed it. The snapshot
- * never overwrites either file.
+ * Sharing a path with the tags file or keyring file only causes a warning, because earlier releases allowed this. The
+ * snapshot never overwrites those two files.
  * @throws {ConfigError} if `history_path` and `snapshot_path` refer to the same file.
  */
 function checkSnapshotPath(
@@ -185,7 +185,7 @@ function parseMode(text: string): number {
   return parseInt(text, 8);
 }
 
-/** True if the address is not blank. For example, `-join=$PEER` gives a blank address if `PEER` is unset. */
+/** True unless the address is blank, which happens with `-join=$PEER` when `PEER` is unset. */
 function isGiven(address: string): boolean {
   return address.trim() !== "";
 }
@@ -241,7 +241,7 @@ export function requireLogFormat(format: string): LogFormat {
   throw new ConfigError(`Invalid log format: ${format}. Valid formats are: ${LOG_FORMATS.join(", ")}`);
 }
 
-/** @returns the domain in lowercase, without a trailing dot. */
+/** Validates `dns_domain` and returns it in lowercase, without a trailing dot. */
 function requireDomain(text: string): string {
   const domain = text.replace(/\.$/, "");
   const isValid = domain.length <= DOMAIN_CHARS_MAX &&

@@ -227,18 +227,15 @@ export function findHandlerMistake(spec: HandlerSpec): string | undefined {
   if (split >= 0 && spec.slice(split + 1).trim() === "") {
     return `'${spec}' has no command after the equals sign`;
   }
-  // Warn about suspicious spaces in the filter, even though event names may contain spaces. For example, a space before
-  // a path or flag suggests that part of the command ended up in the filter.
+  // Event names may contain spaces, but some spaces are probably mistakes. For example, a space before a path or flag
+  // suggests that part of the command ended up in the filter.
   if (/\s(?:,|$|-|\S*\/)|(?:^|[,:])\s/.test(filters)) {
     return `the filter '${filters}' has a space, so it matches only events with a space in their name`;
   }
   return findListInName(parseEventFilters(filters) ?? []);
 }
 
-/**
- * Detects a list of events that would be misread as one event name. Examples: `user:deploy,stop` and
- * `user:deploy;user:stop`.
- */
+/** Detects a list of events that would be misread as a single name, such as `user:deploy,stop` or `user:a;user:b`. */
 function findListInName(filters: readonly EventFilter[]): string | undefined {
   const list = filters.find(({ name }) => /[,|]|[\s;](?:user:|query:|member-)/.test(name));
   return list &&

@@ -40,9 +40,9 @@ export interface RepeatedKey {
 
 /** Maps each key and each list item of a configuration file to its line. */
 export class KeyLines {
-  // Maps the path of each key or list item to its line. Each path is stored both as written and in lowercase.
+  // Line numbers, keyed by the path of a key or list item. Each path is stored twice: as written, and in lowercase.
   readonly #lines = new Map<string, number>();
-  // The duplicate keys. This list can't be longer than the number of keys in the file.
+  // The duplicate keys. The list is bounded by the number of keys in the file.
   readonly #repetitions: [name: string, earlier: KeyPlace, later: KeyPlace][] = [];
   /** The keys of the outermost object. */
   #outer: ReadonlyMap<string, KeyPlace> = new Map();

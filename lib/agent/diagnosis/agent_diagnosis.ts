@@ -31,13 +31,13 @@ import { DEPLOYED } from "../../deploy/model/inventory.ts";
  * takes at least as long, so this adds no delay.
  */
 const LOOK_MS = 1_800;
-/** An agent with less uptime than this may still be joining. */
+/** Grace period for joining the cluster. An agent with less uptime than this is not reported as a non-member. */
 const JOIN_MS = 5_000;
 /** Maximum number of addresses to query. */
 const ADDRESSES_MAX = 32;
 /**
- * Maximum number of names to try when identifying an agent that doesn't report its name. Each live member's name is a
- * candidate, so identification is skipped in larger clusters.
+ * Maximum number of guesses at an unknown agent's name. If an agent doesn't report its name, the diagnosis tries the
+ * name of every live member. This step is skipped if the cluster has more live members than this limit.
  */
 const GUESSES_MAX = 32;
 
@@ -127,8 +127,8 @@ async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<O
   if (report === null || report !== undefined && isOfMember(report, serf, clock)) return undefined;
   if (report !== undefined && report.writtenAtMs - report.startedAtMs < JOIN_MS) return undefined;
   if (report === undefined) {
-    // HashiCorp's agents and embedded nodes don't send reports, so we don't know this peer's name. However, a peer only
-    // answers pings addressed to the right name. Try each member's name to see whether the peer is a member.
+    // HashiCorp's agents and embedded nodes don't send reports, so the peer's name is unknown. Ping the peer once with
+    // each member's name. The peer only answers to its own name, so an answer proves that it is a member.
     const live = serf.members().filter(({ name }) => serf.memberlist.liveNode(name) !== undefined);
     if (live.length > GUESSES_MAX) return undefined;
     for (const { name } of live) if (await ask(name) !== null) return undefined;

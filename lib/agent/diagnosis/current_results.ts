@@ -6,14 +6,13 @@ import { isFaulty } from "../../doctor/report_index.ts";
 const UNDERWAY_MS = 3_000;
 
 /**
- * Returns a copy of the report without outdated link tests and pings. Also removes tests of members not in `names`.
+ * Returns a copy of the report without outdated link tests and pings.
  *
- * As an exception, an old ping is kept if the sender had already been marked as failed. Such a ping suggests that the
- * sender can send packets but not receive them. A member in that state soon stops pinging, so no newer evidence will
- * arrive.
- * @param names the members covered by this diagnosis.
+ * Old pings are kept in one case: when they came from a member that was already marked as failed. That member can
+ * probably send packets but not receive them. It soon stops pinging, so the old ping is the only evidence.
+ * @param names the members covered by this diagnosis. Tests of other members are removed.
  * @param elapsedMs the time since the diagnosis started.
- * @param graceMs successful tests are kept if they ran up to this long before the diagnosis.
+ * @param graceMs how far back to look for successful tests from before the diagnosis.
  */
 export function newPartOf(
   report: AgentReport,
@@ -22,7 +21,7 @@ export function newPartOf(
   graceMs: number,
 ): AgentReport {
   const isNew = (atMs: number) => report.writtenAtMs - atMs <= elapsedMs;
-  // Accept a successful test from just before the diagnosis, because agents test each link at most once per second.
+  // Agents won't retest a link within one second, so accept a successful test from just before the diagnosis.
   const isValid = (test: LinkTest) => isNew(isFaulty(test) ? test.atMs : test.atMs + graceMs);
   const isHeard = ({ status, statusAtMs, heardAtMs }: MemberReport) =>
     isNew(heardAtMs) || status === "failed" && heardAtMs - statusAtMs > UNDERWAY_MS;

@@ -37,8 +37,8 @@ const HELPERS_MAX = 16;
  */
 const LINKS_PER_HELPER = 10;
 /**
- * Maximum number of suspects, which are the members with the most failed links. Every agent tests the suspects in the
- * second round. Also limits how many members {@linkcode findAnswerers} checks.
+ * Maximum number of members that every agent retests in the second round. The members with the most failed links are
+ * chosen. {@linkcode findAnswerers} uses the same limit.
  */
 const SUSPECTS_MAX = 8;
 /** How long to wait for link test results, excluding {@linkcode Peers.slackMs}. A test takes at most 1.5 s. */
@@ -49,7 +49,7 @@ const TEST_MS = 1_800;
  */
 const FIRST_ROUND_END_MS = 4_400;
 const SECOND_ROUND_END_MS = 8_800;
-/** The longest TCP ping time that counts as fast. On a slower link, requests may time out even though it works. */
+/** A TCP ping counts as fast if it takes less than this. On slower links, requests may time out from latency alone. */
 const PROMPT_MS = 500;
 
 /** The functions of the local agent that a diagnosis needs. */
@@ -75,7 +75,7 @@ export class FactCollector {
   /** The members whose reachability is tested, keyed by name. */
   readonly #targets: ReadonlyMap<string, MemberReport>;
   readonly #newest = new Map<string, AgentReport>();
-  /** Successful link tests are accepted if they ran up to this long before the diagnosis. See {@linkcode newPartOf}. */
+  /** How far back to look for successful link tests from before the diagnosis. See {@linkcode newPartOf}. */
   #graceMs = REPEAT_MS;
 
   /** @param all whether each participating agent should test its links to all targets. */
@@ -166,8 +166,8 @@ export class FactCollector {
   }
 
   #assign(name: string, links: readonly string[], isRetried: boolean): Assignment {
-    // Use the cluster's median round-trip time as a lower bound. The member's own measurement may be missing or stale
-    // if UDP isn't working.
+    // Assume that the member's round-trip time is at least the cluster median. If UDP isn't working, the measured time
+    // may be missing or stale.
     const typicalMs = median([...this.#targets.values()].flatMap(({ roundTripMs }) => roundTripMs ?? []));
     const roundTripMs = Math.max(this.#targets.get(name)?.roundTripMs ?? 0, typicalMs);
     return { name, links: [...new Set(links)], roundTripMs, isRetried };
@@ -231,8 +231,8 @@ function suspectsOf(failed: ReadonlyMap<string, readonly string[]>): string[] {
 }
 
 /**
- * Checks whether another agent has taken over the address of an unreachable member.
- * @returns the name of the agent now at each such address, keyed by the unreachable member's name.
+ * Checks whether other agents have taken over the addresses of unreachable members.
+ * @returns a map from the unreachable member's name to the name of the agent that answered instead.
  */
 async function findAnswerers(
   agent: DiagnosingAgent,

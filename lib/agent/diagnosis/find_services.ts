@@ -1,6 +1,4 @@
-/**
- * Lists the cluster's services. When looking up a single service, also asks members why their instances are failing.
- */
+/** Lists the cluster's services. For a single service, also fetches the reason why each failing instance is down. */
 import type { AgentReport } from "../../report/report.ts";
 import { clusterServices, type ListedCopy, type Services } from "../../report/services.ts";
 import type { Peers } from "./peers.ts";

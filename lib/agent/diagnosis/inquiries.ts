@@ -122,8 +122,8 @@ export class Inquiries {
   /**
    * Looks for problems in the cluster. Selects a sample of members and tests the network links between them. Usually
    * takes 2 to 6 s. Concurrent calls with the same arguments share one result.
-   * @param all whether each participating agent tests its links to all selected members, or only to some.
-   * @param forGuest true if the caller is not allowed to see handler and health check output.
+   * @param all if true, each participating agent tests every member in the sample instead of a subset.
+   * @param forGuest true if the caller is not allowed to see the output of handlers and health checks.
    */
   diagnose(all: boolean, forGuest: boolean): Promise<Diagnosis> {
     const kind = `${all} ${forGuest}`;

@@ -12,8 +12,8 @@ import { sleep, waitAtMost } from "../../support/timing.ts";
  */
 const PAUSE_MS = 1_000;
 /**
- * How long `runBriefly` waits for a result, in addition to PAUSE_MS. The sum must be less than the query timeout, which
- * is only 1.6 s with the `local` profile.
+ * Extra time for a run to finish. `runBriefly` waits up to PAUSE_MS + BRIEF_MS. This total must stay below the query
+ * timeout, which is only 1.6 s with the `local` profile.
  */
 const BRIEF_MS = 250;
 /** How long a result stays valid. This covers the longest possible diagnosis. */
@@ -27,7 +27,7 @@ export class PacedTrial<Result> {
   #result: Result | undefined = undefined;
   /** Resolves when all requested runs have finished. */
   #idle: Promise<unknown> = Promise.resolve();
-  /** The queued run, if any. New requests share it until it starts. */
+  /** The run that is waiting to start, if any. New requests share this run instead of queuing another. */
   #waiting: Promise<Result> | undefined = undefined;
 
   constructor(clock: Clock, logger: Logger, attempt: () => Promise<Result>) {
@@ -41,7 +41,7 @@ export class PacedTrial<Result> {
     return this.#clock.nowMs() - this.#beganMs <= VALID_MS ? this.#result : undefined;
   }
 
-  /** Requests a run, whose result will be in {@linkcode recent}. */
+  /** Requests a run without waiting for it. Read the result later from {@linkcode recent}. */
   begin(): void {
     void this.run();
   }

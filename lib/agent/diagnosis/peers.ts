@@ -37,8 +37,8 @@ export class Peers {
   }
 
   /**
-   * Extra time allowed for requests and tests on a slow network, in milliseconds. Without it, all TCP traffic on such a
-   * network would appear to be blocked.
+   * Extra milliseconds to add to timeouts on a slow network. Otherwise, every TCP request would time out, and TCP would
+   * appear to be blocked.
    */
   get slackMs(): number {
     const roundTripMs = Math.min(this.#history.typicalRoundTripMs, ROUND_TRIP_MS_MAX);
@@ -125,9 +125,13 @@ export class Peers {
 }
 
 /**
- * Requests a report and decodes it.
+ * Requests a report and decodes it. Resolves to one of these values:
+ *
+ * - The report, on success.
+ * - `undefined` if the agent doesn't support reports.
+ * - `null` if the agent is unreachable or is throttling requests.
+ *
  * @param ask sends the request, and calls `done` with the answer.
- * @returns undefined if the agent doesn't support reports, or null if it is unreachable or is throttling requests.
  */
 export function reportFrom(
   ask: (done: Parameters<Serf["ask"]>[3]) => void,

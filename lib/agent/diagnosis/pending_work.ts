@@ -5,8 +5,8 @@
 import type { Clock } from "../../base/ports.ts";
 
 /**
- * How long to track unfinished work. Every diagnosis ends within this time. Expiry also bounds the size of the list,
- * because the agent accepts at most ten requests per second.
+ * How long to track unfinished work. No diagnosis takes longer than this. The agent accepts at most ten requests per
+ * second, so this time limit also keeps `#entries` small.
  */
 const MEMORY_MS = 10_000;
 

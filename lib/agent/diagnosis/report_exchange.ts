@@ -94,7 +94,7 @@ export function decodeReport(bytes: Uint8Array): AgentReport | undefined {
   return value === undefined ? undefined : repair(REPORT, value);
 }
 
-/** @returns undefined if the bytes are not JSON. */
+/** Parses the bytes as JSON. Returns undefined if they are invalid. */
 export function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(decodeText(bytes, 0, bytes.length));

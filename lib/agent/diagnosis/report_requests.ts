@@ -37,8 +37,8 @@ export class ReportRequests {
   }
 
   /**
-   * Retries requests that failed with "connection refused", if the member answered a TCP ping. The member may have
-   * started up during the diagnosis. Without a retry, the error would suggest that the member is down.
+   * Retries requests that failed with "connection refused" even though the member answered a TCP ping. This can happen
+   * when a member starts during the diagnosis. Without a retry, the member would appear to be down.
    * @param tests this agent's link tests.
    */
   async repeatRefused(tests: readonly LinkTest[]): Promise<void> {

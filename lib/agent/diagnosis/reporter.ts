@@ -64,9 +64,9 @@ export interface ReportSources {
   readonly losses?: () => LossReport[];
   /** What the agent knows about its host. */
   readonly host?: () => HostReport;
-  /** Called when another agent starts a diagnosis. That agent waits for results until the promise settles. */
+  /** Runs this agent's self-tests for another agent's diagnosis. The promise settles when the tests finish. */
   readonly onDiagnosis?: () => Promise<unknown>;
-  /** When the agent recently restarted after an unexpected exit. */
+  /** The times of the agent's recent restarts after unexpected exits. */
   readonly past?: { readonly restartedAtMs: number[] };
 }
 
@@ -124,8 +124,8 @@ export class Reporter {
     const nowMs = this.#sources.clock.nowMs();
     pauses.unshift({ atMs: nowMs, lengthMs: Math.round(lengthMs) });
     if (pauses.length <= STANDSTILLS_MAX) return;
-    // Evict the oldest pause, but skip over the longest pause while it is still recent. This stops a series of short
-    // pauses from hiding a long one.
+    // Remove the oldest pause to make room. If that pause is the longest one and is still recent, remove the second
+    // oldest instead. This stops a series of short pauses from hiding a long one.
     const oldest = pauses.at(-1)!;
     const isKept = nowMs - oldest.atMs <= STANDSTILL_MEMORY_MS &&
       pauses.every((pause) => pause === oldest || pause.lengthMs < oldest.lengthMs);
@@ -173,8 +173,8 @@ export class Reporter {
   }
 
   /**
-   * Clears the join error when another member appears. Otherwise, the stale error could be blamed if the agent becomes
-   * isolated later.
+   * Clears the join error when another member appears. Otherwise, if the agent became isolated later, the old error
+   * could be mistaken for the cause.
    */
   onEvent({ type }: SerfEvent): void {
     if (type !== "member-join" || this.#isAlone()) return;

@@ -10,7 +10,7 @@ import type { Serf } from "../../serf/serf.ts";
 import { sleep } from "../../support/timing.ts";
 import type { Peers } from "./peers.ts";
 
-/** The maximum number of members that are tested within {@linkcode REPEAT_MS}. `serf doctor -all` requests 32. */
+/** Maximum number of members to test per {@linkcode REPEAT_MS}. Matches the 32 that `serf doctor -all` asks for. */
 const MEMBERS_MAX = 32;
 /**
  * Minimum interval between tests of the same member. More frequent requests are ignored. A normal diagnosis stays
@@ -23,12 +23,10 @@ export class RequestedTests {
   readonly #peers: Peers;
   readonly #clock: Clock;
   /**
-   * Tracks recent tests for rate limiting. Holds at most MEMBERS_MAX entries.
+   * The names of recently tested members, used for rate limiting. Holds at most MEMBERS_MAX entries.
    *
-   * - Key: the name of the tested member.
-   * - Value: the member's IP address, or "" if the member has ever answered a probe from this agent.
-   *
-   * An entry is removed once the test has finished and {@linkcode REPEAT_MS} has elapsed.
+   * A member that has never answered this agent's probes maps to its IP address. All other members map to "". An entry
+   * is removed once the test has finished and {@linkcode REPEAT_MS} has elapsed.
    */
   readonly #recent = new Map<string, string>();
 
@@ -50,8 +48,8 @@ export class RequestedTests {
       if (member === undefined || name === self) continue;
       if (this.#recent.has(name) || this.#recent.size >= MEMBERS_MAX) continue;
       const silentIp = this.#serf.memberlist.node(name)?.hasAnswered === true ? "" : ipText(member.ip);
-      // A member that has never answered a probe may be fake. Test only one such member per IP address, or an attacker
-      // could flood a host by registering many fake members at its address.
+      // A member that has never answered a probe may be fake, so test only one such member per IP address. Otherwise,
+      // an attacker could flood a victim by registering many fake members at the victim's address.
       if (silentIp !== "" && [...this.#recent.values()].includes(silentIp)) continue;
       this.#recent.set(name, silentIp);
       tests.push(this.#test(name));

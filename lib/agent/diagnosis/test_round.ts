@@ -49,7 +49,7 @@ export class TestRound {
     this.#options = options;
   }
 
-  /** Runs the round. Each agent is timed separately, so a slow agent gets its full time without delaying the rest. */
+  /** Runs the round. Agents are polled independently, so a slow agent doesn't hold up the others. */
   async run(assignments: readonly Assignment[]): Promise<RoundResult> {
     const { clock, endMs } = this.#options;
     const all = Promise.all(assignments.map((each) => this.#follow(each)));
@@ -67,8 +67,8 @@ export class TestRound {
     const sentMs = clock.nowMs();
     if (await this.#ask(assignment, links) === undefined) return;
     const answeredMs = clock.nowMs();
-    // Time the next request to arrive just as the other agent finishes its tests. Subtract two round trips to allow for
-    // network latency.
+    // Schedule the next request so that it arrives just as the other agent finishes its tests. Subtract two round trips
+    // to allow for network latency.
     const dueMs = Math.max(sentMs, answeredMs - 2 * roundTripMs) + testMs;
     await sleep(clock, Math.max(0, dueMs - answeredMs));
     for (;;) {

@@ -12,9 +12,10 @@ import type { CheckSpec } from "../../checks/check_spec.ts";
 import { endpointOf } from "../../checks/probes.ts";
 
 /**
- * Returns the published service ports that have no listening socket on this host. Behind NAT, the published ports
- * belong to another host, so the result is empty.
- * @param advertised the agent's advertised address. A non-local address indicates NAT.
+ * Returns the service ports that this host advertises but is not listening on. Returns an empty list if the agent is
+ * behind NAT, because the advertised ports then belong to another host.
+ * @param advertised the agent's advertised address. If this address is not local, the agent is assumed to be behind
+ *   NAT.
  */
 export async function findUnboundCopies(
   { specs, copies }: { readonly specs: readonly CheckSpec[]; readonly copies: readonly ServiceCopy[] },
@@ -23,8 +24,8 @@ export async function findUnboundCopies(
 ): Promise<UnboundCopy[]> {
   const ownIps = attempt(() => platform.interfaces())?.flatMap(({ host }) => parseIp(host) ?? []) ?? [];
   if (!isLoopback(advertised.ip) && !ownIps.some((ip) => sameIp(ip, advertised.ip))) return [];
-  // Skip ports that a health check already connects to. The check is more reliable, because a port forwarded by a
-  // firewall works without a listening socket.
+  // Skip ports that a health check already connects to. Connecting is a more reliable test than looking for a socket,
+  // because a firewall can forward a port that has no socket.
   const isChecked = ({ service, port }: UnboundCopy) =>
     specs.some((spec) => spec.kind !== "command" && spec.tags.has(service) && endpointOf(spec).port === port);
   const unproven = copies.filter(({ state }) => state === "passing")

@@ -83,8 +83,8 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
-  // Find the most recently deployed version. Ignore catch-up runs if possible, because a new host may have just caught
-  // up to an old version.
+  // Find the most recently deployed version. Prefer regular deployments to catch-ups, in which a host installs a
+  // version that it missed. A recent catch-up on a new host may have installed an old version.
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0) return [];

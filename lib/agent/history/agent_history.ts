@@ -45,7 +45,7 @@ export class AgentHistory {
   readonly #journal: Journal;
   readonly #members: MemberRecorder;
   readonly #tally: Tally;
-  /** Open problems from earlier diagnoses, keyed by {@linkcode problemId}. */
+  /** Unresolved problems from earlier diagnoses, keyed by {@linkcode problemId}. */
   #problems: Map<string, Problem>;
   /** The last reload that changed something. Its timestamp uses the monotonic clock. */
   #lastReload: AgentReport["lastReload"];
@@ -142,13 +142,15 @@ export class AgentHistory {
   /** Records that the process was paused for `lengthMs`. */
   onStall(lengthMs: number): void {
     if (lengthMs < PAUSE_MS_MIN) return;
-    // Merge only pauses of similar length into one history entry. That way, an unusually long pause gets its own entry
-    // and timestamp.
+    // Group pauses by approximate length, so that an unusually long pause gets its own history entry and timestamp.
     const magnitude = Math.floor(Math.log2(lengthMs / PAUSE_MS_MIN) / 2);
     this.#tally.count("paused", "", durationText(lengthMs), `${magnitude}`, lengthMs);
   }
 
-  /** @param command the handler's command. Leave out the arguments, because they may contain secrets. */
+  /**
+   * Records that an event handler failed.
+   * @param command the handler's command. Leave out the arguments, because they may contain secrets.
+   */
   onHandlerFailure(command: string, failure: string): void {
     this.#tally.count("handler-failed", command, failure);
   }
@@ -216,7 +218,7 @@ export class AgentHistory {
     }
   }
 
-  /** Counts this agent's restarts in the last `periodMs`, as far back as the history goes. */
+  /** Returns the number of times this agent restarted in the last `periodMs`, according to its history. */
   restartsIn(periodMs: number): number {
     const nowMs = this.#clock.wallMs();
     const isEnd = ({ kind, detail }: Entry) => kind === "stopped" || kind === "started" && detail !== "";
@@ -233,8 +235,8 @@ export class AgentHistory {
   }
 
   /**
-   * Returns the history entries for a period. The `member` filter is applied only if the reply would otherwise be too
-   * large. Entries about other members are useful for detecting network partitions.
+   * Returns the history entries for a period. Entries about all members are normally included, because they help detect
+   * network partitions. If the reply would be too large, the entries are filtered by `member`.
    */
   partOf({ beginAgeMs, endAgeMs, member }: HistoryPeriod): HistoryPart {
     const writtenAtMs = this.#clock.wallMs();
@@ -262,7 +264,7 @@ export class AgentHistory {
   }
 }
 
-/** Restores the findings that were open before a restart, so that the next diagnosis can mark them as resolved. */
+/** Returns the unresolved problems in the saved history, so that the agent can keep tracking them after a restart. */
 function openProblems(past: readonly Entry[]): Map<string, Problem> {
   const problems = new Map<string, Problem>();
   const entries = past.filter(({ kind }) => kind === "problem" || kind === "solved");

@@ -15,7 +15,7 @@ import { parseJson } from "../diagnosis/report_exchange.ts";
 import type { AgentHistory } from "./agent_history.ts";
 import { encodeHistoryRequest, type HistoryPeriod, witnessOf } from "./history_exchange.ts";
 
-/** Maximum number of other members to query. Asking more would rarely change the majority view. */
+/** Maximum number of other members to ask for their history. More histories would rarely change the merged result. */
 const WITNESSES_MAX = 15;
 /**
  * How long to wait for a member's history. The timeout is generous, because slow members tend to have the most to
@@ -25,12 +25,18 @@ const ANSWER_MS = 4_000;
 /** Extra time added to the end of the requested period, because timestamps from other hosts are imprecise. */
 const CLOCK_ERROR_MS = 1_500;
 /**
- * How much extra history to fetch on each side of the requested period. Earlier entries show whether an agent had just
- * started. Later entries are needed because members can take a while to notice an incident.
+ * How much extra history to fetch before and after the requested period.
+ *
+ * - Before: to identify agents that started just before the period. A newly started agent may record old changes as if
+ *   they were new.
+ * - After: to catch incidents that happened during the period but were noticed later.
  */
 const MARGIN_MS = LEARNING_MS;
 
-/** @param paced schedules the expensive merge step. See ListPacer.run(). */
+/**
+ * Fetches the histories of other members and merges them with this agent's history.
+ * @param paced schedules the expensive merge step. See ListPacer.run().
+ */
 export async function findClusterHistory(
   own: Pick<AgentHistory, "partOf">,
   serf: Pick<Serf, "ask" | "localMember" | "members">,
@@ -44,8 +50,8 @@ export async function findClusterHistory(
   const others = members.filter(({ name, status }) => name !== self && status === MemberStatus.alive)
     .map(({ name }) => name);
   shuffle(others, random);
-  // Always query the member that the request is about. Pauses, handler failures and restarts appear only in a member's
-  // own history.
+  // If the user asked about a specific member, always query that member. No other member records its pauses, handler
+  // failures and restarts.
   const asked = others.sort((a, b) => Number(b === member) - Number(a === member)).slice(0, WITNESSES_MAX);
   const wider = { beginAgeMs: beginAgeMs + MARGIN_MS, endAgeMs: Math.max(0, endAgeMs - MARGIN_MS), member };
   const ownPart = own.partOf(wider);

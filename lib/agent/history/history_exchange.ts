@@ -36,7 +36,7 @@ export interface HistoryPart {
   readonly beginMs: number;
   /** True if older entries were dropped to fit the size limit. */
   readonly isCut: boolean;
-  /** True if the history has an entry about the requested member, in any period. */
+  /** True if the requested member appears anywhere in the history, even outside the requested period. */
   readonly knowsMember: boolean;
   readonly entries: readonly Entry[];
 }
@@ -56,7 +56,7 @@ export function historyPeriodOf(request: unknown): HistoryPeriod | undefined {
   return { beginAgeMs, endAgeMs, member };
 }
 
-/** @param part must already have been passed through {@linkcode limitPart}. */
+/** Encodes a history reply. Call {@linkcode limitPart} first, so that the reply fits in a message. */
 export function encodeHistoryPart(part: HistoryPart): Uint8Array {
   return encodeText(JSON.stringify({ ...part, entries: part.entries.map(toArray) }));
 }

@@ -17,8 +17,8 @@ const DAY_MS = 86_400_000;
 /**
  * Parses a time range. If only one argument includes a date, the other date is inferred. For example,
  * `2026-12-23 01:30` to `06:00` ends on December 23.
- * @param since the start time. Defaults to 24 hours ago. If the range ended more than a day ago, defaults to 24 hours
- *   before `until`.
+ * @param since the start time. Defaults to 24 hours ago. If `until` is even earlier, the default is 24 hours before
+ *   `until`.
  * @param until the end time. Defaults to now.
  * @returns the start and end, as parsed by {@linkcode pointInTime}. The end is never in the future.
  */
