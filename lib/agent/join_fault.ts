@@ -2,9 +2,7 @@
 import { errorText } from "../base/error_text.ts";
 import { JoinError } from "../base/errors.ts";
 
-/**
- * The maximum number of errors to include in the message. Usually, all addresses in a cluster fail with the same error.
- */
+/** Maximum number of errors to list. A few are enough, because all addresses usually fail with the same error. */
 const CAUSES_MAX = 3;
 
 /** Matches Go's error message for a peer that accepted the connection and then closed it without replying. */

@@ -11,7 +11,7 @@ const MODE = 0o600;
 /**
  * Reads and decodes a file.
  * @param kind what to call the file in error messages: `tags` or `keyring`.
- * @throws {Error} `Failed to read KIND file: ...`, `Failed to decode KIND file: ...`.
+ * @throws {Error} with the message `Failed to read KIND file: ...` or `Failed to decode KIND file: ...`.
  */
 export function readJsonFile<T>(kind: string, path: string, files: Files, decode: (json: string) => T): T {
   let json: string | undefined;
@@ -26,8 +26,8 @@ export function readJsonFile<T>(kind: string, path: string, files: Files, decode
 }
 
 /**
- * Replaces a file. A failed write normally leaves the old contents intact. The exception is a file that has to be
- * overwritten in place (see `Files.writeText`).
+ * Replaces a file. If the write fails, the old contents are preserved, unless the file had to be overwritten in place
+ * (see `Files.writeText`).
  * @throws {StorageError} `Failed to write KIND file: ...`.
  */
 export async function writeJsonFile(kind: string, path: string, files: Files, json: string): Promise<void> {

@@ -11,8 +11,13 @@ import { readJsonFile, writeJsonFile } from "./json_file.ts";
 
 /**
  * Reads the keys from a keyring file. The first one is the primary key.
- * @throws {Error} `stat P: no such file or directory`, `Failed to read|decode keyring file: ...`, `Failed to decode
- *   key from keyring: ...`, `Keyring file contains no keys`, `Failed to restore keyring: ...`.
+ * @throws {Error} with one of these messages:
+ * - `stat PATH: no such file or directory`
+ * - `Failed to read keyring file: ...`
+ * - `Failed to decode keyring file: ...`
+ * - `Failed to decode key from keyring: ...`
+ * - `Keyring file contains no keys`
+ * - `Failed to restore keyring: ...`
  */
 export function readKeyringFile(path: string, files: Files): Uint8Array[] {
   if (files.stat(path) === undefined) throw new FileError("stat", path, "no such file or directory");

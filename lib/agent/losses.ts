@@ -27,8 +27,8 @@ const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
 };
 
 /**
- * A series of event losses of the same kind. The series ends after BREAK_MS without a loss. Timestamps use the
- * monotonic clock.
+ * Tracks one kind of event loss over a period of time. The period ends once BREAK_MS passes with no new loss.
+ * Timestamps use the monotonic clock.
  */
 interface Series {
   readonly beginMs: number;
@@ -126,7 +126,8 @@ export class Losses {
     if (series === undefined) return;
     const name = nameIn(series, sender);
     const counts = series.senders.get(name);
-    // The sender's count of missed events may be gone, because counts are reset after an hour without losses.
+    // Late events are subtracted from the sender's missed-event count. There may be nothing to subtract from, because
+    // the count is reset after an hour without losses.
     if (counts === undefined || counts.count === 0) return;
     const late = Math.min(count, counts.count);
     counts.count -= late;

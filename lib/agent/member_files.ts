@@ -1,6 +1,8 @@
 /**
- * Opens the state files that are stored next to the snapshot. These files record received user events, payloads
- * retained for other hosts, and past deployments.
+ * Opens the state files that are stored next to the snapshot. These files record:
+ * - Which user events this host received.
+ * - The event payloads that this host keeps for other hosts.
+ * - Past deployments.
  */
 import type { Address } from "../base/address.ts";
 import { NO_BYTES } from "../base/bytes.ts";
@@ -12,7 +14,7 @@ import { addressIn } from "../serf/snapshot/snapshot_lines.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
 
-/** The files that store deployment state. Serf does not close them, so the caller must do so if startup succeeded. */
+/** The files that store deployment state. After a successful startup, the caller is responsible for closing them. */
 export interface DeployFiles {
   readonly retainedStorage: Storage | undefined;
 }
@@ -28,8 +30,8 @@ export interface MemberFiles {
    */
   earlierAddress(name: string): Address | undefined;
   /**
-   * Opens the file that records which deployments ran on this host. Only agents need it, because programs that use the
-   * library have no event handlers.
+   * Opens the file that records which deployments ran on this host. Programs that embed Serf as a library don't need
+   * this file, because they have no event handlers.
    */
   openRecords(isFromImage: boolean): Promise<RecordStorage | undefined>;
   /** Opens the `.extra` file, which stores details about deployments and about this host. See `ExtraFile`. */
@@ -47,7 +49,7 @@ export async function withMemberFiles<T>(
   logger: Logger,
   start: (files: MemberFiles) => Promise<T>,
 ): Promise<T> {
-  // A Storage can be read only once, so keep the contents for Serf.
+  // Cache the snapshot's contents. Serf needs them later, and a Storage can be read only once.
   const unread = snapshot === undefined ? [] : [snapshot.read()];
   const isUsable = snapshot !== undefined && isUsableSnapshot(snapshot, unread[0]!);
   const open = (suffix: string, loss: string) =>
@@ -78,8 +80,8 @@ export async function withMemberFiles<T>(
 }
 
 /**
- * Opens a file in the snapshot's directory. On failure, logs a warning instead of throwing. Earlier versions didn't
- * need write access to that directory, and existing setups must keep working.
+ * Opens a file in the snapshot's directory, or logs a warning if that fails. The failure is not fatal, because existing
+ * setups may lack write access to the directory. Earlier versions didn't require it.
  */
 async function openBeside(
   path: string,

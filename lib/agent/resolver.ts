@@ -17,8 +17,8 @@ export interface JoinAddressOptions {
 }
 
 /**
- * Resolves a join address to IP addresses. Accepts `host`, `host:port`, `ip`, `ip:port`, `[v6]`, `[v6]:port`, a bare
- * `v6`, or an SRV name (`_serf._tcp.example.com`). An optional `node-name/` prefix is ignored.
+ * Resolves a join address to IP addresses. Accepts `host`, `host:port`, `ip`, `ip:port`, `[ipv6]`, `[ipv6]:port`, a
+ * bare IPv6 address, or an SRV name (`_serf._tcp.example.com`). An optional `node-name/` prefix is ignored.
  * @param onFound called as soon as each host is resolved.
  * @returns the addresses, in the order that the resolver returned them. An SRV name yields up to
  *   {@linkcode SERVERS_MAX} servers, with the lowest priority number first.

@@ -13,9 +13,9 @@ import { findForeignEncoding } from "./config/foreign_encoding.ts";
 import { readJsonFile, writeJsonFile } from "./json_file.ts";
 
 /**
- * Returns the tags in the file; undefined if the file does not exist yet.
- * @param warn called if the file is not in UTF-8.
- * @throws {Error} `Failed to read tags file: ...`, `Failed to decode tags file: ...`.
+ * Returns the tags in the file, or undefined if the file does not exist yet.
+ * @param warn called if the file is not encoded as UTF-8.
+ * @throws {Error} with the message `Failed to read tags file: ...` or `Failed to decode tags file: ...`.
  */
 export function readTagsFile(
   path: string,

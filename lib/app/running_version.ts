@@ -1,6 +1,6 @@
 /**
- * Lets root safely read the files of a running application. All reads run as the application's user. Otherwise, the
- * application could use a symlink to trick root into reading a protected file.
+ * Lets root safely read the files of a running application. The files are read with the permissions of the
+ * application's user, so a symlink cannot trick root into reading a protected file.
  */
 import { Buffer } from "node:buffer";
 import type { Platform } from "../platform/platform.ts";

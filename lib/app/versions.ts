@@ -3,17 +3,17 @@
  *
  * ```
  * current                  a link to the running version
- * public-NAME              a link that records that the process has listened on a public address
- * killed-NAME              a link that is updated whenever systemd has to kill the process
+ * public-NAME              a link that exists if process NAME has listened on a public address
+ * killed-NAME              a link that is updated whenever systemd has to kill process NAME
  * versions/7/app           the unpacked archive
  * versions/7/run/NAME      a script for each line of the Procfile
  * versions/7/run/.env      a script that enters the app directory and exports the variables from .env
  * versions/7/env           the original .env file, for `serf app env`
  * versions/7/label         the payload of this version's last deployment
- * versions/7/record.json   exists once the build has succeeded
+ * versions/7/record.json   a file that is written once the build succeeds
  * ```
- * Directory names are numbers rather than hashes. A version's hash is derived partly from secrets, so it must not
- * appear in logged paths.
+ * Version directories are numbered because their paths appear in logs. Naming them by hash would be unsafe, since a
+ * version's hash is derived partly from secrets.
  */
 import { attempt } from "../base/attempt.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, readStored, TEXT } from "../base/schema.ts";

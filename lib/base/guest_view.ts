@@ -1,6 +1,6 @@
 /**
- * Hides the output of handlers and health checks from guests (clients without a token). This output may contain
- * secrets. The schemas mark the affected fields, and the servers redact those fields before replying to a guest.
+ * Hides the output of handlers and health checks from guests (clients without a token), because it may contain secrets.
+ * Fields that hold such output are marked in the response schemas, so that the servers know what to redact.
  */
 import { listOf, type Schema, TEXT } from "./schema.ts";
 

@@ -1,8 +1,8 @@
 /**
  * Shares a limited resource, such as buffer memory, among remote hosts so that no host can starve the others.
  *
- * Any host may use all the spare capacity. When the resource runs out, the quota finds the host that uses the most, and
- * closes that host's least recently active connection.
+ * There is no per-host limit while capacity remains. When the resource runs out, the host with the highest usage loses
+ * its least recently active connection.
  */
 
 /** A connection that uses a part of a limited resource. */

@@ -1,6 +1,6 @@
 /**
- * Defines the interface for recording a node's observations of other members. `serf status` and `serf doctor` use these
- * observations.
+ * Defines the interface for recording what a node observes about other members, such as lost pings. `serf status` and
+ * `serf doctor` use this information.
  */
 import type { Address } from "./address.ts";
 

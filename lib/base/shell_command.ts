@@ -2,8 +2,8 @@
  * Builds the shell commands that Serf suggests to users. Arguments must be quoted safely, because they can come from
  * any member, and users often run the commands as root.
  *
- * A command never contains line breaks, invisible characters or backticks. Messages can therefore include it without
- * further escaping.
+ * The commands are safe to include in messages as is, because they never contain line breaks, invisible characters or
+ * backticks.
  */
 import { unicodePattern } from "./unicode_pattern.ts";
 import { printableLine } from "./printable.ts";

@@ -1,8 +1,8 @@
 /**
  * Throttles a task so that it runs for only a given fraction (`share`) of the time.
  *
- * Each `t` ms of work adds `t / share` ms of debt, and the debt shrinks as time passes. For example, with a share of
- * 0.1, 10 ms of work takes 100 ms to pay off. New work is delayed while the debt exceeds `burstMs / share`.
+ * Work that takes `t` ms uses up the budget for `t / share` ms. For example, a share of 0.1 allows 10 ms of work every
+ * 100 ms. To allow short bursts, the task may exceed its budget by `burstMs` of work before it has to wait.
  *
  * Time spent suspended or waiting for a CPU does not count as work.
  */

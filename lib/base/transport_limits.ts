@@ -2,8 +2,8 @@
  * Limits how many streams peers can open, and how much buffer memory those streams can use. The limits apply to both
  * the real and the simulated transport.
  *
- * When a limit is reached, one stream is closed: the least recently active stream of the host that uses the most. See
- * host_quota.ts. Small buffers are exempt from the memory limit, so pings and joins from new members still get through.
+ * When a limit is reached, the host with the highest usage loses its least recently active stream (see host_quota.ts).
+ * Small buffers are exempt from the memory limit, so pings and joins from new members still get through.
  */
 import { type Address, isV4Mapped } from "./address.ts";
 import { HostQuota, type QuotaUser } from "./host_quota.ts";

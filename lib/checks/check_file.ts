@@ -1,4 +1,4 @@
-/** Saves the latest health check results, and which services are drained, in a file next to the snapshot. */
+/** Saves the latest health check results and the list of drained services to a file next to the snapshot. */
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";

@@ -1,4 +1,4 @@
-/** Tracks a health check's results and decides whether its tags should be published. */
+/** Tracks a health check's results and decides whether the check counts as passing or failing. */
 import { type CheckStatus, STEADY_MS } from "../report/service_checks.ts";
 
 /** A check flaps if it has begun to fail this often in {@linkcode FLAP_MEMORY_MS}. */

@@ -1,7 +1,6 @@
 /**
- * Prints a reminder about `-cluster` when the user passed that flag but a suggested command omits it. This happens
- * because many suggestions come from the agent, which cannot see the user's flags. Without the flag, the suggested
- * command would run against the default cluster.
+ * Reminds the user to add `-cluster` to suggested commands, which would otherwise run against the default cluster. Many
+ * suggestions lack the flag because they come from the agent, which doesn't know that the user passed `-cluster`.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../access/clusters.ts";
 import type { Ui } from "../platform/platform.ts";

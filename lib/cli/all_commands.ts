@@ -1,6 +1,6 @@
 /**
- * Combines all CLI commands into a single program. The compiled executable doesn't use this module, and instead has one
- * script per command group. See the `sets` folder for the groups.
+ * Combines all CLI commands into a single program. The compiled executable doesn't use this module, because it bundles
+ * each group of commands separately. The groups are defined in the `sets` folder.
  */
 import type { Platform } from "../platform/platform.ts";
 import { type CommandEntry, commandTable } from "./command_table.ts";

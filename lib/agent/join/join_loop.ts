@@ -16,8 +16,8 @@ import { outsiderFilter } from "./outsiders.ts";
 /** How often to check the member list. Also the initial retry delay for a member with no peers. */
 const TICK_MS = 1_000;
 /**
- * Initial and maximum delay between searches for new members. The maximum is low enough for the whole cluster to learn
- * about a new member within two minutes.
+ * Initial and maximum delay between searches for new members. Even at the maximum delay, the whole cluster learns about
+ * a new member within two minutes.
  */
 const SEARCH_PAUSE_MS = 5_000;
 const SEARCH_PAUSE_MS_MAX = 60_000;
@@ -27,8 +27,8 @@ const SEARCH_PAUSE_MS_MAX = 60_000;
  */
 const ADDRESS_SEARCH_MS = 15 * 60_000;
 /**
- * Maximum number of aliases to recheck in each search for new members. An alias is an unadvertised address that reaches
- * this cluster, such as a public IP or a load balancer. Aliases are rechecked round-robin.
+ * Maximum number of indirect addresses to recheck in each search for new members. An indirect address, such as a load
+ * balancer or public IP, reaches this cluster but is not advertised. These addresses are rechecked round-robin.
  */
 const REPEATS_MAX = 3;
 /** Maximum number of addresses stored in `#answered`. */
@@ -39,12 +39,12 @@ const LINES_PER_SECOND = 1 / 600;
 
 /** What to join, and how often. */
 export interface JoinPlan {
-  /** DNS names and IP addresses to join. The names of the nodes that answer are not checked. */
+  /** DNS names and IP addresses to join. Any node at these addresses is accepted, regardless of its node name. */
   readonly addresses: readonly string[];
   /** Returns additional addresses. May be slow, and may fail. */
   readonly command?: (() => Promise<readonly string[]>) | undefined;
   /**
-   * Returns extra contacts to try only while the member has no peers.
+   * Returns fallback addresses to try while the member has no peers.
    * @param isReturn true if the member previously had peers.
    */
   whenAlone(isReturn: boolean): readonly Contact[];
@@ -69,7 +69,7 @@ export interface JoiningMember {
   /**
    * Called when an attempt begins. The promises never reject.
    * @param listed the result of joining the plan's `addresses` and `command`.
-   * @param all the combined result, including the contacts from `whenAlone`.
+   * @param all the combined result, including the fallback addresses from `whenAlone`.
    */
   onAttempt(listed: Promise<JoinResult>, all: Promise<JoinResult>): void;
   /**
@@ -82,19 +82,16 @@ export interface JoiningMember {
 }
 
 /**
- * Retries joins with exponential backoff. The loop has two modes:
- * ```
- * member has    mode       contacts                                              backoff
- * no peers      attempt    everything in the plan                                1 s to pauseMaxMs
- * peers         search     addresses from DNS names and the command, and IPs     5 s to 1 min
- *                          that never answered (skipping live members)
- * ```
- * Serf's own reconnect logic is not enough: it only tries failed members at their old addresses, and cannot discover
- * new ones.
+ * Retries joins with exponential backoff. Serf's own reconnect logic is not enough, because it only tries failed
+ * members at their old addresses.
  *
- * Addresses come from independent sources: each DNS name, the command, and the list of IP addresses. A slow source
- * doesn't delay the other sources or the backoff timer. Each source is queried again only after its previous join has
- * finished.
+ * The loop has two modes:
+ * - Without peers, the loop tries every address in the plan. The delay grows from 1 s to `pauseMaxMs`.
+ * - With peers, the loop searches for new members, and skips the addresses of live members. A search uses the DNS
+ *   names, the join command and any IP addresses that never answered. The delay grows from 5 s to 1 min.
+ *
+ * Each DNS name, the join command and the IP address list are handled independently. A slow source doesn't delay the
+ * other sources or the backoff timer. A source is queried again only after its previous join has finished.
  */
 export class JoinLoop {
   readonly #member: JoiningMember;
@@ -103,7 +100,7 @@ export class JoinLoop {
   readonly #logger: Logger;
   readonly #faultLog: LogLimiter;
   readonly #timer = new Timer(() => this.#onTick());
-  /** Joins in progress, keyed by their purpose and by where the addresses came from (such as a DNS name). */
+  /** The joins in progress. Each key combines the kind of join and the address source, such as `search command`. */
   readonly #running = new Map<string, Promise<JoinResult>>();
   /** Configured IP addresses that have never answered and don't belong to a member. */
   readonly #unanswered: Set<string>;
@@ -137,8 +134,8 @@ export class JoinLoop {
   }
 
   /**
-   * Starts the loop and returns the result of the first join attempt. That attempt doesn't use the extra contacts from
-   * `whenAlone`. Never rejects.
+   * Starts the loop and returns the result of the first join attempt. The first attempt skips the fallback addresses
+   * from `whenAlone`. Never rejects.
    */
   start(): Promise<JoinResult> {
     this.#pause(this.#plan.pauseMaxMs);
@@ -195,7 +192,7 @@ export class JoinLoop {
   async #attemptAlone(isRetry: boolean): Promise<void> {
     const pauseMs = this.#pause(this.#plan.pauseMaxMs);
     const number = ++this.#attempts;
-    // Ignore the number of addresses reached, because this member may have reached only itself.
+    // Check `isAlone` below to see whether the join worked. An address that answered may be this member's own.
     const { failures } = await this.#attempt(this.#plan.whenAlone(this.#hasHadOthers));
     // Several attempts can be waiting on the same slow lookup or command, and then fail together. Log only the latest.
     if (isRetry || number !== this.#attempts || failures.length === 0) return;
@@ -281,8 +278,8 @@ export class JoinLoop {
     contacts: readonly Contact[],
     join: (contacts: readonly Contact[]) => Promise<JoinResult>,
   ): Promise<JoinResult> {
-    // Update `#unanswered` even after a JoinError. The join may have skipped addresses that belong to known members,
-    // and those addresses no longer need to be retried.
+    // Update `#unanswered` even if the join fails. An address that was skipped because it belongs to a known member no
+    // longer needs to be retried.
     const result = await join(contacts).catch((error) => {
       if (error instanceof JoinError) return failedJoin(error);
       throw error;

@@ -14,7 +14,7 @@ import { isName } from "./join_loop.ts";
 
 /** Maximum number of random members that this agent asks to search on its behalf. */
 const OTHERS_MAX = 3;
-/** Timeout for one member's reply. Up to five members are asked, one at a time. */
+/** How long to wait for each member's reply. The agent asks up to five members, one at a time. */
 const ANSWER_MS = 2_000;
 
 type JoinList = Pick<AgentConfig, "retryJoin" | "joinCommand" | "keepJoining">;
@@ -44,8 +44,8 @@ export class SharedSearch {
 
   /** Resolves to true if this agent must run the next search itself. */
   async isInCharge(): Promise<boolean> {
-    // Occasionally search without delegating, because the delegated member may lack credentials or see different DNS
-    // records. In a cluster of N members, the probability is 1/N.
+    // Occasionally run the search locally anyway, with probability 1/N in a cluster of N members. The member that
+    // normally searches may lack credentials or see different DNS records.
     if (this.#random.below(this.#serf.memberlist.aliveCount) === 0) return true;
     for (const name of this.#candidates()) {
       if (!await this.#hasSameList(name)) continue;
@@ -62,7 +62,7 @@ export class SharedSearch {
       .filter(({ name, status, isModern }) => name < own && status === MemberStatus.alive && isModern)
       .map(({ name }) => name);
     if (earlier.length === 0) return new Set();
-    // Hosts with similar names usually have the same configuration.
+    // Prefer the member with the closest name, because hosts with similar names usually have the same configuration.
     const nearest = earlier.reduce((a, b) => a > b ? a : b);
     sampleInto(earlier, OTHERS_MAX, this.#random, (name) => name !== nearest, others);
     return new Set([...earlier.filter((name) => name === this.#deputy), nearest, ...others]);

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 import type { LogLevel } from "../../base/ports.ts";
 import { formatLogLine } from "./log_format.ts";
 
-/** A log line before formatting. Most stored lines are never read, so they are never formatted. */
+/** An unformatted log line. Formatting is deferred because most stored lines are never read. */
 interface Entry {
   readonly wallMs: number;
   readonly level: LogLevel;
@@ -19,7 +19,7 @@ interface Subscriber {
 /** Stores recent log lines and forwards new ones to subscribers. */
 export class LogRing {
   readonly #capacity: number;
-  // The stored lines, oldest first, at most `#capacity`.
+  // The stored lines, oldest first. Holds at most `#capacity` lines.
   readonly #entries: Entry[] = [];
   // One entry per active `monitor` RPC request.
   readonly #subscribers = new Set<Subscriber>();

@@ -27,8 +27,9 @@ export interface AgentReadings {
 
 /**
  * Stores the agent's metrics in memory, and optionally sends them to a statsd or statsite server.
- * - With a server, memory usage is sampled every second, and gauge names include the hostname.
- * - Without a server, memory usage is sampled at most once per 10 s interval, with no timer. See memory_metrics.ts.
+ *
+ * If a server is configured, memory usage is sampled every second, and gauge names include the hostname. Otherwise,
+ * memory usage is sampled only when a new 10 s interval starts (see memory_metrics.ts).
  */
 export class AgentMetrics implements MetricsSink {
   readonly #platform: Platform;

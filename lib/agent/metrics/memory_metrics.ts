@@ -15,8 +15,8 @@ const INTERVALS_MAX = 6;
 const NAME_CHARS_MAX = 65_536;
 
 /**
- * How many values a busy metric records between clock reads. Must be a power of 2. Skipping clock reads saves CPU time,
- * but up to 15 values may be counted in the wrong interval.
+ * A frequently updated metric reads the clock only once every 16 values, to save CPU time. As a result, up to 15 values
+ * may be counted in the wrong interval. Must be a power of 2.
  */
 const CLOCK_STRIDE = 16;
 
@@ -34,15 +34,15 @@ class Aggregate implements Metric {
   updatedWallMs = 0;
   updatedMs = 0;
   /**
-   * True if this object is reused across intervals. Only metrics with hard-coded names are reused, because callers keep
-   * references to them.
+   * True if this object is reused across intervals. This applies to metrics with hard-coded names, because callers keep
+   * references to those metrics.
    */
   readonly isKept: boolean;
   readonly #onTime: (aggregate: Aggregate) => void;
 
   /**
-   * @param onTime checks whether the interval has ended, and may reset this object. Called before a value is recorded.
-   *   After the first 16 values, only every 16th value triggers a call.
+   * @param onTime called before a value is recorded, so that this object can be reset if the interval has ended. To
+   *   save CPU time, the callback runs only for the first 16 values and for every 16th value after that.
    */
   constructor(onTime: (aggregate: Aggregate) => void, isKept: boolean) {
     this.#onTime = onTime;
@@ -88,8 +88,8 @@ export class MemoryMetrics {
   readonly #originMs: number;
   readonly #onInterval: () => void;
   readonly #onTime = (aggregate: Aggregate) => this.#tellTime(aggregate);
-  // The current counters and samples, keyed by name. NAME_CHARS_MAX limits the size of these maps. Metrics with
-  // hard-coded names are exempt, because there is a fixed number of them.
+  // The current counters and samples, keyed by name. NAME_CHARS_MAX limits the total length of the names. Hard-coded
+  // names don't count toward the limit, because there is a fixed number of them.
   readonly #added: Readonly<Record<CollectedKind, Map<string, Aggregate>>> = {
     counter: new Map(),
     sample: new Map(),

@@ -36,7 +36,7 @@ export interface MetricTarget {
    * @param bytes one or more complete lines. The caller must not modify the buffer afterward.
    */
   send(bytes: Uint8Array): void;
-  /** Returns immediately. The connection is closed later, when all queued lines have been sent. */
+  /** Closes the connection once all queued lines have been sent. Returns without waiting. */
   close(): void;
 }
 
@@ -56,11 +56,11 @@ export interface MetricTargetOptions {
 /**
  * Sends metrics to one server. State transitions:
  * ```
- * resting --line--> opening --connected--> open --connection lost--> resting
+ * resting --write--> opening --connected--> open --connection lost--> resting
  * opening --failed--> resting
  * any state --stop--> stopped
  * ```
- * After a failure or a lost connection, lines are dropped for RETRY_MS.
+ * If the connection fails or is lost, the sender drops all new metrics until RETRY_MS has passed.
  */
 export class MetricSender {
   readonly #clock: Clock;

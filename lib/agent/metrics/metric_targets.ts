@@ -63,8 +63,8 @@ class DatagramTarget implements MetricTarget {
   /**
    * Resolves the hostname and opens a new socket. Keeps the old socket if the server has a single, unchanged address.
    *
-   * If the server has several addresses, the socket is always reopened, to return to the preferred address. Otherwise,
-   * a failover could leave the socket stuck on an address that silently drops datagrams.
+   * If the server has several addresses, the old socket may have failed over to one that silently drops datagrams.
+   * Opening a new socket switches back to the preferred address.
    */
   async connect(): Promise<void> {
     this.#resolvedMs = this.#platform.clock.nowMs();

@@ -1,6 +1,6 @@
 /**
- * Implements `serf app env`, which prints an application's environment variables. This is safe because the command
- * works only for the local root user, who can already read them.
+ * Implements `serf app env`, which prints an application's environment variables. Only root on the same host can run
+ * the command. Root can already read the variables, so no secrets are leaked.
  */
 import { parseAppName } from "../../app/app.ts";
 import { agentUnitsOf } from "../../app/install.ts";

@@ -1,9 +1,9 @@
 /**
  * Relays standard input and output for the command started by `serf app run`.
  *
- * The command runs as the application's user. It gets separate streams instead of inheriting root's, for two reasons:
+ * The command runs as the application's user. Inheriting the streams from root would cause two problems:
  * - Opening `/dev/stdout` would fail, because root owns the underlying file or pipe.
- * - With access to root's terminal, the application could read whatever root types later.
+ * - The application could keep the terminal open and read whatever root types later.
  */
 import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";

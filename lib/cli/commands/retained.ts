@@ -1,6 +1,6 @@
 /**
- * Implements `serf retained`, which lists or deletes retained values (event payloads that the cluster keeps so that new
- * and returning hosts can catch up).
+ * Implements `serf retained`, which lists or deletes retained values. A retained value is an event payload that the
+ * cluster keeps for hosts that missed the event.
  */
 import { printableLine } from "../../base/printable.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";

@@ -1,4 +1,4 @@
-/** Implements `serf version`, which prints the release, the supported protocol versions and the commit. */
+/** Implements `serf version`, which prints the Serf version, the supported protocol versions and the Git commit. */
 import { COMMIT, RELEASE } from "../../version.ts";
 import type { Command } from "../command.ts";
 

@@ -1,4 +1,4 @@
-/** Defines and parses the flags of `serf rollout` and `serf rollback`, based on the table of rollout options. */
+/** Defines and parses the flags of `serf rollout` and `serf rollback`. The flags are generated from `OPTIONS`. */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import { firstAgentVersionWith } from "../../deploy/model/capability.ts";
 import { flagOf, type Option, OPTIONS, type SentOptions } from "../../deploy/model/options.ts";

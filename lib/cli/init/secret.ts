@@ -7,11 +7,12 @@
  * - `serf2` is for clusters with `-access=group`. The array is the same as in `serf1`.
  * - `serf3` is for named clusters. The array starts with three extra fields: `NAME, PORT, ACCESS`.
  *
- * The prefixes differ so that older versions reject secrets that they would mishandle. Version 1.3.0 would leave access
- * unrestricted, and version 1.4.0 would add the default `serf` service to a named cluster.
+ * Each format has its own prefix, so that older versions reject secrets that they would mishandle. Otherwise:
+ * - Version 1.3.0 would ignore `-access=group` and leave access unrestricted.
+ * - Version 1.4.0 would join a named cluster using the default `serf` service.
  *
- * If the default cluster has a port other than 7946, it also uses `serf3`, with the name `default`. Version 1.5.0
- * ignores the port in such a secret.
+ * `serf3` is also used for the default cluster if the port is not 7946. NAME is then `default`. Note that version 1.5.0
+ * ignores PORT for the default cluster.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";

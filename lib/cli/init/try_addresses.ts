@@ -1,6 +1,6 @@
 /**
- * Tests the encryption key from a join secret against each agent that the secret lists. Uses a TCP ping to avoid
- * actually joining the cluster.
+ * Checks that the agents listed in a join secret accept the secret's encryption key. Uses a TCP ping to avoid actually
+ * joining the cluster.
  */
 import { createKeyring } from "../../agent/gossip_keys.ts";
 import type { Invitation } from "../../agent/invitation.ts";

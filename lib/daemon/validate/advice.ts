@@ -1,6 +1,6 @@
 /**
- * Suggests fixes for invalid settings. These suggestions supplement the error messages, which only state the problem
- * and often match those of HashiCorp's Serf.
+ * Suggests fixes for invalid settings. The error messages themselves only state the problem, and often use the same
+ * wording as HashiCorp's Serf.
  */
 import type { OptionField } from "../../agent/config/agent_options.ts";
 import { EVENT_KINDS, parseEventFilter } from "../../handlers/event_filter.ts";

@@ -1,4 +1,4 @@
-/** Warns about options that HashiCorp's agent would ignore or reject. This helps users who want to switch back. */
+/** Warns about options that HashiCorp's Serf would ignore or reject, for users who may want to switch back to it. */
 import type { AgentOption } from "../../agent/config/agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "../../agent/config/agent_options.ts";
 import { SRV_NAME } from "../../agent/resolver.ts";

@@ -1,6 +1,6 @@
 /**
- * Tracks which deployment files are in use by running handlers. A handler can outlive an agent that was killed. After a
- * restart, the agent must not delete the files that the handler is still using.
+ * Tracks which deployment files are in use by running handlers. If the agent is killed, its handlers may keep running.
+ * The restarted agent must not delete the files that those handlers are still using.
  */
 import { listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import { Timer } from "../../base/timer_heap.ts";

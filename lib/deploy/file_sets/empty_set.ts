@@ -1,8 +1,9 @@
 /**
- * Defines the empty file set, which is used to roll back to a version that had no files. In such a rollback, a handler
- * that now expects files receives an empty directory.
+ * Defines a file set that contains no files. It is used to roll back to a version that was deployed without files. If
+ * the handler expects files, it receives an empty directory.
  *
- * The empty set is never saved in deployment records. Serf 1.5.0 considers an empty set invalid and ignores it.
+ * The empty set is never saved in deployment records. Note that Serf 1.5.0 treats an empty set as invalid and ignores
+ * it.
  */
 import type { FileSet } from "../../transfer/file_set.ts";
 

@@ -1,4 +1,4 @@
-/** Gives each handler its own copy of a deployment's files. There is no overhead if none of the handlers uses files. */
+/** Gives each handler its own copy of a deployment's files. Nothing is downloaded until a handler needs the files. */
 import type { FileSet } from "../../transfer/file_set.ts";
 import type { HandlerFiles } from "../../handlers/script_queue.ts";
 import type { RunRequest } from "../model/run_request.ts";

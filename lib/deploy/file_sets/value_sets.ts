@@ -1,8 +1,8 @@
 /**
- * Maps each retained value to its files. A retained value is the version that new and returning hosts install.
+ * Records which files belong to each retained value (the version that new and returning hosts install).
  *
- * The mapping is stored separately because retained values have no field for files. Deployment records do list the
- * files, but old records are eventually discarded.
+ * This mapping needs its own storage, because the retained value format has no field for files. The deployment records
+ * cannot be used either, because old records are eventually discarded.
  */
 import { listOf, objectOf, type Of, toStored } from "../../base/schema.ts";
 import { FILE_SET, type FileSet, isValidSet } from "../../transfer/file_set.ts";

@@ -1,6 +1,6 @@
 /**
- * Gives rollout coordinators read-only access to this host's deployment history. Also determines whether a deployment
- * changes this host's version, and therefore counts as a release.
+ * Provides read-only access to this host's deployment history, for agents that coordinate rollouts. Also determines
+ * whether a deployment is a _release_, meaning that it changes this host's version.
  */
 import type { Clock } from "../../base/ports.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";

@@ -1,4 +1,7 @@
-/** Keeps each verified or prepared copy of the files until the handler that it was made for starts. */
+/**
+ * Holds each handler's copy of the deployment files until the handler starts. These copies have already been through
+ * signature verification or the `prepare` command.
+ */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { HandlerFiles } from "../../handlers/script_queue.ts";
 

@@ -1,4 +1,7 @@
-/** Uses the deployment record to decide whether a handler should run and whether the host's services belong in DNS. */
+/**
+ * Decides whether a handler should run, and whether this host's services should be published in DNS. Both decisions are
+ * based on the host's record of past deployments.
+ */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { LamportTime } from "../../serf/lamport/lamport_clock.ts";

@@ -1,6 +1,6 @@
 /**
- * Recovers the file list of a past deployment when a host has lost that list. Without the list, a rollback to that
- * deployment would give the handler an empty directory.
+ * Uses other members' records to work out which files a past deployment used, if a host has lost this information.
+ * Otherwise, rolling back to that deployment would give the handler an empty directory.
  */
 import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

@@ -1,7 +1,4 @@
-/**
- * Measures two durations for a host during a rollout: how long it was known to be healthy, and how long its health
- * could not be confirmed.
- */
+/** Measures how long a host has been confirmed healthy during a rollout, and how long it has gone unconfirmed. */
 import type { Clock } from "../../base/ports.ts";
 import type { Observation } from "./evidence.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Tells the members to record the purpose and the outcome of a rollout or rollback. The purpose may be, for example, to
- * release a new version or to repair a host.
+ * Tells the members to record why a rollout or rollback was started, and how it ended. For example, a rollout may be
+ * started to release a new version or to repair a host.
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { waitAtMost } from "../../support/timing.ts";

@@ -1,6 +1,6 @@
 /**
- * Prevents needless redeployments when a version is retained (saved so that hosts can catch up). Hosts that already run
- * the version are first marked as up to date. Without this step, those hosts would all redeploy simultaneously.
+ * Prepares to retain a version, which means saving it so that outdated hosts can install it later. Hosts that already
+ * run the version are marked as up to date first. Otherwise, they would all redeploy it at the same time.
  */
 import { listNames } from "../../base/human_text.ts";
 import type { OrderedEvent } from "../model/entry.ts";

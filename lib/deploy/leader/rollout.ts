@@ -1,6 +1,6 @@
 /**
- * Represents a rollout or rollback on the coordinating agent, and provides the API that clients use. Holds the leases
- * (locks) that block conflicting rollouts until this one ends. See rollout_controller.ts for the steps, and deploy.md
+ * Represents a rollout or rollback on the coordinating agent, and provides the API that clients use. While running, a
+ * rollout holds leases (locks) that block conflicting rollouts. See rollout_controller.ts for the steps, and deploy.md
  * for an overview.
  */
 import { errorText } from "../../base/error_text.ts";

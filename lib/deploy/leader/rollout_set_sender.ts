@@ -1,8 +1,8 @@
 /**
  * Delivers a rollout's files to the hosts being updated.
  *
- * With `-keep-files`, delivery may have to be repeated. While this rollout is waiting to start, another rollout can
- * change the files that are being reused.
+ * With `-keep-files`, a rollout reuses files from an earlier version. If another rollout changes those files before
+ * this rollout starts, the files are delivered again.
  */
 import type { FileDistribution } from "../file_sets/file_distribution.ts";
 import type { Revision } from "../model/revision.ts";

@@ -1,8 +1,9 @@
 /**
- * Saves and restores a rollout's state, so that a deployment can restart the coordinating agent.
+ * Saves and restores a rollout's state, so that the rollout can continue if it restarts the coordinating agent.
  *
- * The state is saved in two places, because the deployment might downgrade the agent to Serf 1.4.0:
- * - The deployment records contain only the fields that 1.4.0 knows. Any other field would make it discard the rollout.
+ * The rollout might downgrade that agent to Serf 1.4.0, which discards saved rollouts that contain unknown fields. The
+ * state is therefore saved in two places:
+ * - The deployment records contain only the fields that 1.4.0 supports.
  * - `SNAPSHOT.extra` contains the full state.
  */
 import { attempt } from "../../base/attempt.ts";

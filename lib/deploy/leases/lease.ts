@@ -8,13 +8,13 @@
  * Normally, the leader releases a lease when:
  * - The rollout finishes, unless an automatic rollback takes over (`Rollout.#end`).
  * - A batch finishes, or the rollout yields to another rollout (`RolloutController`).
- * - A stopped rollout is only waiting for its last hosts (`RolloutController`).
+ * - The rollout was stopped, and is only waiting for the last hosts to finish (`RolloutController`).
  * - Any member refuses to grant the lease.
  *
  * A host that is catching up releases its own lease (catch_up_lease.ts).
  *
- * A lease never times out on its own. Instead, a member checks with the leader when another rollout wants a lease that
- * has not been renewed for {@linkcode LEASE_MS} (granted_leases.ts):
+ * A lease that is not renewed within {@linkcode LEASE_MS} becomes stale, but stays in effect. When a stale lease blocks
+ * another rollout, the member contacts the leader that holds the lease (granted_leases.ts):
  * - If the leader no longer needs the lease, the lease is dropped as _abandoned_.
  * - If the leader does not reply, the lease _expires_. A leader that announced a restart gets extra time.
  *
