@@ -1,10 +1,10 @@
 /**
  * Defines the DNS names that are stored for each member. The names omit the domain. See {@link ./query.ts} for their
- * format.
+ * format. Below, NAME is the member's name, and KEY and VALUE come from one of the member's tags.
  *
  * ```
  * NAME.node          the member's address
- * HEX.addr           the member's address (SRV records point here if NAME is not a valid hostname)
+ * HEX.addr           the address that HEX encodes (SRV records point here if NAME is not a valid hostname)
  * KEY.service        the member's address (one name per tag)
  * VALUE.KEY.tag      the member's address (one name per tag)
  * _KEY._tcp          one SRV record for each port in the tag's value

@@ -1,6 +1,6 @@
 /**
- * Defines the result of a rule that diagnoses network problems. The result lists the problems that the rule found. It
- * also lists the symptoms of those problems, so that later rules do not report the same symptoms again.
+ * Defines what a network diagnosis rule returns: the problems found, and the symptoms that those problems explain.
+ * Later rules skip the explained symptoms, so nothing is reported twice.
  */
 import type { LinkState } from "./culprits.ts";
 import type { Finding } from "./finding.ts";

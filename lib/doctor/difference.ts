@@ -1,4 +1,4 @@
-/** Compares a setting that should be the same on all agents. */
+/** Checks whether all agents have the same value for a setting, and finds the agents that differ. */
 import type { AgentReport } from "../report/report.ts";
 
 export interface Difference<Value> {

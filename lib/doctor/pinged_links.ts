@@ -1,4 +1,7 @@
-/** Groups the failure detector's pings from the last few minutes by link. A link is a pair of members. */
+/**
+ * Collects the ping results for each pair of members (a "link"). The results come from the failure detector and cover
+ * the last few minutes.
+ */
 import type { AgentReport } from "../report/report.ts";
 
 /** The pings between two members, in both directions. Each number is the age of one ping, in seconds. */

@@ -1,4 +1,4 @@
-/** Excludes pings that were lost during an agent restart, so that they do not count as packet loss. */
+/** Filters out ping failures caused by an agent restart, so that they are not mistaken for packet loss. */
 import type { AgentReport } from "../report/report.ts";
 
 /** A ping counts as lost when its probe ends, which can be some seconds after the agent is back. */

@@ -1,8 +1,8 @@
 /**
  * Decides which handler should process an event that was queued before a config reload or a restart.
  *
- * Handlers have no IDs, so matching an old handler to its replacement can involve guessing. These functions refuse to
- * guess when a wrong match could bypass a signature requirement.
+ * Handlers have no IDs, so this code sometimes has to guess which new handler replaced an old one. It never guesses if
+ * choosing the wrong handler could skip a signature check.
  */
 import { type EventHandler, hasTags } from "./event_handler.ts";
 import type { TaggedNode } from "./script_input.ts";

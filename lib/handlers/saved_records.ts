@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes queued user events for storage on disk. The queued events share a file with the agent's record of
- * received events. See section 5 of interfaces.md.
+ * Encodes and decodes queued user events for storage on disk. The agent also uses the same file to record which events
+ * it has received. See interfaces.md 5.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";

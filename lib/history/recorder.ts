@@ -1,4 +1,7 @@
-/** Records membership changes in the history, skipping anything that the agent merely rediscovers after a restart. */
+/**
+ * Records membership changes in the history. After a restart, the agent sees every member join again. These joins are
+ * only recorded if the member's status or address changed.
+ */
 import { type Entry, isAlive } from "./entry.ts";
 import type { Journal } from "./journal.ts";
 

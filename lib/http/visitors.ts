@@ -1,9 +1,9 @@
 /**
- * Authenticates _visitors_: dashboard users who log in with their own token instead of the token passed to `serf ui`.
- * To validate a visitor's token, `serf ui` tries it in a login to the agent.
+ * Authenticates dashboard _visitors_. A visitor is a user who logs in with their own token instead of the token passed
+ * to `serf ui`. To validate the token, `serf ui` uses it to log in to the agent.
  *
- * Visitors get read-only access. Their requests go through a shared RPC connection, which may have more privileges than
- * the visitor's token grants.
+ * Visitors only get read access, because their requests go through a shared RPC connection. That connection may have
+ * more privileges than the visitor does.
  */
 import { type AccessToken, AccessTokens } from "../access/access_tokens.ts";
 import { errorText } from "../base/error_text.ts";

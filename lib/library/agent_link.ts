@@ -1,4 +1,4 @@
-/** Maintains a client's connection to an agent, and reconnects whenever it drops. */
+/** Keeps a client connected to an agent by reconnecting whenever the connection drops. */
 import { waitAtMost } from "../support/timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { Timer } from "../base/timer_heap.ts";
@@ -19,7 +19,7 @@ const PAUSE_MS_FIRST = 100;
 const PAUSE_MS_MAX = 2_000;
 /** The maximum time that a request waits for a connection. */
 const WAIT_MS_MAX = 5_000;
-/** How long the agent has to answer a request before the connection is considered broken. */
+/** How long to wait for the agent's response before treating the connection as broken. */
 const ANSWER_MS_MAX = 15_000;
 /** The interval between keepalive requests. They are needed because a dead host never closes its connections. */
 const CHECK_INTERVAL_MS = 30_000;
@@ -33,7 +33,7 @@ export interface LinkListener {
   onReconnected(client: RpcClient): void;
   /** Called when the connection drops. */
   onLost(reason: Error): void;
-  /** Called when the connection error changes. `text` is the error message that requests will now fail with. */
+  /** Called when there is a new connection error. `text` is the error message to report for failed requests. */
   onFault(text: string): void;
 }
 

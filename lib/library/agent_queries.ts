@@ -13,8 +13,8 @@ export class AgentQueries {
   readonly #logger: Logger;
   readonly #expressions: FilterCheck;
   /**
-   * The queries and requests that the agent is running for this client. They all fail if the connection drops.
-   * `CallQueue` limits how many there are.
+   * This client's running queries and requests. They all fail if the connection drops. `CallQueue` limits the size of
+   * this set.
    */
   readonly #running = new Set<Results>();
 

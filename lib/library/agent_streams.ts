@@ -6,8 +6,8 @@ import { CLIENT_CLOSED, type EventRecord, type RpcClient } from "../rpc/rpc_clie
 export interface RecordListener {
   onRecord(record: EventRecord, client: RpcClient): void;
   /**
-   * Called when the agent reports lost events. The client only asks for these reports if this method is defined. Older
-   * agents and HashiCorp's agents never send them.
+   * Called when the agent reports lost events. Define this method to opt in to these reports. Older agents and
+   * HashiCorp's agents never report lost events.
    */
   onGap?(): void;
   /** Called if the agent rejects the subscription. */
@@ -20,7 +20,10 @@ export class AgentStreams {
   /** The current connection's active streams, keyed by filter. */
   readonly #open = new Map<string, Promise<Seq | undefined>>();
 
-  /** @param client the current connection, or undefined while disconnected. */
+  /**
+   * Subscribes to the events that match `filter`.
+   * @param client the current connection, or undefined while disconnected.
+   */
   add(filter: string, listener: RecordListener, client: RpcClient | undefined): void {
     this.#wanted.set(filter, listener);
     if (client !== undefined) this.#start(filter, listener, client);

@@ -19,13 +19,13 @@ const RUNNING_MAX = 1_024;
 const LINES_BURST = 20;
 const LINES_PER_SECOND = 1;
 
-/** Sends a reply to the sender of a query or request. */
+/** The methods for replying to an incoming query or request. */
 export interface Asker {
   respond(reply: Uint8Array): void | Promise<void>;
   /**
-   * Signals that no answer will be sent.
-   * @param reason the error message for the sender. Only used for requests, not for queries. Pass "" after `respond`
-   *   fails, because Serf already knows about that error.
+   * Declines to answer.
+   * @param reason the error message to send back for a request. Queries ignore this parameter. If `respond` failed,
+   *   pass "", because Serf already knows the reason.
    */
   decline(reason: string): void;
 }

@@ -14,7 +14,7 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
   #isEnded = false;
   #error: Error | undefined = undefined;
 
-  /** @param onReturn called when the application exits its loop. */
+  /** @param onReturn called when the application breaks out of its `for await` loop. */
   constructor(onReturn: () => void = () => {}) {
     this.#onReturn = onReturn;
   }
@@ -65,7 +65,7 @@ export class AsyncQueue<T> implements AsyncIterableIterator<T, undefined> {
     return error === undefined ? Promise.resolve({ done: true, value: undefined }) : Promise.reject(error);
   }
 
-  /** Called when the application exits its loop. */
+  /** Called when the application breaks out of its `for await` loop. */
   return(): Promise<IteratorResult<T, undefined>> {
     this.clear();
     this.end();

@@ -1,16 +1,16 @@
 /**
  * Flow control for outgoing calls (queries and requests). Only a limited number of calls can be in flight at a time. A
- * call is in flight ("fresh" in the code) until its recipients acknowledge it.
+ * call is in flight until its recipients acknowledge it. The code uses the word "fresh" for in-flight calls.
  *
- * An overloaded member or network delays the acks, which slows down new calls. A slow handler has no such effect,
- * because acks are sent before the handler runs.
+ * When a member or the network is overloaded, acks arrive late, so new calls start more slowly. A slow handler does not
+ * delay acks, because they are sent before the handler runs.
  */
 import { BURST_MEMBERS_MAX, type QueryParams } from "../serf/queries/query_sender.ts";
 import type { Load, Ticket } from "./call_queue.ts";
 
 /**
- * The estimated delivery time for a call that does not use acks. This value limits short queries to 100 per second, a
- * rate that gossip can handle.
+ * How long a call is assumed to be in flight when acks are disabled. With this value, at most 100 small queries are
+ * sent per second, which gossip can handle.
  */
 const FRESH_MS = 80;
 /**
@@ -31,8 +31,8 @@ const UNIT_BYTES = 160;
 const UNIT_WEIGHT = 4;
 const UNITS_MAX = 8;
 /**
- * The estimated network load of one recipient's ack and response. With this value, the replies to all in-flight calls
- * take up half of the socket's receive buffer.
+ * The estimated network load that each recipient adds by replying. The value is chosen so that acks and responses fill
+ * only half of the socket's receive buffer.
  */
 const WEIGHT_PER_MEMBER = 0.5;
 /** A query counts as part of a burst if at least this many other queries are pending. */

@@ -9,8 +9,8 @@ import { Timer } from "../base/timer_heap.ts";
 
 const FRESH_WEIGHT_MAX = 32;
 /**
- * The maximum number of running calls in one queue (a "lane"), and in all queues combined. Both limits are below 512,
- * the number of calls that the agent allows per client.
+ * The maximum number of running calls per queue ("lane") and in total. Both values stay below the agent's limit of 512
+ * calls per client.
  */
 const LANE_RUNNING_MAX = 256;
 const RUNNING_MAX = 448;
@@ -36,8 +36,8 @@ export interface Ticket {
   /** Reports that the call has finished or will never start. */
   end(): void;
   /**
-   * Reports that the application no longer wants the result. The call may hold up other calls for another `freshMs`
-   * milliseconds, because its packets may still be in flight.
+   * Cancels the call. Packets that were already sent may still be in flight, so other calls may have to wait up to
+   * `freshMs` milliseconds longer.
    */
   cancel(): void;
   /**
@@ -50,7 +50,7 @@ export interface Ticket {
 }
 
 interface Lane {
-  /** The callbacks that start the queued calls, oldest first. The set has no size limit. */
+  /** One callback per waiting call, oldest first. Each callback starts its call. The set has no size limit. */
   readonly waiting: Set<() => void>;
   running: number;
   freshWeight: number;
@@ -84,8 +84,8 @@ export class CallQueue {
 
   /**
    * Queues a call.
-   * @param begin starts the call when its turn comes (see {@linkcode startNext}). This function receives the number of
-   *   other calls in the lane, and must not throw.
+   * @param begin the callback that starts the call (see {@linkcode startNext}). Its argument is the number of other
+   *   calls in the same queue. The callback must not throw.
    */
   add({ lane: key, weight, freshMs }: Load, begin: (others: number) => void): Ticket {
     const lane = this.#lanes.get(key) ?? { waiting: new Set(), running: 0, freshWeight: 0 };
@@ -105,8 +105,7 @@ export class CallQueue {
       begin(lane.running + lane.waiting.size - 1);
     };
     const cancel = () => {
-      // Stop waiting for acks, because a cancelled call no longer receives them. Reset the timer to the short default
-      // delay.
+      // A cancelled call receives no more acks, so replace the long ack timeout with the short default timeout.
       keepFresh(weight, freshMs);
       if (isRunning) this.#count(lane, -1);
       if (isRunning || lane.waiting.delete(start)) this.#onRoom(key, lane);

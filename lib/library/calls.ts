@@ -33,7 +33,7 @@ export interface Results {
   /** Receives the names of the call's recipients. HashiCorp's agents do not report them. */
   onAsked(names: readonly string[]): void;
   onAck(from: string): void;
-  /** @param payload a copy that the receiver may keep. */
+  /** Called for each response. `payload` is a copy, so it is safe to keep. */
   onResponse(from: string, payload: Uint8Array): void;
   /**
    * Called when the call finishes.
@@ -62,7 +62,7 @@ export class Calls {
   readonly queue: CallQueue;
   readonly #clock: Clock;
   readonly #send: SendCall;
-  /** All queued and running calls. The application controls how many there are. */
+  /** All queued and running calls. The map only grows when the application makes a call. */
   readonly #open = new Map<Results, Call>();
   #closed: Error | undefined = undefined;
 
@@ -141,7 +141,7 @@ export class Calls {
     });
   }
 
-  /** Ends all calls. Requests reject with `error`, and query iterators finish normally. */
+  /** Ends all calls. Pending requests fail with `error`. Pending queries end without an error. */
   close(error: Error): void {
     this.#closed = error;
     this.queue.stop();

@@ -134,7 +134,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
   readonly #queries: AgentQueries;
   readonly #calls: Calls;
   #messagesSent = 0;
-  /** The tags that unfinished {@linkcode setTags} calls are setting. */
+  /** The tags passed to each {@linkcode setTags} call that is still in progress. */
   readonly #settingTags = new Set<ReadonlyMap<string, string>>();
   readonly #listener = {
     onReconnected: (client: RpcClient) => {
@@ -262,7 +262,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
   stats(options?: CallOptions): Promise<Stats> {
     return this.#call(options, async (client) => {
       const [sections, members] = await Promise.all([client.stats(), listMembers(client)]);
-      // Check that the agent supports status reports. A HashiCorp agent closes the connection if asked for one.
+      // Only request a status report from our own agent. HashiCorp's agent would close the connection.
       const hasReport = sections.get("runtime")?.get("version")?.startsWith("deno");
       const hints = hasReport && isAlone(this.name, members) ? await readHints(client) : {};
       const traffic = {
@@ -308,8 +308,8 @@ export class Client implements ExtendedCluster, RetainingCluster {
     void this.#answers.handle(questionOf(record), {
       respond: (reply) => client.respond(id, reply),
       decline(reason) {
-        // If the `Request` field is missing, the agent does not support declining a query. Send nothing, because the
-        // agent would mistake the message for an empty answer.
+        // Agents that omit the `Request` field do not support declining a query. Send nothing to these agents, because
+        // they would treat the refusal as an empty answer.
         if (!record.has("Request")) return;
         client.respond(id, NO_BYTES, reason).catch(() => {
           // Ignore the error. Either the query has finished or the connection was closed.
@@ -342,7 +342,7 @@ async function readHints(client: RpcClient): Promise<Hints> {
 /**
  * Replaces all of the agent's tags. The RPC protocol can only set and remove individual tags, so this function reads
  * the current tags first.
- * @param unread additional tag names to treat as current. These come from `setTags()` calls that are still in progress.
+ * @param unread the names of tags from unfinished `setTags()` calls. These tags are replaced too.
  */
 async function replaceTags(
   client: RpcClient,

@@ -49,9 +49,9 @@ export interface CallOptions {
  * ```
  */
 export type CallOptionsOrIndex =
-  // This type means `CallOptions | number`. It uses `{ toFixed(): string }` instead of `number` so that
-  // `{ ...options }` still compiles.
-  // Using method overloads instead would break mocks such as `{ setTags: async (tags, options) => {} }`.
+  // This type is effectively `CallOptions | number`. The two obvious alternatives do not work:
+  // - With a plain `number`, `{ ...options }` would not compile.
+  // - Method overloads would break mocks such as `{ setTags: async (tags, options) => {} }`.
   CallOptions | { toFixed(): string } & CallOptions;
 
 /**
@@ -70,7 +70,7 @@ export interface MemberInfo {
   readonly host: string;
   readonly port: number;
   readonly tags: Readonly<Record<string, string>>;
-  /** `leaving` means that the member announced it is leaving, and `failed` that it stopped responding. */
+  /** The member's status. A `leaving` member has announced its departure. A `failed` member stopped responding. */
   readonly status: "alive" | "leaving" | "left" | "failed";
 }
 
@@ -100,7 +100,8 @@ export interface MembersEvent {
   readonly type: "members";
   readonly members: readonly MemberInfo[];
   /**
-   * True if events were lost before this one. User messages may be among them, so clear any state derived from events.
+   * True if earlier events may have been lost, including user messages. If so, clear any state that you built from
+   * events.
    */
   readonly afterGap: boolean;
 }
@@ -264,8 +265,7 @@ export interface Cluster {
    * Streams cluster events, starting with the current member list. The stream ends when you exit the loop or call
    * {@linkcode close}.
    *
-   * A member with a snapshot buffers the messages that arrive before your first call to `events()`. The first stream
-   * includes those messages.
+   * If the `snapshot` option is set, the first stream also includes messages that arrived before you called `events()`.
    */
   events(options?: CallOptions): AsyncIterableIterator<ClusterEvent>;
   /**

@@ -15,8 +15,8 @@ const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
 ];
 
 /**
- * Maps error message prefixes to error codes, for failed requests. Any other message is reported as `SERF_TIMEOUT`,
- * which warns the caller that the handler may have run.
+ * Maps the start of a failed request's error message to an error code. Unrecognized messages get the code
+ * `SERF_TIMEOUT`, which warns the caller that the handler may have run.
  */
 const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   [RequestFault.noHandler, "SERF_NO_HANDLER"],

@@ -99,15 +99,15 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
 /** The open event streams of a member or client. */
 export class EventStreams {
   readonly counts = { messagesReceived: 0, gaps: 0 };
-  // The open streams. The application controls how many there are.
+  // The open streams. The set only grows when a stream is opened for the application.
   readonly #streams = new Set<EventStream>();
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
   /** A stream opened in advance, to be returned by the next {@linkcode open} call. */
   #early: EventStream | undefined = undefined;
-  /** True if a user message or a warning about lost events was dropped because no stream was open. */
+  /** True if something was dropped because no stream was open. Only user messages and lost-event warnings count. */
   #hasDropped = false;
 
-  /** @param list returns the current members. */
+  /** @param list a function that returns the current member list. */
   constructor(list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>) {
     this.#list = list;
   }

@@ -1,6 +1,6 @@
 /**
- * Loads the Deno or Node.js implementation of the operating system interfaces, depending on the runtime. No other file
- * in this folder loads either implementation.
+ * Loads the platform layer for the current runtime (Deno or Node.js). This is the only file in this folder that loads
+ * runtime-specific code.
  */
 import { faultText } from "../base/error_text.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
@@ -18,9 +18,8 @@ let platform: Promise<LibraryPlatform> | undefined;
 /** Returns the platform shared by all members and clients in this process. */
 export function hostPlatform(): Promise<LibraryPlatform> {
   platform ??= load().then((loaded) => {
-    // Log exceptions from timer and socket callbacks instead of crashing the application. Such exceptions are library
-    // bugs, and network input could trigger them.
-    // Use the default logger, because all members and clients in the process share the same timers.
+    // Log exceptions from timer and socket callbacks. Otherwise, a packet that triggers a library bug could crash the
+    // application. The timers are shared by all members and clients, so use the default logger.
     const lines = new LogLimiter(loaded.clock, createLogger(), FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
     loaded.onFault((error) => lines.log(LogLevel.error, `library: internal error: ${faultText(error)}`));
     return { ...loaded, tokenHost: TOKEN_HOST };

@@ -79,7 +79,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
       const join = toAddresses(options.join);
       let member: Member | undefined = undefined;
       const started = await openMember(options, platform, logger, {
-        // Events can be ignored until the member is created, because no event stream can be open yet.
+        // Ignore events that arrive before the member is created. No event stream is open at that point.
         onEvent: (event) => {
           if (member !== undefined) member.#onEvent(event);
         },
@@ -149,7 +149,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
   /** The number of pending `emit` calls. */
   #unsent = 0;
   #messagesSent = 0;
-  /** The reason the member can no longer be used. */
+  /** The error that explains why the member closed. Undefined while the member is running. */
   #end: SerfError | undefined = undefined;
 
   private constructor(
@@ -386,8 +386,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
     const send = () => this.#serf.query(name, payload, params, results);
     if ([...params.filterTags.values()].every(isLiteral)) return send();
     let running: RunningQuery | undefined;
-    // Validate the tag filters before sending the query. If a filter is too large, this member rejects the query, but
-    // HashiCorp's agents would still run it.
+    // Reject oversized tag filters before sending the query. Otherwise, HashiCorp's agents would run a query that this
+    // member considers invalid.
     this.#expressions.check(params.filterTags).then(() => {
       if (!results.isOver) running = send();
     }).catch(results.onError);
@@ -402,15 +402,15 @@ export class Member implements ExtendedCluster, RetainingCluster {
     if (event.type === "query") {
       if (this.#answers.has(event.name)) this.#respond(event);
     } else if (event.type === "user") {
-      // Record that there is an unread message. A message can arrive during shutdown, after the flag has been cleared.
+      // Set the "unread messages" flag again, because shutdown may already have cleared it.
       this.#unread?.set(true);
       this.#streams.push(userMessage(event, sourceOf(this.#serf, event)));
     } else for (const change of memberChanges(event)) this.#streams.push(change);
   }
 
   /**
-   * Passes a query to the application's handler. First calls `claim()`, which tells the sender to wait for an answer.
-   * `claim()` only works if it is called synchronously.
+   * Passes a query to the application's handler. The query must be claimed synchronously with `claim()`, or the sender
+   * will not wait for the answer.
    */
   #respond(query: QueryEvent): void {
     query.claim();

@@ -22,8 +22,8 @@ const PAUSE_MS_MAX = 30_000;
 /** How many members from the snapshot are contacted on each retry. */
 const REMEMBERED_MAX = 3;
 /**
- * A join is considered rejected after the peer closes the connection this many times in a row (about 8 s of retries). A
- * single closed connection proves nothing, because a proxy also closes connections while its backend is starting.
+ * The number of times in a row that a peer must close the connection before the join counts as rejected. These attempts
+ * take about 8 s. One attempt is not enough, because a proxy also closes connections while its backend starts.
  */
 const CLOSED_ATTEMPTS = 5;
 /** The maximum average rate of log lines about rejected joins. */
@@ -37,7 +37,10 @@ export interface JoinOptions {
   readonly isAddressChosen: boolean;
 }
 
-/** @param bound the address of the member's sockets. */
+/**
+ * Derives the join settings from the member's options.
+ * @param bound the address that the member listens on.
+ */
 export function joinOptions(
   addresses: readonly string[],
   options: MemberOptions,
@@ -85,8 +88,8 @@ export class MemberJoins {
   /**
    * Starts joining the cluster. Resolves after the first attempt, or after {@linkcode FIRST_JOIN_MS}. Never rejects.
    *
-   * Await this method before sending messages, because joining brings the member's Lamport clocks up to date. Other
-   * members might drop an earlier message as too old.
+   * Await this method before sending messages. Until the member joins, its Lamport clocks are behind, so peers might
+   * drop its messages as too old.
    * @param rejoined resolves once Serf has finished contacting the peers listed in the snapshot.
    */
   async start(rejoined: Promise<void>): Promise<void> {

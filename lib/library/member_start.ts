@@ -92,7 +92,7 @@ function withPort(name: string, port: number): string {
   return port === DEFAULT_PORT ? name : `${name}-${port}`;
 }
 
-/** The addresses to consider when choosing which one to advertise. */
+/** The candidates for the member's advertised address. */
 interface Addresses {
   readonly bind: SerfLaunch["bind"];
   readonly bound: GossipTransport["bound"];

@@ -70,7 +70,7 @@ export function toSerfOptions(options: MemberOptions, platform: LibraryPlatform)
     memberlist: { name, profile, label, packetBytesMax: packetSize, deathWatch: !options.disableDeathWatch },
     tags,
     userEventBytesMax: messageBytesMax,
-    // An application leaves the cluster every time it exits, so leaving must not stop it from rejoining at startup.
+    // Rejoin at startup even after a graceful leave, because applications leave the cluster every time they exit.
     rejoinAfterLeave: true,
   });
 }
@@ -93,8 +93,8 @@ export function toAddresses(join: readonly string[] | undefined): readonly strin
 }
 
 /**
- * Matches two kinds of invalid join address: a URL, or several addresses separated by commas or spaces. Commas and
- * spaces before a slash do not match, because they are valid in the name part of `NAME/ADDRESS`.
+ * Matches two common mistakes in a join address: a URL, or a list separated by commas or spaces. In the `NAME/ADDRESS`
+ * form, the name is allowed to contain commas and spaces.
  */
 const NO_ADDRESS = /:\/\/|[,\s][^/]*$/;
 

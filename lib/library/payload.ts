@@ -5,8 +5,8 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /**
- * The maximum payload size. No member can be configured to accept a larger payload. The library checks the size before
- * sending, because an agent disconnects any client that sends a 1 MiB payload.
+ * The maximum payload size that any member can accept. The library checks the size before sending, because an agent
+ * disconnects clients whose requests exceed 1 MiB.
  */
 const BYTES_MAX = 500_000;
 
@@ -38,7 +38,7 @@ export function textOfPayload(payload: Uint8Array): string {
   return decoder.decode(payload);
 }
 
-/** @returns null if there is no payload. */
+/** Converts an optional payload to bytes. Returns null if there is no payload. */
 export function optionalPayload(payload: string | Uint8Array | undefined): Uint8Array | null {
   return payload === undefined ? null : encodePayload(payload);
 }

@@ -20,7 +20,7 @@
  * ```
  */
 export interface Alone {
-  /** Future versions may add reasons. */
+  /** The reason this member is alone. Future versions may add more values. */
   readonly reason: "key" | "label" | "rejected" | "unreachable" | "failed" | "left" | "no-contact";
   /** A human-readable explanation, including the error from the last join attempt. */
   readonly text: string;
@@ -59,8 +59,8 @@ export interface Stats {
     /** The number of messages received. A `Client` only receives messages while it has an open event stream. */
     readonly messagesReceived: number;
     /**
-     * The number of times that events may have been lost, including long pauses of the event loop. Event streams report
-     * a gap with a `members` event that has `afterGap` set.
+     * The number of times that events may have been lost, for example during a long event loop pause. Each time, event
+     * streams receive a `members` event with `afterGap` set to true.
      */
     readonly gaps: number;
     readonly queriesSent: number;

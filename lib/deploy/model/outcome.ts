@@ -1,4 +1,4 @@
-/** Summarizes a rollout's results as counts, remarks and an exit code. */
+/** Summarizes a rollout, as in `Stopped: 1 ok, 1 failed, 5 not started`, and chooses the exit code. */
 import { listNames } from "../../base/human_text.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, SkippedHost } from "./progress.ts";
 

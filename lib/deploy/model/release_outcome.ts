@@ -1,7 +1,7 @@
 /**
- * Defines outcome records, which state how a rollout ended or what a rollback undid. All members receive these records,
- * so the outcome is known even if an affected host was offline and recorded nothing. The records are interpreted in
- * rollback/outcomes.ts.
+ * Defines the records that describe the outcome of a rollout or rollback. Every member receives these records, because
+ * an affected host may be offline and unable to record the outcome. See rollback/outcomes.ts for how the records are
+ * used.
  */
 import { FLAG, listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { areFew, isValidMark, TAKE_BACK, type TakeBack } from "./release.ts";

@@ -1,9 +1,9 @@
 /**
- * Maintains each handler's _cursor_, which points to the newest deployment that the handler has started.
+ * Tracks the newest deployment that each handler has started. This position is called the handler's _cursor_.
  *
- * A handler has no name, and is identified by hashes of its command and tags. Editing a handler therefore makes it look
- * new, which could cause a deployment to run twice. To prevent this, a new handler inherits the cursors of its most
- * likely predecessors.
+ * Handlers have no names, so they are identified by hashes of their command and tags. An edited handler therefore looks
+ * new, and could run the same deployment again. To prevent this, a new handler inherits the cursor of the handler that
+ * it most likely replaced.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { hashScript } from "../../handlers/saved_records.ts";

@@ -1,8 +1,8 @@
 /**
- * Keeps a list of recent rollouts that started on at least one host, for compatibility with Serf 1.5.0.
+ * Keeps a list of recent rollouts that started on at least one host.
  *
- * A 1.5.0 agent has no release history, so it requests this list when planning a rollback. Without the list, the agent
- * would overlook a rollout if every host that ran it had gone down.
+ * The list exists for Serf 1.5.0 agents, which have no release history. Those agents use the list to plan a rollback,
+ * so they can find a rollout even if all the affected hosts are down.
  */
 import type { Clock } from "../../base/ports.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";

@@ -1,6 +1,6 @@
 /**
- * Uses `SNAPSHOT.extra` to record which rollouts this agent is coordinating. If an entry is still present at startup,
- * its rollout was interrupted by the restart. The number of entries is bounded by the limit on concurrent rollouts.
+ * Records the rollouts that this agent is coordinating, so that interrupted rollouts can be detected after a restart.
+ * The list is stored in `SNAPSHOT.extra`. The limit on concurrent rollouts keeps the list small.
  */
 import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";

@@ -1,6 +1,6 @@
 /**
- * Interprets deployment records created by agents older than version 1.6.0. These records state neither the purpose of
- * a deployment nor whether it was rolled back.
+ * Infers the fields that are missing from old deployment records. Before version 1.6.0, agents did not record why a
+ * deployment ran or whether it was rolled back.
  */
 import type { RunSummary } from "../model/inventory.ts";
 import type { Intent } from "../model/release.ts";

@@ -1,6 +1,6 @@
 /**
- * Stores the newer fields of a deployment record separately, in `SNAPSHOT.extra`, because older agents do not
- * understand them.
+ * Stores the deployment record fields that older agents do not understand. These fields are kept in a separate file,
+ * `SNAPSHOT.extra`.
  */
 import { listOf, NUMBER, objectOf, toStored } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";

@@ -1,7 +1,7 @@
 /**
- * Determines which files `serf rollout NAME VERSION` would install if `-file` is omitted. By default, a rollout uses
- * the newest files for the version. `serf doctor` checks this default to avoid suggesting a command that would install
- * the wrong files.
+ * Determines which files `serf rollout NAME VERSION` would install. Without the `-file` flag, that command uses the
+ * version's newest files. `serf doctor` needs this information to avoid suggesting a command that installs the wrong
+ * files.
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";

@@ -1,4 +1,4 @@
-/** Uses the available evidence to recommend one fix for a failure, with at most one alternative. */
+/** Recommends a fix for a failure, based on the available evidence. The advice may include one alternative. */
 import { advise } from "../advice.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
 import type { ReportIndex } from "../report_index.ts";

@@ -1,7 +1,7 @@
 /**
- * This file defines a summary of the cluster's deployments, which supplements the reports from individual agents.
+ * Defines a cluster-wide summary of deployments. The summary supplements the reports from individual agents.
  *
- * The other files in this folder use both sources to work out why a service broke:
+ * The other files in this folder use the summary and the reports to work out why a service broke:
  * - host_faults.ts groups related symptoms.
  * - last_change.ts identifies what changed before the failure.
  * - spread.ts and timing.ts compare hosts.

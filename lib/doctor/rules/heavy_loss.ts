@@ -1,6 +1,6 @@
 /**
- * Uses connectivity tests to find hosts with heavy packet loss. Past pings cannot be used for this purpose. Heavy loss
- * often causes a host to be marked as failed, and the host's ping history is then erased.
+ * Finds hosts with heavy packet loss. These hosts are often marked as failed, which erases their ping history. This
+ * rule therefore relies on connectivity tests instead of past pings.
  */
 import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import { losesTcp, losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";

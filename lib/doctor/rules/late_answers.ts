@@ -1,4 +1,4 @@
-/** Distinguishes a CPU-starved process from a lossy network. */
+/** Detects members that respond slowly because they are starved of CPU time. This can look like packet loss. */
 import type { ReportIndex } from "../report_index.ts";
 
 /** An answer that takes longer than this counts as late. */

@@ -1,6 +1,4 @@
-/**
- * Finds clusters where encryption is only partly enabled: a key is configured, but hosts without it are still accepted.
- */
+/** Finds clusters that have an encryption key but still send or accept unencrypted traffic. */
 import { encryptionOf } from "../../report/encryption.ts";
 import type { Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";

@@ -1,6 +1,6 @@
 /**
- * Reports hosts that were deliberately rejected by an agent. The reason for a rejection is known exactly, so these
- * rules run early. Later rules can only infer a cause from lost pings.
+ * Reports hosts that an agent deliberately rejected. These rules run early because they know the exact cause, whereas
+ * later rules have to guess from lost pings.
  */
 import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise } from "../advice.ts";

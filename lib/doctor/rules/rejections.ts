@@ -1,4 +1,4 @@
-/** Finds members that close connections or reply with errors, in cases where the agents' reports do not explain why. */
+/** Finds members that close connections or reply with errors for no known reason. */
 import { type Conclusion, membersOf } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";

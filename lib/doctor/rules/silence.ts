@@ -1,4 +1,4 @@
-/** Decides whether an unanswered connectivity test means that the link is blocked, or could just be bad luck. */
+/** Decides whether a connectivity test failed because the link is blocked, or may have failed by chance. */
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { leastAgeS, linksByMember, linksWith, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";

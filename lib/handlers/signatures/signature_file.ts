@@ -2,8 +2,8 @@
  * Parses the signature file, `serf.sig`, and checks that it matches the version being deployed. The file contains a
  * manifest in `sha256sum` format, followed by an SSH signature of the manifest. See docs/signing.md.
  *
- * Error messages never include unverified text or file hashes. For example, an attacker could use the hash of a `.env`
- * file to brute-force a secret.
+ * Error messages never quote unverified text. They also omit file hashes, because an attacker could use a hash to
+ * brute-force a secret in a file such as `.env`.
  */
 import { printableLine } from "../../base/printable.ts";
 import { SIGNATURE_FILE } from "../../base/signature_name.ts";

@@ -1,4 +1,4 @@
-/** Describes when health checks failed and recovered, and when agents were drained. */
+/** Describes the health check failures, recoveries and agent drains in the cluster history. */
 import { durationText } from "../../base/human_text.ts";
 import type { Incident } from "../schema.ts";
 import { reasonText } from "./repeats.ts";

@@ -1,4 +1,4 @@
-/** Describes recurring problems that agents keep a count of, such as handler failures and failed reloads. */
+/** Describes recurring problems in the cluster history, such as handler failures and failed reloads. */
 import { durationText } from "../../base/human_text.ts";
 import { type EntryKind, lastMsOf } from "../entry.ts";
 import { type Incident, isCertain } from "../schema.ts";
