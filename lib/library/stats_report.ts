@@ -13,16 +13,20 @@ interface Traffic {
   readonly messagesSent: number;
 }
 
-/** Clues that may explain why a member is alone. */
+/** Clues that may explain why a member has no live peers. */
 export interface Hints {
   /** The error from the last join attempt, if it failed. */
   readonly joinFault?: string | undefined;
-  /** True if incoming data could not be decrypted. The next field is true if data had the wrong cluster label. */
+  /** True if incoming data could not be decrypted. */
   readonly hasMetOtherKey?: boolean;
+  /** True if incoming data had the wrong cluster label. */
   readonly hasMetOtherLabel?: boolean;
 }
 
-/** @param serf the `serf` section of an agent's statistics. */
+/**
+ * Builds the result of `stats()`.
+ * @param serf the `serf` section of an agent's statistics.
+ */
 export function statsOf(
   name: string,
   serf: Readonly<Record<string, string>>,
@@ -62,7 +66,7 @@ function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): 
     reason,
     text: joinFault === "" ? text : `${text}: ${joinFault}`,
   });
-  // Look for an encryption error. Searching for "encrypt" or "decrypt" alone could match the hostname in a DNS error.
+  // Look for an encryption error. The pattern skips the address, because a hostname could also contain "encrypt".
   if (/Failed to join \S+: [^;]*(?:en|de)crypt/i.test(joinFault)) {
     return alone("key", "The other side has another key, or only one side has one");
   }

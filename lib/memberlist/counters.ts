@@ -10,59 +10,64 @@ export class MemberlistCounters {
   bytesReceived = 0;
   packetsSent = 0;
   bytesSent = 0;
-  /** Datagrams that the operating system refused to send. */
+  /** The number of datagrams that the operating system refused to send. */
   sendsRefused = 0;
 
-  /** Datagrams, streams and `alive` messages that were refused because an address was outside the allowed networks. */
+  /** The number of datagrams, streams and `alive` messages that were rejected by the `allowedNetworks` filter. */
   addressesRefused = 0;
-  /** Datagrams and TCP requests that lack this cluster's label. See `MemberlistOptions.label`. */
+  /** The number of datagrams and TCP requests that lack this cluster's label. See `MemberlistOptions.label`. */
   labelMismatches = 0;
   /**
-   * Datagrams and TCP requests that could not be decrypted with any installed key. Unencrypted messages also count if
-   * this node requires encryption.
+   * The number of datagrams and TCP requests that could not be decrypted with any installed key. If this node requires
+   * encryption, the count includes unencrypted messages.
    */
   undecryptable = 0;
-  /** Datagrams that failed the CRC check. */
+  /** The number of datagrams that failed the CRC check. */
   badChecksums = 0;
-  /** Messages dropped because they were malformed. */
+  /** The number of messages dropped because they were malformed. */
   malformed = 0;
-  /** Messages of an unknown type, or of a type that is not allowed in a datagram. */
+  /** The number of messages of an unknown type, or of a type that is not allowed in a datagram. */
   unsupported = 0;
-  /** Messages that were cut off or missing at the end of a compound packet. */
+  /** The number of messages that were cut off or missing at the end of a compound packet. */
   truncated = 0;
-  /** Messages and requests that were refused because a limit was reached. */
+  /** The number of messages and requests that were dropped because of a rate limit or capacity limit. */
   overLimit = 0;
-  /** Pings that reached this node but were meant for a node with a different name. */
+  /** The number of pings that reached this node but were meant for a node with a different name. */
   strayPings = 0;
-  /** Name conflicts: cases where two nodes at different addresses used the same name. */
+  /** The number of name conflicts, where two nodes at different addresses used the same name. */
   conflicts = 0;
-  /** How many `alive` messages were ignored due to a full node table, incompatible versions or a loopback address. */
+  /**
+   * The number of `alive` messages that were ignored for one of these reasons:
+   * - The node table was full.
+   * - The node had incompatible protocol versions.
+   * - The node advertised a loopback address.
+   */
   nodesRefused = 0;
-  /** Nodes that were removed because the node table was full. */
+  /** The number of nodes that were removed because the node table was full. */
   nodesEvicted = 0;
 
-  /** How many times a node came back after being declared dead, or moved to another address. */
+  /** The number of times a node changed its address or came back after being declared dead. */
   returns = 0;
 
   probes = 0;
-  /** Probes that went unanswered. */
+  /** The number of probes that went unanswered. */
   probesFailed = 0;
   /**
    * Round-trip times, in milliseconds, of probes that the target answered over UDP. Acks relayed by other members are
    * not counted.
    */
   readonly roundTripMs = new Histogram(ROUND_TRIP_LIMITS);
-  /** How many times this node refuted a false claim about itself, such as a report that it had failed. */
+  /** The number of times this node refuted a false claim about itself, such as a report that it had failed. */
   refutes = 0;
-  /** Gossip packets sent. */
+  /** The number of gossip packets sent. */
   gossips = 0;
 
-  /** Inbound streams with a valid request. */
+  /** The number of inbound streams with a valid request. */
   streamsServed = 0;
-  /** Inbound streams with an invalid or incomplete request. Streams without any data are not counted. */
+  /** The number of inbound streams with an invalid or incomplete request. Streams without any data are not counted. */
   streamsFailed = 0;
-  /** Successful push/pulls (full state exchanges over TCP), both inbound and outbound. */
+  /** The number of successful push/pulls (full state exchanges over TCP), both inbound and outbound. */
   pushPulls = 0;
-  /** Failed push/pulls, inbound and outbound. */
+  /** The number of failed push/pulls, inbound and outbound. */
   pushPullsFailed = 0;
 }

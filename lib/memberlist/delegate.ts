@@ -22,8 +22,8 @@ export interface MemberlistDelegate {
   };
   readonly broadcasts: {
     /**
-     * Adds Serf's queued messages to a gossip packet. Each message begins with type byte 8. This method must not send
-     * anything, because all packets are built in the same buffer.
+     * Adds Serf's queued messages to a gossip packet. Each message begins with type byte 8. Do not send anything from
+     * this method: all packets share one buffer, so sending would overwrite the gossip packet.
      */
     fill(sink: BroadcastSink): void;
     /** True if Serf has queued messages. This is on a hot path, so it must be fast. */
@@ -50,9 +50,15 @@ export interface MemberlistDelegate {
     merge(state: Uint8Array, join: boolean): Iterable<undefined>;
   };
   readonly coordinates: {
-    /** @returns the payload for a UDP ack: a version byte followed by the coordinate. Valid until the next call. */
+    /**
+     * Builds the payload for a UDP ack: a version byte followed by this node's network coordinate.
+     * @returns an array that is valid until the next call.
+     */
     payload(): Uint8Array;
-    /** Called when node `name` acknowledges a direct UDP ping. @param payload empty if the ack had no payload. */
+    /**
+     * Called when the named node acknowledges a direct UDP ping.
+     * @param payload the ack's payload, which may be empty.
+     */
     onPing(name: string, rttMs: number, payload: Uint8Array): void;
   };
   readonly nodeEvents: {
@@ -79,8 +85,8 @@ export interface MemberlistDelegate {
   };
   readonly callers?: {
     /**
-     * Joins the cluster through `address`. Called when this node has no peers, but another member pings it by name.
-     * This usually happens after a restart.
+     * Joins the cluster through `address`. Called when this node has no peers but receives a ping addressed to its
+     * name. This usually means that the node restarted, and other members still remember it.
      * @param done called once, when the join finishes.
      */
     join(address: Address, done: () => void): void;

@@ -39,7 +39,10 @@ export interface MemberlistEngine extends CorePorts {
   readonly refusalLog: LogLimiter;
 }
 
-/** @param onQueued called whenever a broadcast is queued. */
+/**
+ * Creates the shared state for a memberlist.
+ * @param onQueued called whenever a broadcast is queued.
+ */
 export function createEngine(
   options: MemberlistOptions,
   local: LocalNode,

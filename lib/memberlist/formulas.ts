@@ -13,9 +13,9 @@ const RELAY_NODES_MIN = 5;
  * Computes the transmit limit: how many times each node sends a broadcast. The limit grows logarithmically with `n`,
  * because the chance that a broadcast misses some node is about `n * exp(-limit)` (SWIM section 4.1).
  *
- * HashiCorp's agents use `mult * ceil(log10(n + 1))`. In the `lan` profile, that is 8 for 99 nodes and 12 for 100. A
- * limit of 8 was too low in simulations with 90 nodes. For 4% of crashes, at least one member missed the broadcast and
- * reported the failure up to 49 s late.
+ * HashiCorp's agents use `mult * ceil(log10(n + 1))`. In the `lan` profile, their limit is 8 for 99 nodes and 12 for
+ * 100 nodes. This function uses a different formula, because 8 was too low in simulations with 90 nodes. In 4% of
+ * crashes, at least one member missed the broadcast and reported the failure up to 49 s late.
  *
  * @param n the number of known nodes, excluding nodes that left.
  */
@@ -37,8 +37,9 @@ export function suspicionMinMs(mult: number, n: number, probeIntervalMs: number)
 }
 
 /**
- * How many other members must also suspect a node before the suspicion timeout drops to its minimum ("K" in Lifeguard
- * IV-B). This is `mult - 2`, or 0 if the cluster does not have enough members.
+ * The number of confirmations needed to reduce the suspicion timeout to its minimum ("K" in Lifeguard IV-B). A
+ * confirmation means that another member suspects the same node. The result is `mult - 2`, or 0 if the cluster is too
+ * small.
  */
 export function suspicionConfirmationsMax(mult: number, n: number): number {
   const k = mult - 2;

@@ -70,7 +70,7 @@ export interface LocalEndpoint {
  *                   +---------------stop--------------^
  * ```
  * In the `left` state, the node still gossips and answers other members. In the `new` and `stopped` states, it ignores
- * all input. {@linkcode ask} and {@linkcode linkTests} send messages regardless of the state.
+ * all input. However, {@linkcode ask} and {@linkcode linkTests} can send messages in any state.
  */
 export class Memberlist implements TransportSink {
   /** The encryption keys, or undefined if encryption is off. Key changes take effect with the next packet. */
@@ -96,7 +96,7 @@ export class Memberlist implements TransportSink {
 
   /**
    * @param options must not be modified directly. Use {@linkcode change} instead.
-   * @param keyring shared with the caller, which can change the keys.
+   * @param keyring the encryption keys. The keyring is not copied, so the caller can change the keys later.
    */
   constructor(
     options: MemberlistOptions,
@@ -256,8 +256,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Sends a Serf message over TCP.
-   * @param message the message, including its type byte (8). The bytes are copied. Receivers accept at most 64 KiB if
-   *   they run this implementation.
+   * @param message the message, including its type byte (8). The bytes are copied. This implementation rejects incoming
+   *   messages larger than 64 KiB.
    * @param done called once, when the peer closes the stream or the send fails. Never called if the memberlist is not
    *   running or the transport closes first.
    */
@@ -280,8 +280,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Uses TCP to gossip a Serf message that is too long for a packet.
-   * @param message the message without its type byte (8). The bytes are copied. Receivers accept at most 64 KiB if they
-   *   run this implementation.
+   * @param message the message without its type byte (8). The bytes are copied. This implementation rejects incoming
+   *   messages larger than 64 KiB.
    * @param startsHere true if the local node created the message, and false if it came from another member.
    */
   gossipLong(message: Uint8Array, startsHere: boolean): void {
@@ -314,7 +314,7 @@ export class Memberlist implements TransportSink {
 
   /**
    * Requests a diagnostic report (lib/report/report.ts) from `node`, over TCP.
-   * @param request 1 to {@linkcode ASK_BYTES_MAX} bytes.
+   * @param request the encoded request, which must be 1 to {@linkcode ASK_BYTES_MAX} bytes long.
    * @param done called once, asynchronously, unless the transport closes first. `answer` is the report, valid only
    *   during the call. If `error` and `answer` are both undefined, the agent is alive but sent no report. HashiCorp's
    *   agents never send reports.
@@ -335,8 +335,8 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Checks whether a node at `address` is using the local node's name. If not, the local node broadcasts its own
-   * address again. The broadcast prompts the other members to run the same check.
+   * Checks whether another node with this node's name is running at `address`. If there is no such node, this node
+   * rebroadcasts its own address. The broadcast prompts the other members to run the same check.
    * @param done called once, unless {@linkcode stop} cancels the check.
    */
   checkNamesake(address: Address, done: (isRunning: boolean) => void): void {

@@ -7,7 +7,7 @@
  * ```
  * connection               probe          result
  * answered                 not needed     alive
- * refused                  failed         dead, with `Refused` set, if one more connection fails
+ * refused                  failed         dead (with `Refused` set), once a final connection attempt also fails
  * failed in another way    failed         suspect
  * refused or failed        acknowledged   alive
  * ```
@@ -16,10 +16,10 @@
  * - The peer announced a higher incarnation, which means that it restarted.
  * - The peer sent a ping, so it is still running. Only a proxy between the members (such as docker-proxy) is down.
  *
- * A proxy failure closes the stream on both sides. Each member therefore pings the other after losing a stream.
+ * When a proxy fails, both members lose the stream. Each member pings the other to show that it is still running.
  *
- * A simpler design would do without idle streams. A refused connection would fail a regular probe immediately, and
- * suspected nodes would be probed right away. But that saves only one second with 10 members, and nothing with 1,000.
+ * A simpler design without idle streams was rejected. It would treat a refused connection as a failed probe, and probe
+ * suspected nodes immediately. That speeds up detection by only one second with 10 members, and not at all with 1,000.
  */
 import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -36,20 +36,20 @@ import { sendPing } from "../ping/send_ping.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
 /**
- * The maximum number of concurrent crash checks. This allows one check per idle stream, because a firewall can drop all
- * the streams at the same time.
+ * The maximum number of peers that can be checked for a crash at the same time. This equals the maximum number of idle
+ * streams, because a firewall can drop all the streams at once.
  */
 const CHECKS_MAX = 32;
 /** How long to wait after losing a stream before probing the peer. */
 const PROBE_DELAY_MS = 1_500;
 /**
- * How long a ping may be in flight. A ping that arrives this soon after a stream is lost does not prove that the peer
- * is alive. The peer may have sent the ping just before exiting.
+ * How long to ignore a peer's pings after losing the stream to that peer. These pings do not prove that the peer is
+ * alive, because they may have been sent just before it exited.
  */
 const IN_FLIGHT_MS = 500;
 /**
- * How often to ping the peer after a stream breaks. The pings tell the peer that this member has not crashed. They stop
- * after PROBE_DELAY_MS.
+ * How often to ping the peer after a stream breaks. The pings tell the peer that this member has not crashed. Pinging
+ * stops after PROBE_DELAY_MS.
  */
 const SIGN_OF_LIFE_MS = 400;
 /** Timeouts for probing a peer after the stream to it is lost. Unlike regular probe timeouts, these are fixed. */
@@ -151,7 +151,7 @@ export class DeathWatch {
 
 /** Checks whether a peer has died. A check starts when the idle TCP connection to that peer closes unexpectedly. */
 class DeathCheck {
-  /** True once the peer has answered. From then on, the check only sends pings to show that this member is alive. */
+  /** True once the peer has answered. This member then keeps pinging, so that the peer does not suspect a crash. */
   isAnswered = false;
   readonly #parts: Parts;
   readonly #node: NodeState;
@@ -165,7 +165,7 @@ class DeathCheck {
   #isRefused = false;
   #hasPinged = false;
 
-  /** @param onEnd called when the check finishes. Its argument is a `dead` message if the node appears to have died. */
+  /** @param onEnd called when the check finishes. Receives a `dead` message if the node appears to have died. */
   constructor(parts: Parts, node: NodeState, onEnd: (death?: Accusation) => void) {
     const { clock, counters } = parts.engine;
     this.#parts = parts;

@@ -13,7 +13,7 @@ import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState, NodeStatus } from "../state/node_state.ts";
 import { pingOverTcp } from "../ping/stream_ping.ts";
 
-/** Limits on each member's outbound and inbound streams. On average, a member has three inbound streams. */
+/** The maximum numbers of outbound and inbound streams. On average, a member has three inbound streams. */
 const OPENED_MAX = 3;
 const ACCEPTED_MAX = 29;
 /**
@@ -27,13 +27,13 @@ const ACCEPTED_MS = 300_000;
 /** The timeout for the ping that opens a stream. */
 const OPEN_TIMEOUT_MS = 5_000;
 /**
- * After FAILURES_MAX failed attempts to open a stream, wait RETRY_MS before trying again. HashiCorp's agent never keeps
- * a stream open, so every attempt fails if all peers run that agent.
+ * The backoff for opening streams: after FAILURES_MAX failed attempts, wait RETRY_MS before trying again. Repeated
+ * failures are normal when the peers are HashiCorp's agents, which never keep a stream open.
  */
 const FAILURES_MAX = 10;
 const RETRY_MS = 600_000;
 
-/** An open stream. This member closes it at `untilMs`, in monotonic milliseconds. */
+/** An open stream and its expiry time, in monotonic milliseconds. */
 interface Entry {
   readonly stream: IdleStream;
   readonly untilMs: number;
@@ -77,7 +77,7 @@ export class IdleStreams {
    *
    * One stream is enough to detect a crash. Additional streams are postponed in two cases:
    * - This process is overloaded.
-   * - The cluster is still growing. Otherwise, most streams would go to the first few members that joined.
+   * - The cluster is still growing. If all streams were opened now, most would connect to the first few members.
    */
   onTick(): void {
     const nowMs = this.#engine.clock.nowMs();

@@ -23,8 +23,8 @@ type Source = Pick<Ping, "sourceAddr" | "sourcePort">;
 const writer = new MsgpackWriter();
 
 /**
- * True if the ping was meant for an address that this node no longer advertises. This can happen after a restart.
- * Answering such a ping would make other members think that two nodes have the same name.
+ * True if the ping was meant for an address that this node no longer advertises. This can happen if the node restarted
+ * with a new address. Answering such a ping would make other members think that two nodes have the same name.
  */
 export function isForOldAddress({ at }: Readonly<Ping>, { address }: Readonly<NodeState>): boolean {
   return at !== "" && at !== String(address);
@@ -38,8 +38,8 @@ export class PingResponder {
   readonly #timeouts = new Map<number, Timer>();
 
   /**
-   * @param onCaller receives the sender of each answered ping. Only called if the ping names both its sender and its
-   *   target.
+   * @param onCaller called with the sender's name and address after a ping is answered. Not called if the ping omits
+   *   the sender's name or the target's name.
    */
   constructor(engine: MemberlistEngine, sender: PacketSender, onCaller: (caller: PingTarget) => void) {
     this.#engine = engine;
@@ -52,7 +52,7 @@ export class PingResponder {
     for (const seqNo of this.#timeouts.keys()) this.#drop(seqNo);
   }
 
-  /** Answers a UDP ping. @param ping valid only during the call. */
+  /** Answers a UDP ping. The `ping` object is valid only during the call. */
   onPing(ping: Readonly<Ping>, from: Address): void {
     const { local, delegate, observer } = this.#engine;
     if (ping.node !== "" && ping.node !== local.name) {
@@ -68,7 +68,7 @@ export class PingResponder {
     if (ping.node !== "" && ping.sourceNode !== "") this.#onCaller({ name: ping.sourceNode, address: to });
   }
 
-  /** Pings a node on behalf of another member. @param request valid only during the call. */
+  /** Pings a node on behalf of another member. The `request` object is valid only during the call. */
   onIndirectPing(request: Readonly<IndirectPing>, from: Address): void {
     const { acks, counters, bindPort, local, table } = this.#engine;
     const to = this.#replyAddress(request, from);
@@ -83,8 +83,8 @@ export class PingResponder {
     const node = table.get(request.node);
     const isLive = node !== undefined && !isGone(node) && node.address.equals(target);
     encodePing(writer.reset(), { ...pingFrom(local, ownSeqNo, request.node), at: String(target) });
-    // Piggyback broadcasts only if the target is a live member. Otherwise the address may belong to an agent in another
-    // cluster, which would ignore the ping but still process the broadcasts.
+    // Piggyback broadcasts only if the target is a live member. Any other address might belong to an agent in a
+    // different cluster. That agent would ignore the ping but still process the broadcasts.
     if (isLive) this.#sender.sendDirect(target, writer.view());
     else this.#sender.sendAlone(target, writer.view());
   }
@@ -114,8 +114,8 @@ export class PingResponder {
   }
 
   /**
-   * Sends the message in `writer`. The recipient is treated as a member only if its name and address match an entry in
-   * the node table.
+   * Sends the message in `writer`. Serf's broadcasts are piggybacked only if the recipient's name and address match a
+   * known member.
    */
   #send(name: string, to: Address): void {
     const isMember = this.#engine.table.get(name)?.address.equals(to) === true;
@@ -130,8 +130,9 @@ export class PingResponder {
   }
 
   /**
-   * @returns where to send the ack, or undefined if the source address is malformed. Falls back to the packet's sender
-   *   if the message omits the address or port.
+   * Determines where to send an ack. A ping normally includes a reply address and port. If either is missing, the ack
+   * goes to the packet's sender.
+   * @returns undefined if the reply address is malformed.
    */
   #replyAddress(source: Readonly<Source>, from: Address): Address | undefined {
     const { sourceAddr, sourcePort } = source;

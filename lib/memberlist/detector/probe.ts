@@ -11,8 +11,10 @@
  *   direct     the member was pinged
  *   indirect   indirect pings and a TCP ping were sent. A late ack to the direct ping still counts
  * ```
- * Indirect pings go through randomly chosen members, which the code calls helpers. If the timer fires late, the probe
- * is inconclusive (outcome `late`), because an ack may still be waiting in the socket buffer.
+ * Indirect pings go through randomly chosen members, which the code calls helpers.
+ *
+ * If this process was paused, an ack may still be waiting in the socket buffer. A probe whose timer fires late is
+ * therefore inconclusive, and ends with the outcome `late`.
  *
  * Inputs: acks, nacks, the TCP reply, time. Output: a {@linkcode ProbeOutcome}.
  */
@@ -76,9 +78,7 @@ export class Probe implements AckSink {
   /** The sequence number shared by all pings in this probe. */
   #seqNo = 0;
   #isAnsweredOverTcp = false;
-  /**
-   * True if the TCP connection was refused. A refusal means that the agent is not running, and rules out packet loss.
-   */
+  /** True if the TCP connection was refused. This shows that the target is down, rather than just losing packets. */
   #isRefused = false;
   #nacksExpected = 0;
   #nacksReceived = 0;
@@ -108,11 +108,11 @@ export class Probe implements AckSink {
   }
 
   /**
-   * The number of nacks that were expected but never arrived, or 1 if none were expected.
+   * The penalty to add to the local health score when a probe fails. A score of 0 means healthy (Lifeguard IV-A).
    *
-   * A member that is asked for an indirect ping sends a nack if the target does not answer. A missing nack therefore
-   * suggests a local problem. When a probe fails, this number is added to the local health score, where 0 is healthy.
-   * See Lifeguard IV-A.
+   * During an indirect ping, each relaying member sends back a nack if the target does not answer. If the nacks do not
+   * arrive either, the problem is probably local. The penalty is therefore the number of missing nacks, or 1 if no
+   * nacks were expected.
    */
   get missingNacks(): number {
     return this.#nacksExpected === 0 ? 1 : Math.max(0, this.#nacksExpected - this.#nacksReceived);

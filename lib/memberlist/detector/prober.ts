@@ -8,10 +8,10 @@
  *                        |   ^   timer
  *                        +---+   the next probe starts as soon as this one ends
  *
- *   outcome    health score
- *   acked      - 1, even if only the TCP ping was answered
- *   late       + 1
- *   failed     + the number of missing nacks (probe.ts); the target is suspected
+ *   outcome    health score (lower is better)
+ *   acked      decreases by 1, even if only the TCP ping was answered
+ *   late       increases by 1
+ *   failed     increases by the number of missing nacks (probe.ts)
  * ```
  * Only one probe runs at a time. Each round probes every node once, in random order. If a node is added mid-round, that
  * round may skip the new node and probe another node twice.
@@ -34,7 +34,10 @@ interface ProbeListener {
   onTick?(): void;
   /** Called with the round-trip time whenever a member answers a probe directly over UDP. */
   onRoundTrip?(name: string, tookMs: number): void;
-  /** Called when a probe's direct ping went unanswered. @param isAlive true if an indirect or TCP ping succeeded. */
+  /**
+   * Called when a probe's direct ping goes unanswered.
+   * @param isAlive true if the node answered an indirect ping or a TCP ping instead.
+   */
   onPingLost?(node: NodeState, isAlive: boolean): void;
   /** Called after each probe that was answered only over TCP. */
   onAckedOverTcp?(node: NodeState): void;
@@ -121,7 +124,7 @@ export class Prober {
     awareness.apply(outcome === ProbeOutcome.late ? 1 : -1);
     if (outcome !== ProbeOutcome.ackedOverTcp) return;
     for (const listener of this.#listeners) listener.onAckedOverTcp?.(target);
-    // Blocked UDP and a wrong advertised address look the same: no UDP acks arrive. The warning mentions both causes.
+    // Either UDP is blocked or the advertised address is wrong. There is no way to tell which, so mention both.
     this.#tcpOnlyLines.log(
       LogLevel.warn,
       `memberlist: Was able to connect to ${target.name} over TCP but UDP probes failed: UDP is blocked, or this ` +

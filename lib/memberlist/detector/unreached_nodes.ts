@@ -29,8 +29,8 @@ export class UnreachedNodes {
   }
 
   /**
-   * Marks a node as unreachable. If the node is known to be alive, it gets a second ping, which can clear the mark.
-   * Without this retry, one lost packet would leave the node marked until the next probe, possibly for minutes.
+   * Marks a node as unreachable after an unanswered ping. If the node is known to be alive, the ping is retried once.
+   * Without the retry, a single lost packet could make the node look unreachable for minutes, until its next probe.
    */
   onPingLost(node: NodeState, isAlive: boolean): void {
     const isNew = !this.#names.has(node.name);

@@ -2,13 +2,15 @@
  * Tests the network link to a member on demand, using TCP pings and UDP pings of several sizes. See protocol.md C.15.
  *
  * ```
+ * when           what the test does
  * 0 ms           sends a small UDP ping and a TCP ping
  * first answer   sends the largest UDP ping
- * 500 ms         repeats the pings that got no ack. After the first answer, also sends medium-sized UDP pings
+ * 500 ms         resends unanswered pings, and adds medium-sized UDP pings if the member has answered
  * 1000 ms        repeats the previous step
- * 1500 ms        reports the result, allowing extra time for TCP on a slow network. Finishes early once the largest
- *                UDP ping and a TCP ping are both acknowledged
+ * 1500 ms        reports the result (on a slow network, the test waits longer for TCP)
  * ```
+ * The test finishes early once the largest UDP ping and a TCP ping have both been acknowledged.
+ *
  * Large pings are only sent once the member has answered. Otherwise, an attacker could flood an unrelated host by
  * forging a member entry. If the member already answered before this test, all sizes are sent at 0 ms.
  *
@@ -53,7 +55,7 @@ export class LinkTests {
   }
 
   /**
-   * Tests the link to `node`. If a test is already running, `done` receives the result of that test.
+   * Tests the link to `node`. If the link is already being tested, `done` receives the result of that test.
    * @param slackMs extra time allowed for each TCP ping.
    */
   begin(node: PingTarget, done: LinkTestEnd, slackMs: number): void {
@@ -82,14 +84,14 @@ class RunningTest {
   readonly #slackMs: number;
   readonly #onEnd: () => void;
   readonly #timer = new Timer(() => this.#onTimer());
-  /** The padding is random so that compression cannot shrink the ping. */
+  /** Padding for the pings. The bytes are random so that compression cannot shrink them. */
   readonly #padding: Uint8Array;
   /** The sequence numbers of all UDP pings that were sent. */
   readonly #seqNos: number[] = [];
   #rounds = 0;
   #hasTimedOut = false;
   #hasEnded = false;
-  /** True if the node has ever answered this agent, including during this test (over UDP or TCP). */
+  /** True if the node has answered a ping from this agent, either before or during this test. */
   #hasAnswered: boolean;
   #udpMs = Infinity;
   #udpBytes = 0;
@@ -149,8 +151,8 @@ class RunningTest {
   }
 
   /**
-   * Records a TCP error. A connection timeout never replaces an earlier error, such as "connection refused". Retries
-   * are given less time, so a retry that times out says little about the cause.
+   * Records a TCP error. If a retry times out while connecting, the earlier error is kept because it is more
+   * informative. Retries have shorter timeouts, so they can time out simply because the link is slow.
    */
   #onTcpError(message: string): void {
     if (this.#tcpError === "" || !/^dial .*timeout$/.test(message)) this.#tcpError = message;

@@ -1,11 +1,10 @@
 /**
- * Detects when acks regularly take longer than the probe timeout, and logs advice. The probes still succeed, but each
- * one triggers unnecessary indirect pings.
+ * Logs advice when acks regularly take longer than the probe timeout. Probes still succeed on a slow link, but each
+ * probe triggers unnecessary indirect pings.
  *
- * ```
- * most of the last ACKS acks are late             most links are slow: suggest a suitable profile
- * one member's last LATE_IN_A_ROW acks are late   only that member is slow: log its name
- * ```
+ * - If the majority of the latest acks were late, the whole network is slow. The log line suggests a more suitable
+ *   timing profile. The constant ACKS sets the sample size.
+ * - If one member was late LATE_IN_A_ROW times in a row, the log line names that member.
  */
 import { LogLevel } from "../../base/ports.ts";
 import type { MemberlistEngine } from "../engine.ts";
@@ -41,7 +40,7 @@ export class SlowLinks {
       this.#late.delete(name);
       return;
     }
-    // Entries for members that died or left would pile up, so clear the map when it is as large as the node table.
+    // Clear the map when it reaches the size of the node table, so that entries for former members do not pile up.
     if (this.#late.size >= table.size) this.#late.clear();
     const inARow = 1 + (this.#late.get(name) ?? 0);
     this.#late.set(name, inARow);

@@ -17,8 +17,8 @@ const EARLY_GAP_MS = 10;
 const EARLY_PER_SECOND = 20;
 const EARLY_BURST = 10;
 /**
- * How many messages per packet one rate limit token pays for. A gossip round costs at least one token. For example, a
- * round with 10 messages per packet costs two.
+ * The number of messages that cost one rate limiter token. For example, a gossip round whose fullest packet contains 10
+ * messages costs two tokens. The minimum cost is one token.
  */
 const MESSAGES_PER_ROUND = 5;
 
@@ -35,9 +35,11 @@ const MESSAGES_PER_ROUND = 5;
  * Each packet counts toward the transmit limit, so early rounds send a message sooner but not more often. A few
  * transmissions are always saved for the next tick or two, because all packets of the early round could be lost.
  *
- * Early rounds help even under heavy load. In a ten-member test without them, at 200 messages per second, 2% of
- * messages missed a member. Their drawback is less batching, which means more packets at a few messages per second. A
- * message waits for a later round in these cases:
+ * Early rounds help even under heavy load. They were disabled in a test with ten members and 200 messages per second,
+ * and 2% of messages failed to reach every member. The drawback of early rounds is less batching: at a few messages per
+ * second, more packets are sent.
+ *
+ * A message does not trigger an early round in these cases:
  * - The rate limit for early rounds has been reached.
  * - The message announces another member's join, and a tick is already scheduled. This halves the number of packets
  *   while the hosts of a new cluster are busy starting up.
@@ -63,11 +65,10 @@ export class Gossiper {
   /**
    * True if `node` can be picked as a gossip target.
    *
-   * Recently failed nodes are included so that the queue still drains during a network partition. Otherwise, an
-   * isolated member would spread stale `dead` messages when the partition healed.
-   *
-   * Packets for failed nodes are built but never sent, because the address may now belong to another cluster
-   * (protocol.md C.16).
+   * Recently failed nodes can be picked, but their packets are discarded instead of sent:
+   * - Picking these nodes lets the queue drain during a network partition. Otherwise, an isolated member would spread
+   *   stale `dead` messages when the partition healed.
+   * - The packets are discarded because a failed node's address may now belong to another cluster (protocol.md C.16).
    */
   readonly #isTarget = (node: NodeState) => {
     const { clock, local, options } = this.#engine;
@@ -78,7 +79,7 @@ export class Gossiper {
   /** The start time from which regular gossip rounds are scheduled. Undefined while the gossiper is stopped. */
   #phaseMs: number | undefined = undefined;
   #lastEarlyMs = -Infinity;
-  /** True if the upcoming gossip round includes a message that this member created, rather than only relayed ones. */
+  /** True if the upcoming gossip round includes a message that originated on this member. */
   #isSource = false;
 
   constructor(engine: MemberlistEngine, sender: PacketSender) {

@@ -21,7 +21,7 @@ const PAUSE_MS = 10;
 /** The send queue for one member. It exists only while a message is queued or in flight. */
 interface Link {
   readonly name: string;
-  /** The IDs of the queued messages, in delivery order. At most {@linkcode WAITING_MAX}. */
+  /** The IDs of the queued messages, in delivery order. At most {@linkcode WAITING_MAX} entries. */
   readonly waiting: number[];
 }
 
@@ -40,7 +40,7 @@ export class LongGossiper {
   readonly #frames: StreamFrames;
   readonly #bytes: TokenBucket;
   readonly #isTarget = (node: NodeState) => node !== this.#engine.local && !isGone(node);
-  /** Encoded messages by ID, oldest first. Holds at most {@linkcode WAITING_MAX}, and is cleared when all are sent. */
+  /** Up to {@linkcode WAITING_MAX} encoded messages, keyed by ID, oldest first. Cleared once all have been sent. */
   readonly #messages = new Map<number, Uint8Array>();
   #nextNumber = 0;
   /** Send queues, keyed by member name. */
@@ -49,7 +49,7 @@ export class LongGossiper {
   readonly #ready: Link[] = [];
   #open = 0;
   readonly #pause = new Timer(() => this.#sendNext());
-  /** The IDs of received messages that have yet to be relayed. At most {@linkcode WAITING_MAX}. */
+  /** The IDs of received messages that have yet to be relayed. At most {@linkcode WAITING_MAX} entries. */
   #received: number[] = [];
   readonly #passOn = new Timer(() => this.#passAllOn());
 
@@ -89,7 +89,7 @@ export class LongGossiper {
     this.#sendTo(transmitLimit(options.retransmitMult, table.clusterSize), received);
   }
 
-  /** Sends the messages to randomly chosen members. @param nodes the maximum number of recipients. */
+  /** Sends the messages to randomly chosen members. `nodes` is the maximum number of recipients. */
   #sendTo(nodes: number, messages: readonly number[]): void {
     for (const { name } of this.#engine.table.sample(nodes, this.#isTarget)) {
       let link = this.#links.get(name);

@@ -102,7 +102,7 @@ export class PacketReceiver {
     this.#receivedBytes = engine.metrics.named("counter", "memberlist.udp.received");
   }
 
-  /** @param bytes valid only during the call. */
+  /** Handles an incoming datagram. The `bytes` array is valid only during the call. */
   onPacket(from: Address, bytes: Uint8Array): void {
     const { counters } = this.#engine;
     counters.packetsReceived++;
@@ -135,7 +135,7 @@ export class PacketReceiver {
   }
 
   /**
-   * @returns the decrypted packet, or `packet` unchanged if decryption fails and plaintext is allowed.
+   * Decrypts a packet. If decryption fails but plaintext is allowed, the packet is returned unchanged.
    * @throws {WireError} when decryption fails and plaintext is not allowed.
    */
   #decrypt(from: Address, keyring: Keyring, packet: Uint8Array): Uint8Array {
@@ -245,8 +245,8 @@ export class PacketReceiver {
 
   #onCompressed(from: Address, bytes: Uint8Array, start: number, end: number, depth: number): void {
     const allowance = this.#decompressedBytesLeft;
-    // If decompression throws, the limit stays at 0 and later compressed messages in this packet fail immediately. This
-    // stops one bad packet from triggering many expensive decompressions.
+    // Set the remaining budget to 0 first. If decompression throws, the packet's other compressed messages are then
+    // rejected immediately. This stops one bad packet from triggering many expensive decompressions.
     this.#decompressedBytesLeft = 0;
     const message = decompressMessage(bytes, start, end, allowance);
     this.#decompressedBytesLeft = allowance - message.length;

@@ -93,7 +93,10 @@ export class StreamServer {
     if (received > 0) this.#onFailed(from, `failed to receive: ${error.message}`);
   }
 
-  /** @throws {WireError} when the message is malformed or is not a request. */
+  /**
+   * Passes a request to the handler for its type.
+   * @throws {WireError} when the message is malformed or is not a request.
+   */
   #dispatch(from: Address, message: Uint8Array, stream: ExchangeStream): Uint8Array | null {
     switch (message[0]) {
       case MessageType.ping:

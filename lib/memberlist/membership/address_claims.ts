@@ -12,11 +12,12 @@
  * gossiped immediately so that all members check at the same time.
  *
  * Special cases:
- * - The claim is about the local node. The ping then goes to the claimed address. If nobody answers, the local node
+ * - If the claim is about the local node, the claimed address is pinged instead. If nobody answers, the local node
  *   announces its real address with a higher incarnation. The announcement is repeated, because HashiCorp's agents
  *   ignore it until their old entry expires.
- * - The claim does not have a higher incarnation than the known entry. This is typical after a restart, which resets
- *   the incarnation to 1. The claim is ignored, and the node is told which incarnation to exceed.
+ * - A claim is ignored unless its incarnation is higher than the one in the node table. A restarted node usually fails
+ *   this test, because its incarnation is reset to 1. The node is then sent the stored incarnation, so that it can
+ *   retry with a higher one.
  */
 import { Address, sameIp } from "../../base/address.ts";
 import { Timer } from "../../base/timer_heap.ts";
@@ -31,8 +32,8 @@ import { isGone, type NodeState } from "../state/node_state.ts";
  */
 const CLAIMS_MAX = 128;
 /**
- * How long a confirmed name conflict is remembered. During this time, messages that give the node a different address
- * are rejected without another ping. This stops forged messages from triggering a flood of pings.
+ * How long a confirmed name conflict is remembered. During this time, address changes for the node are rejected without
+ * sending a ping to verify them. This stops forged messages from triggering a flood of pings.
  */
 const CONFLICT_MS = 3_000;
 /** How often the local node repeats its `alive` message after changing address. */
@@ -45,7 +46,7 @@ interface Claim extends Alive {
   readonly address: Address;
 }
 
-/** Tracks a check of whether a node has really moved to a new address. */
+/** The state of an address change that is being verified. */
 interface Pending {
   /** The `alive` message that announced the move. If there were several, the highest incarnation wins. */
   newest: Claim;
@@ -55,7 +56,7 @@ interface Pending {
 
 export class AddressClaims {
   readonly #parts: Parts;
-  /** Keyed by node name. At most CLAIMS_MAX entries. */
+  /** The address changes that are being verified, keyed by node name. At most CLAIMS_MAX entries. */
   readonly #pending = new Map<string, Pending>();
   readonly #onLocalMove: () => void;
   readonly #repeatTimer = new Timer(() => this.#repeat());
@@ -104,7 +105,7 @@ export class AddressClaims {
         return;
       }
     }
-    // If several messages give this node a different address, check only the first one.
+    // If several messages list the wrong address for the local node, check only the first one.
     if (node === local && pending !== undefined) return;
     const claim = copyOf(alive, port);
     if (pending !== undefined) pending.newest = claim;
@@ -129,8 +130,8 @@ export class AddressClaims {
         return;
       }
       if (node === local || isFresh && awareness.score === 0) return onSilence();
-      // Accept the move only if the new address answers. Silence at the old address is not enough proof here. The
-      // message may be stale, or this member may be too unhealthy to receive acks (Lifeguard IV-A).
+      // The old address did not answer, but that does not prove that the node moved. The `alive` message may be stale,
+      // or this member may be too unhealthy to receive acks (Lifeguard IV-A). Ping the new address to be sure.
       pinger.ping({ name, address: newest.address }, { effort: "brief" }, (error) => {
         if (error === undefined) onSilence();
         else this.#pending.delete(name);
@@ -169,8 +170,8 @@ export class AddressClaims {
 
   /**
    * Gossips an `alive` message that announces a node's new address. Two precautions are needed for HashiCorp's agents:
-   * - They still need any queued message about the old address. A separate queue key keeps that message from being
-   *   replaced.
+   * - The message gets its own queue key, so that it does not replace a queued message about the old address.
+   *   HashiCorp's agents still need that older message.
    * - Nothing is sent to the old address. An agent there would start a name conflict vote for every message, and two
    *   concurrent votes can make the agent exit (protocol.md D.10).
    */

@@ -23,8 +23,9 @@ const VERSIONS = [1, 5, 2, 2, 5] as const;
 /**
  * The minimum memberlist version that a node advertises when its metadata is full (protocol.md D.9).
  *
- * This value tells peers that the node supports the protocol extensions. Normally, an extra byte in the metadata does
- * that, but the tags may leave no room. Requiring version 2 is harmless, because every Serf release supports it.
+ * A node normally signals support for the protocol extensions by adding a byte to its metadata. If the tags leave no
+ * room for that byte, the node advertises this minimum version instead. Requiring version 2 is harmless, because every
+ * Serf release supports it.
  */
 export const FULL_META_PROTOCOL_MIN = 2;
 
@@ -37,8 +38,8 @@ export function createLocalNode(options: MemberlistOptions, address: Address, no
 /** Broadcasts the local node's state. Only this class increases the local incarnation. */
 export class LocalMember {
   /**
-   * Returns false if this host has lost its advertised address. This node is then unreachable, and stops refuting
-   * failure reports. Otherwise, peers would see the node flap between alive and failed.
+   * Checks whether this host still has its advertised address. Without that address, the node is unreachable and stops
+   * refuting failure reports. If the node kept refuting them, peers would see it flap between alive and failed.
    */
   hasAddress: () => boolean = () => true;
   readonly #engine: MemberlistEngine;
@@ -139,8 +140,9 @@ export class LocalMember {
   }
 
   /**
-   * Makes peers replace their outdated record of this node. The broadcast uses an incarnation above `incarnation`,
-   * because peers would otherwise reject the new address.
+   * Broadcasts this node's current address to replace an outdated record that peers still have.
+   * @param incarnation the incarnation of the outdated record. Peers accept the broadcast only if its incarnation is
+   *   higher.
    */
   overrule(incarnation: number): void {
     const { local } = this.#engine;

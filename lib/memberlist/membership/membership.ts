@@ -31,7 +31,7 @@ import { isCompatible } from "./version_check.ts";
 /** Lets nodes with identical metadata share one array. Caches up to 256 distinct values. */
 const metas = new SharedCopies(256);
 
-/** Rate limit for packets that ask a node to correct outdated state. Needed because any host can trigger them. */
+/** Rate limit for packets that ask a node to correct outdated state. Without it, any host could trigger a flood. */
 const KNOWN_STATES_BURST = 32;
 const KNOWN_STATES_PER_SECOND = 8;
 
@@ -50,10 +50,10 @@ export class Membership {
   readonly #sender: PacketSender;
   readonly #knownStates: TokenBucket;
   /**
-   * Called when another member reports that a node's process exited. The listener has two options:
-   * - Return true and verify the report. Call {@linkcode onProcessEnded} if it is correct, otherwise
-   *   {@linkcode onDead}.
-   * - Return false. The node is then marked as suspect, with a short timeout.
+   * Called when another member reports that a node's process exited.
+   * - If the listener returns true, it must verify the report. It then calls {@linkcode onProcessEnded} if the process
+   *   really exited, or {@linkcode onDead} if not.
+   * - If the listener returns false, the node is marked as suspect, with a short timeout.
    */
   onProcessEndReported: ((accusation: Readonly<Accusation>) => boolean) | undefined = undefined;
   /**
@@ -94,7 +94,7 @@ export class Membership {
     for (const node of this.#engine.table.nodes) this.#suspicions.end(node);
   }
 
-  /** Applies an `alive` message (protocol.md C.3). @param from the sender, if the message was just received. */
+  /** Applies an `alive` message (protocol.md C.3). `from` is the sender's address, if known. */
   onAlive(alive: Readonly<Alive>, from?: Address): void {
     const { counters, table, bindPort } = this.#engine;
     const isAboutLocal = alive.node === this.#local.name;
@@ -150,7 +150,7 @@ export class Membership {
     this.#onAccusation("dead", accusation, "refused");
   }
 
-  /** @param kind the reason to record if the node's status changes. */
+  /** Applies a `suspect` or `dead` message. If the node's status changes, `kind` is recorded as the reason. */
   #onAccusation(claim: Claim, accusation: Readonly<Accusation>, kind: ReasonKind): void {
     const { table, counters } = this.#engine;
     const node = table.get(accusation.node);
@@ -188,8 +188,8 @@ export class Membership {
   }
 
   /**
-   * Resends this node's `alive` message to a member that still suspects this node. This keeps the member from starting
-   * a push/pull. A push/pull is far more expensive, and a suspected node is probably overloaded already.
+   * Resends this node's `alive` message to a member that still suspects this node. Otherwise, that member would start a
+   * push/pull, which is far more expensive. The cost matters because a suspected node is probably overloaded.
    */
   #repeatRefutation(accuser: string): void {
     const node = this.#engine.table.get(accuser);
@@ -218,7 +218,7 @@ export class Membership {
     this.#suspicions.begin(node, accusation.from);
   }
 
-  /** Records that another member also suspects the node. If this shortens the timeout, the message is relayed. */
+  /** Handles another `suspect` message about a suspected node. The message is relayed if it shortens the timeout. */
   #confirm(node: NodeState, accusation: Readonly<Accusation>): void {
     if (!node.suspicion!.confirm(accusation.from)) return;
     this.#engine.observer?.onSuspicion(node.name, accusation.from);
@@ -271,7 +271,7 @@ export class Membership {
   mergeNode(entry: Readonly<PushPullNode>, from?: Address): void {
     const { name: node, state, incarnation, addr, port, meta, vsn } = entry;
     const { delegate, table } = this.#engine;
-    // An entry with the wrong address for this node must be corrected, so treat it like an `alive` message too.
+    // If the entry lists the wrong address for the local node, call onAlive() so that the address gets corrected.
     if (state === NodeStatus.alive || node === this.#local.name && !sameEndpoint(this.#local, addr, port)) {
       this.onAlive({ incarnation, node, addr, port, meta, vsn }, from);
     }
@@ -291,8 +291,8 @@ export class Membership {
     if (node === undefined) return;
     const incarnation = this.#tombstones.of(node.name);
     if (alive.incarnation > incarnation) return this.#makeAlive(node, alive, port);
-    // The node died or left earlier, so the message may be stale. Keep the node marked as dead, but notify it. A node
-    // that really has restarted will reply with a higher incarnation.
+    // The node died or left earlier, so the `alive` message may be stale. Keep the node marked as dead, and send it a
+    // `suspect` message. If the node really restarted, it will reply with a higher incarnation.
     this.#sendKnownState(
       this.#engine.table.change(node, { incarnation, versions: sharedVersions(alive.vsn) }),
     );
@@ -309,8 +309,8 @@ export class Membership {
       this.onAddressClaimed?.(node, alive, port);
       return;
     } else if (changeBy("alive", alive.incarnation, node) === "none") {
-      // The node left earlier. The message is either stale or from a new node with the same name. To find out, send
-      // the leave message to the new address only. A new node will reply with a higher incarnation.
+      // A node with this name left earlier. Either the message is stale, or a new node took the name. To find out, send
+      // the old leave message to the new address. A new node will refute it with a higher incarnation.
       const { name, incarnation } = node;
       this.#sendKnown(
         Address.fromBytes(alive.addr, port)!,
@@ -353,8 +353,8 @@ export class Membership {
   }
 
   /**
-   * Prompts the named node to announce a higher incarnation, by sending a `suspect` message to the address `to`. Does
-   * nothing if the address now belongs to another member, which would mistake the message for a real suspicion.
+   * Sends a `suspect` message to the named node, which prompts the node to announce a higher incarnation. Nothing is
+   * sent if another member now uses the address. That member would mistake the message for a real suspicion.
    */
   sendIncarnation(name: string, incarnation: number, to: Address): void {
     const isTaken = this.#engine.table.nodes.some((node) =>
@@ -364,7 +364,7 @@ export class Membership {
   }
 
   /**
-   * Sends a node its own entry from the node table, so that the node can correct outdated information.
+   * Tells a node what this member knows about it, so that the node can correct outdated information.
    *
    * This matters after a restart, which resets the node's incarnation to 1 and makes its `alive` messages look stale.
    * Without a correction, the table would keep the old metadata, or the `dead` or `left` status.

@@ -89,7 +89,7 @@ export class MembershipBroadcasts {
     encodeAlive(this.#writer.reset(), { incarnation, node, addr, port, meta, vsn: versionBytes(versions) });
   }
 
-  /** @param from the name of the member that created the message. */
+  /** Returns a message's urgency, which depends on who created the message. `from` is the creator's name. */
   #urgencyOf(from: string): Urgency {
     return from === this.#localName ? "own" : "relayed";
   }

@@ -4,10 +4,10 @@
  * These are SWIM's rules, where `i` is the incarnation in the message and `j` is the incarnation in the table:
  *
  * ```
- * message                  overrides in the node table
- * alive                    alive if i > j      suspect if i > j
- * suspect                  alive if i >= j     suspect if i > j
- * confirm (here: dead)     alive               suspect
+ * message                   overrides an alive entry   overrides a suspect entry
+ * alive                     if i > j                   if i > j
+ * suspect                   if i >= j                  if i > j
+ * dead (SWIM's "confirm")   always                     always
  * ```
  * Like HashiCorp's agents, this implementation differs from SWIM in these ways:
  * - An `alive` message with a higher incarnation revives a dead node.

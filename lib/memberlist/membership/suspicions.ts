@@ -6,15 +6,17 @@
  * another chance:
  *
  * ```
- * running --ping due---------------------> ping and suspect message, so that the suspect can refute --> running
- *         --ping due, a ping was acked---> push/pull with the suspect --> running
- *         --deadline, a ping was acked---> deadline postponed once, by the minimum timeout; push/pull --> running
- *         --deadline, timer fires late---> deadline postponed once, by a probe timeout --> running
- *         --deadline, no recent ping-----> ping; deadline postponed once, by a probe timeout --> running
- *         --deadline---------------------> ended: the node is dead
- *         --refutation-------------------> ended
+ * event                  condition                   action
+ * a ping is due          no ping was answered yet    send a ping and a `suspect` message for the node to refute
+ * a ping is due          a ping was answered         start a push/pull with the node
+ * the deadline passes    a ping was answered         postpone by the minimum timeout, and start a push/pull
+ * the deadline passes    no ping was sent recently   postpone by one probe timeout, and send a ping
+ * the deadline passes    the timer fired late        postpone by one probe timeout
+ * the deadline passes    otherwise                   declare the node dead
+ * a refutation arrives                               end the suspicion
  * ```
- * Answering pings only postpones the deadline. A node that never refutes the suspicion is still declared dead.
+ * The deadline can be postponed only once for each reason. A node that answers pings but never refutes the suspicion is
+ * therefore still declared dead.
  *
  * UDP may be blocked, so every ping is also sent over TCP (node_repairs.ts). Without UDP, clearing a suspicion takes
  * two push/pulls. The first delivers the suspicion, and the second fetches the refutation.
@@ -30,7 +32,7 @@ import type { PacketSender } from "../network/packet_sender.ts";
 import { sendPing } from "../ping/send_ping.ts";
 import { Suspicion } from "../state/suspicion.ts";
 
-/** Manages the timeouts of nodes that are suspected of having failed. Their state is kept in {@linkcode NodeState}. */
+/** Manages the timeouts for suspected nodes. Each suspicion is stored in the node's {@linkcode NodeState}. */
 export class Suspicions {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
@@ -40,7 +42,9 @@ export class Suspicions {
   /** Called after each UDP ping to a suspected node that has not answered yet. */
   onPinged: ((node: NodeState) => void) | undefined = undefined;
 
-  /** @param onTimedOut called when a node fails to refute a suspicion in time. It must call {@linkcode end}. */
+  /**
+   * @param onTimedOut called when a node fails to refute a suspicion in time. The callback must call {@linkcode end}.
+   */
   constructor(engine: MemberlistEngine, sender: PacketSender, onTimedOut: (node: NodeState) => void) {
     this.#engine = engine;
     this.#sender = sender;
@@ -142,7 +146,7 @@ export class Suspicions {
 
   #onDeadline(node: NodeState, { confirmations, isConfirmed }: Suspicion): void {
     const { metrics, peerLog } = this.#engine;
-    // Count failures that too few other members confirmed. They may indicate a problem with the local network.
+    // Record a metric if too few members confirmed the suspicion. This may indicate a problem with the local network.
     if (!isConfirmed) metrics.counter("memberlist.degraded.timeout", 1);
     // It is fine if the rate limiter drops this line, because Serf also logs every failure.
     peerLog.log(

@@ -21,8 +21,8 @@ function supports(a: Readonly<NodeVersions>, b: Readonly<NodeVersions>): boolean
 }
 
 /**
- * The maximum number of push/pull entries to scan for a node with compatible protocol versions. In a valid push/pull,
- * such a node appears early, because members do not store incompatible nodes.
+ * The maximum number of push/pull entries to scan when looking for a node with compatible protocol versions. Members
+ * only store compatible nodes, so a valid push/pull will have a match near the start.
  */
 const CHECKED_MAX = 1_000;
 

@@ -17,9 +17,8 @@ const U16_MAX = 0xffff;
  */
 export const PACKET_DECOMPRESSED_BYTES_MAX: number = 64 * 1024;
 /**
- * The maximum size of a stream message after decompression. 20 MiB allows 200 bytes per node when the node table is
- * full. The limit keeps decompression from blocking the event loop for too long. A malicious message of only 20 KB can
- * expand to the full 20 MiB.
+ * The maximum size of a stream message after decompression. 20 MiB is enough for a full node table at 200 bytes per
+ * node. Without a limit, a small malicious message could block the event loop: just 20 KB can expand to 20 MiB.
  */
 export const STREAM_DECOMPRESSED_BYTES_MAX: number = 20 * 1024 * 1024;
 /** The maximum size of a compressed stream message in bytes. A push/pull with 50,000 nodes takes up to 4 MB. */
@@ -55,7 +54,7 @@ const scratch = once(() => new Uint8Array(lzwBoundBytes(64 * 1024)));
 /**
  * Compresses a message and appends it to `writer`, wrapped in a `compress` message.
  *
- * @param plain must not be a view into the buffer of `writer`.
+ * @param plain the uncompressed message. Must not share memory with `writer`.
  * @param onlyIfShorter if true, nothing is appended unless the result is shorter than `plain`. Used for datagrams.
  * @returns true if the message was appended.
  */

@@ -23,8 +23,8 @@ export interface Ping {
   /** The target node's name. If empty, any node will answer. */
   node: string;
   /**
-   * The IP address to send the ack to: 4 or 16 bytes, or empty. The length is not validated. If the address is empty or
-   * the port is 0, the ack goes to the packet's sender. Empty source fields are omitted on the wire.
+   * The IP address to send the ack to. It should be 4 or 16 bytes long, but the length is not validated. If the address
+   * is empty or the port is 0, the ack goes to the packet's sender. The `source*` fields are not encoded when empty.
    */
   sourceAddr: Uint8Array;
   sourcePort: number;
@@ -99,7 +99,10 @@ export function encodePing(writer: MsgpackWriter, ping: Readonly<Ping>, pad: Uin
   if (hasPort) writer.string("SourcePort").uint(ping.sourcePort);
 }
 
-/** Decodes `bytes[start, end)`, a message without its type byte. @throws {WireError} when it is malformed. */
+/**
+ * Decodes the ping in `bytes[start, end)`. The range excludes the type byte.
+ * @throws {WireError} when the message is malformed.
+ */
 export function decodePing(bytes: Uint8Array, start: number, end: number, into: Ping): void {
   Object.assign(into, createPing());
   reader.reset(bytes, start, end).beginStruct(PING);
@@ -140,7 +143,7 @@ export const { encode: encodeIndirectPing, decode: decodeIndirectPing } = messag
 /** The answer to a ping. */
 export interface Ack {
   seqNo: number;
-  /** A version byte and the sender's network coordinate. Null over TCP, and in acks to indirect pings. */
+  /** A version byte followed by the sender's network coordinate. Null if the ack is for a TCP or indirect ping. */
   payload: Uint8Array | null;
   /** TCP only. True if the responder will keep the connection open. */
   hold: boolean;
@@ -170,7 +173,10 @@ export function encodeAck(
   writer.string("Payload").bytes(payload).string("SeqNo").uint(seqNo);
 }
 
-/** Decodes `bytes[start, end)`, a message without its type byte. @throws {WireError} when it is malformed. */
+/**
+ * Decodes the ack in `bytes[start, end)`. The range excludes the type byte.
+ * @throws {WireError} when the message is malformed.
+ */
 export function decodeAck(bytes: Uint8Array, start: number, end: number, into: Ack): void {
   Object.assign(into, createAck());
   reader.reset(bytes, start, end).beginStruct(ACK);

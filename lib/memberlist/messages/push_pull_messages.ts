@@ -24,10 +24,13 @@ const U32_MAX = 0xffffffff;
 
 /** The maximum number of nodes in a push/pull. The latest version of HashiCorp's memberlist has the same limit. */
 export const PUSH_PULL_NODES_MAX = 1_048_576;
-/** The maximum size of Serf's part of a push/pull: 20 MiB. stream_frames.ts sets a lower limit for `user` messages. */
+/** The maximum size of the Serf data in a push/pull. For `user` messages, stream_frames.ts sets a lower limit. */
 export const SERF_DATA_BYTES_MAX: number = 20 * 1024 * 1024;
 
-/** The maximum number of values to skip in the unknown fields of a push/pull. Real agents send no unknown fields. */
+/**
+ * The maximum number of MessagePack values that a push/pull may contain in unrecognized fields. Well-behaved agents do
+ * not send such fields.
+ */
 const UNKNOWN_VALUES_MAX = 64 * 1024;
 /** The maximum size of a node entry in bytes. Valid entries are under 1.2 KiB. */
 const NODE_BYTES_MAX = 64 * 1024;

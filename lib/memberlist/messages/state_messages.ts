@@ -48,14 +48,17 @@ export function encodeAccusation(
   ACCUSATION.write(writer.byte(type), accusation);
 }
 
-/** Decodes `bytes[start, end)`, a message without its type byte. @throws {WireError} when it is malformed. */
+/**
+ * Decodes the `suspect` or `dead` message in `bytes[start, end)`. The range excludes the type byte.
+ * @throws {WireError} when the message is malformed.
+ */
 export function decodeAccusation(bytes: Uint8Array, start: number, end: number): Accusation {
   return ACCUSATION.read(reader.reset(bytes, start, end));
 }
 
 /** An `alive` message. It is the most frequent membership message, so it has a specialized codec for speed. */
 export interface Alive {
-  /** An unsigned 32-bit integer. */
+  /** The node's incarnation number, an unsigned 32-bit integer. */
   incarnation: number;
   node: string;
   /**
@@ -106,7 +109,10 @@ export function decodeAlive(bytes: Uint8Array, start: number, end: number, into:
   checkVersionLength(into.vsn, start);
 }
 
-/** @throws {WireError} when `vsn` is 1 to 5 bytes long. An empty `vsn` is valid. */
+/**
+ * Checks that the list of protocol versions is not truncated. An empty list is valid.
+ * @throws {WireError} when `vsn` is 1 to 5 bytes long.
+ */
 export function checkVersionLength(vsn: Uint8Array, offset: number): void {
   if (vsn.length > 0 && vsn.length < VERSION_BYTES) {
     throw new WireError(`Vsn has ${vsn.length} bytes instead of ${VERSION_BYTES}`, offset);
@@ -137,7 +143,7 @@ export function sharedVersions(vsn: Uint8Array): Readonly<NodeVersions> {
 
 const scratch = new Uint8Array(VERSION_BYTES);
 
-/** Writes the six version bytes to `into`. @returns `into`. */
+/** Writes the six protocol version bytes to the given array, and returns that array. */
 export function versionBytes(
   versions: Readonly<NodeVersions>,
   into: Uint8Array = new Uint8Array(6),

@@ -1,6 +1,6 @@
 /**
- * Rejects traffic and members from outside the allowed networks. Also rejects members on other hosts that advertise a
- * loopback address.
+ * Rejects traffic and members from outside the allowed networks. Also rejects remote members that advertise a loopback
+ * address.
  */
 import { bytesEqual } from "../../base/bytes.ts";
 import { type Address, ipText, sameIp } from "../../base/address.ts";
@@ -10,8 +10,8 @@ import type { MemberlistEngine } from "../engine.ts";
 import { isLoopback } from "../../base/special_addresses.ts";
 
 /**
- * Checks whether `ip` is in an allowed network. If not, counts and logs the refusal.
- * @param what what is being checked. Appears in the log message.
+ * Refuses `ip` if it is outside the allowed networks. Each refusal is counted and logged.
+ * @param what the word to use in the log message, such as "Packet".
  * @param name the member's name, if the address belongs to a member.
  * @returns true if the address was refused.
  */
