@@ -12,7 +12,7 @@ export type ProfileName = "lan" | "wan" | "local";
 export interface ProfileOptions {
   /** The timeout for push/pulls, Serf messages sent over TCP, and inbound requests. @default {10000} */
   tcpTimeoutMs: number;
-  /** How many members are asked to ping a target that did not answer directly. @default {3} */
+  /** The number of members to ask for an indirect ping when a direct ping goes unanswered. @default {3} */
   indirectChecks: number;
   /** The transmit limit multiplier. See `transmitLimit` in formulas.ts. @default {4} */
   retransmitMult: number;
@@ -47,13 +47,13 @@ export interface ProfileOptions {
   awarenessMaxMultiplier: number;
   /** The interval between regular gossip rounds. @default {200} */
   gossipIntervalMs: number;
-  /** How many members each regular gossip round is sent to. @default {3} */
+  /** The number of members to gossip to in each regular round. @default {3} */
   gossipNodes: number;
   /**
    * How long a dead node is kept in the node table. Expired nodes are removed once per probe round.
    *
-   * During this period, the dead node can still be picked as a gossip target. However, the packets are discarded
-   * instead of being sent (see gossiper.ts).
+   * Despite the option's name, no gossip is sent to dead nodes. A dead node can still be picked as a gossip target, but
+   * the packet is discarded (see gossiper.ts).
    * @default {30000}
    */
   gossipToTheDeadMs: number;

@@ -1,6 +1,7 @@
 /**
- * Formats system errors the way Go does, because users and scripts search for those messages. A Go error message
- * consists of the operation, the endpoint or path, the system call, and the OS error text in lowercase.
+ * Formats system errors the way Go does, because users and scripts search for the messages that HashiCorp's Serf
+ * prints. A Go error message consists of the operation, the endpoint or path, the system call, and the OS error text in
+ * lowercase.
  */
 import { ListenError, TransportError, type TransportErrorKind } from "../base/errors.ts";
 

@@ -1,4 +1,4 @@
-/** The lost events section of an agent's report. Covers events that the agent missed or failed to deliver. */
+/** The section of an agent's report that covers lost events: those that the agent missed or failed to deliver. */
 import { described, listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The section of an agent's report that predicts what would happen at the next startup. Its messages never include
- * values that might be secret.
+ * The section of an agent's report that predicts what would happen if the agent restarted. The messages in this section
+ * never include values that might be secret.
  */
 import { described, listOf, objectOf, type Of, oneOf, TEXT } from "../base/schema.ts";
 

@@ -86,7 +86,7 @@ export class ClientBudget {
     });
   }
 
-  /** Only {@linkcode ClientAccount.close} calls this. */
+  /** Stops tracking a client. Called only by {@linkcode ClientAccount.close}. */
   remove(account: ClientAccount): void {
     this.#accounts.delete(account);
   }

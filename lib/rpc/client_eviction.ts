@@ -1,12 +1,12 @@
 /**
  * Chooses which client to evict when the RPC server is full, so that an operator can always connect.
  *
- * New clients need time to log in, so unauthenticated clients get a quota of connections. If the quota is exceeded, an
- * unauthenticated client is evicted. Otherwise, an authenticated client is evicted. In either case, idle clients go
- * first, starting with the least recently active.
+ * Some connections are reserved for unauthenticated clients, to give new clients time to log in. If unauthenticated
+ * clients exceed that quota, one of them is evicted. Otherwise, an authenticated client is evicted. The server prefers
+ * to evict the client that has been idle the longest.
  *
- * Guests (clients without a token) count as unauthenticated. This keeps a flood of guests from evicting a client in the
- * middle of a rollout, which would abort the rollout.
+ * Guests (clients without a token) count as unauthenticated. Without this rule, a flood of guests could evict a client
+ * that is running a rollout, and the rollout would be aborted.
  */
 
 /** The properties of a client that determine whether it is disconnected when the server is full. */
@@ -15,7 +15,7 @@ export interface EvictableClient {
   readonly isUnauthenticated: boolean;
   /** True if the client has unread data, or has a request, query, event stream or log monitor in progress. */
   readonly isBusy: boolean;
-  /** The value of the server-wide request counter at this client's last request. Lower means less recently active. */
+  /** The server-wide sequence number of this client's last request. Used to find the least recently active client. */
   readonly lastRequest: number;
 }
 

@@ -38,13 +38,13 @@ type Describe = (request: AuditedRequest) => string;
 export interface CommandSpec {
   /** The lowest role that may send the command. */
   readonly role: Role;
-  /** Returns the role required for a specific request, if some requests need a higher role than `role`. */
+  /** Returns the role required for a specific request. Define this if some requests need more than the minimum role. */
   roleOf?(request: unknown): Role;
   /** Formats the audit log entry. If omitted, `admin` commands are logged by name and other commands are not logged. */
   audit?(request: unknown, describe: Describe): string;
-  /** The version that introduced this command. Omitted if HashiCorp's agents also support it. */
+  /** The version that introduced this command. Omitted for commands that also exist in HashiCorp's Serf. */
   readonly since?: string;
-  /** Omitted if the request has no body. */
+  /** The codec for the request body, if there is one. */
   readonly request?: Codec<unknown>;
   /** The codec for the reply body, if there is one. Most error replies have a body too (see `isBodiless`). */
   readonly reply?: Codec<unknown>;
@@ -89,7 +89,7 @@ export const RPC_COMMANDS = {
     role: "admin",
     request: record({ set: ["Tags", map(text)], remove: ["DeleteTags", list(text)] }),
   },
-  /** Statistics by section, then by name. Agents encode this reply with stats_encoding.ts. */
+  /** Returns statistics, grouped by section and keyed by name. Agents encode this reply with stats_encoding.ts. */
   "stats": { role: "guest", reply: map(map(text)) },
   "get-coordinate": {
     role: "guest",
@@ -168,14 +168,14 @@ export const RPC_COMMANDS = {
     request: record({ isOff: ["Off", flag], targets: ["Services", list(text)] }),
     reply: NOTES,
   },
-  /** Takes a service name, or "" for all services. */
+  /** Lists services and their state. Pass a service name, or "" for all services. */
   "services": {
     role: "guest",
     since: "1.3.0",
     request: single("Name", text),
     ...json(async () => (await import("../report/services.ts")).SERVICES, "Services"),
   },
-  /** Requires `admin` because the reply contains the cluster's encryption key. */
+  /** Returns an invitation to join the cluster. Requires `admin`, because the reply contains the encryption key. */
   "invitation": {
     role: "admin",
     since: "1.3.0",
@@ -225,8 +225,9 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_PLAN),
   },
   /**
-   * Reports the progress of the rollout that this client planned. The first request starts the rollout, and `Stop`
-   * stops it. Pass `ID` to reattach after the agent restarts, or to watch an automatic rollback.
+   * Reports the progress of the rollout that this client planned. The first request also starts the rollout.
+   * - Set `Stop` to stop the rollout.
+   * - Pass `ID` to reattach after the agent restarts, or to watch an automatic rollback.
    */
   "rollout-progress": {
     role: "guest",
@@ -250,7 +251,7 @@ export const RPC_COMMANDS = {
       `rollout-stop ${request.kill ? "-kill " : ""}${describe(request)}`,
     ...json(async () => (await import("../deploy/model/progress.ts")).ROLLOUT_STOPPED),
   },
-  /** An empty name selects all deployments. */
+  /** Reports what is deployed across the cluster. Pass a deployment name, or "" for all deployments. */
   "deployed": {
     role: "guest",
     since: "1.4.0",
@@ -264,8 +265,8 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../deploy/model/inventory.ts")).RUN_LOG),
   },
   /**
-   * Deletes this host's record of a deployment. Used by `serf app`. `Command` identifies a handler, and the result is
-   * false if that handler never ran for the deployment.
+   * Deletes this host's record of a deployment. Used by `serf app`. Returns false if the handler specified by `Command`
+   * never ran for the deployment.
    */
   "deployed-forget": {
     role: "admin",
@@ -289,7 +290,7 @@ export const RPC_COMMANDS = {
     audit: (request: AuditedRequest, describe) => `retain ${describe(request)}`,
     ...JSON_FLAG,
   },
-  /** Returns false if there is no retained value with this name. */
+  /** Deletes a retained value. Returns false if there is no value with the given name. */
   "retained-delete": { role: "write", since: "1.3.0", request: single("Name", text), ...JSON_FLAG },
 } satisfies Readonly<Record<string, CommandSpec>>;
 

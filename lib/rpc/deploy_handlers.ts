@@ -19,7 +19,7 @@ class DeployAttachment implements SessionAttachment {
     return this.rollout !== undefined || this.upload !== undefined;
   }
 
-  /** An active upload buffers one piece of a file at a time. */
+  /** The memory used by the upload, in bytes. An active upload buffers one piece of a file at a time. */
   get bufferedBytes(): number {
     return this.upload?.isOver === false ? PIECE_BYTES : 0;
   }
@@ -108,8 +108,8 @@ function beginUpload(
 }
 
 /**
- * Plans a rollout and stores it in the session, replacing any previous rollout. Dry runs are not stored. Otherwise, a
- * client could start a real rollout while the audit log showed only a dry run.
+ * Plans a rollout and stores it in the session, replacing any previous rollout. Dry runs are not stored, so a client
+ * cannot start a rollout that the audit log recorded as a dry run.
  */
 async function plan(
   session: RpcSession,

@@ -27,13 +27,13 @@ import { type NodeState, NodeStatus } from "../state/node_state.ts";
 /** The first memberlist protocol version that supports checksums. */
 const CRC_VERSION = 5;
 /**
- * The minimum packet size for compression. Compressing a smaller packet saves at most 120 bytes, and often nothing.
- * That is not worth the cost, which is a third of the CPU time per packet.
+ * Packets smaller than this are not compressed. Compression would save at most 120 bytes, and often nothing. It would
+ * also account for a third of the CPU time spent on each packet.
  */
 const COMPRESSION_BYTES_MIN = 400;
 /**
- * How often Serf's messages get priority: once every this many packets. If membership messages always went first, there
- * might never be room for a long Serf message.
+ * Serf's messages get priority in every Nth packet, where N is this value. If membership messages always went first,
+ * there might never be room for a long Serf message.
  */
 const SERF_FIRST_PERIOD = 4;
 /** When more than this many membership broadcasts are queued, Serf's messages get priority in every second packet. */
@@ -45,7 +45,7 @@ const HEADROOM = new Uint8Array(
   LABEL_HEADER_BYTES_MAX + CRC_HEADER_BYTES + COMPOUND_HEADER_BYTES +
     COMPOUND_PARTS_MAX * COMPOUND_PART_OVERHEAD_BYTES,
 );
-/** The offset of the first message in a buffer. */
+/** The offset of the first message in the packet buffer. */
 const START = HEADROOM.length;
 
 // Only one packet is built at a time, so all senders in the process can share these buffers.
@@ -171,7 +171,7 @@ export class PacketSender implements BroadcastSink {
 
   /**
    * Adds broadcasts to the packet. Membership broadcasts usually go first, but Serf's messages periodically get
-   * priority. Without this, a node that just joined a 1,000-member cluster could not send Serf's messages for minutes.
+   * priority. Otherwise, Serf's messages would be delayed by minutes after this node joins a 1,000-member cluster.
    */
   #fill(to: Address, leftBytes: number, isMember = true): void {
     const { queue, delegate } = this.#engine;
@@ -190,7 +190,7 @@ export class PacketSender implements BroadcastSink {
     }
   }
 
-  /** Assembles the messages into a packet. @returns the packet, valid until the next one is started. */
+  /** Assembles the messages into a packet. @returns the packet, in a buffer that the next packet will overwrite. */
   #finish(withCrc: boolean, mayCompress: boolean): Uint8Array {
     const { options } = this.#engine;
     let buffer = packetBuffer;

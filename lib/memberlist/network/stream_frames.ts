@@ -3,9 +3,9 @@
  *
  * ```
  * [f4 label]                        only in the request
- * [0a | length u32 | encrypted]     when the cluster is encrypted; 0a, length and label are authenticated too
- *   [09 {Algo, Buf}]                when compression is on
- *     message                       type byte first: ping, ack, push/pull, user, err
+ * [0a | length u32 | encrypted]     only with encryption, which also authenticates this header and the label
+ *   [09 {Algo, Buf}]                only with compression
+ *     message                       starts with a type byte (ping, ack, push/pull, user or err)
  * ```
  * See protocol.md B and A.9. Message boundaries are detected in stream_frame_reader.ts.
  */
@@ -82,7 +82,7 @@ export class StreamFrames {
     return keyring?.verifyOutgoing ? keyring : undefined;
   }
 
-  /** Creates a reader for one direction of one stream. */
+  /** Creates a reader for a single request or reply. */
   newFrameReader(direction: StreamDirection): StreamFrameReader {
     const { keyring } = this.#config;
     const isEncrypted = keyring?.verifyIncoming === false ? undefined : keyring !== undefined;
@@ -161,7 +161,7 @@ export class StreamFrames {
     }
   }
 
-  /** @returns the offset after the label. */
+  /** Checks and skips the label. @returns the offset of the first byte after the label. */
   #stripLabel(bytes: Uint8Array, from: Address | undefined): number {
     try {
       return this.#config.label.strip(bytes, 0, bytes.length);
@@ -226,5 +226,5 @@ function isOfAgent(firstByte: number): boolean {
     PLAIN_TYPES.includes(firstByte);
 }
 
-/** The maximum size in bytes of a message that is not a push/pull. */
+/** The size limit in bytes for all messages except push/pulls. */
 const SHORT_MESSAGE_BYTES_MAX = 64 * 1024;

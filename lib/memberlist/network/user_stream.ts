@@ -9,8 +9,8 @@ import type { Network } from "./network.ts";
 import type { StreamDirection, StreamFrames } from "./stream_frames.ts";
 
 /**
- * A reader that accepts any reply. Used for backpressure: with this reader, the sender waits until the peer has handled
- * the message and closed the stream.
+ * A reader that accepts any reply. Using this reader makes the sender wait until the peer has handled the message and
+ * closed the stream. The wait provides backpressure.
  */
 export const ANY_REPLY: FrameReader = { scan: (_, length) => length };
 

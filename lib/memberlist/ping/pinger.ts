@@ -39,7 +39,7 @@ export interface PingOptions {
   readonly effort: keyof typeof DATAGRAMS;
   /** If true, the node answers only if the ping was sent to the node's advertised address. */
   readonly isAtAddress?: boolean;
-  /** If true, UDP pings omit the sender's name, so the receiver answers without taking any other action. */
+  /** If true, UDP pings omit the sender's name. This stops the receiver from pinging back or starting a push/pull. */
   readonly isAnonymous?: boolean;
 }
 
@@ -71,7 +71,7 @@ export class Pinger {
     this.#network = network;
   }
 
-  /** @param done called once, asynchronously, unless {@linkcode stop} cancels the ping. */
+  /** Pings a node. @param done called once, asynchronously, unless {@linkcode stop} cancels the ping. */
   ping(target: PingTarget, options: PingOptions, done: PingEnd): void {
     const ping: RunningPing = new RunningPing(this.#network, target, options, (error) => {
       if (!this.#running.delete(ping)) return;

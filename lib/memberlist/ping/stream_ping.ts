@@ -11,7 +11,10 @@ import { type Ack, createAck, decodeAck, encodePing, MessageType, pingFrom } fro
 import type { NodeState } from "../state/node_state.ts";
 import { decodeErr } from "../messages/envelope_messages.ts";
 
-/** Remote error messages are truncated to this length, because they are stored per member and included in reports. */
+/**
+ * The maximum length of an error message from a peer. Longer messages are truncated, because errors are stored for each
+ * member and included in reports.
+ */
 const ERROR_CHARS_MAX = 100;
 
 // Only one ping is encoded at a time, so all pings can share the writer.

@@ -21,7 +21,7 @@ import { suspicionMinMs } from "../formulas.ts";
  */
 const BUSY_SHARE = 1 / 4;
 
-/** Callbacks that a push/pull calls when it connects and when it finishes. */
+/** Callbacks for reporting that a push/pull has connected or finished. */
 export interface SlotUse {
   onConnected(): void;
   onEnd(isSuccess: boolean): void;
@@ -46,14 +46,14 @@ export class ExchangeSlot {
     return atMs;
   }
 
-  /** The maximum time for which one push/pull may delay the next. */
+  /** The longest time that one push/pull can keep the slot busy, including the cooldown. */
   get #occupiedMsMax(): number {
     const { lag, options, table } = this.#engine;
     return suspicionMinMs(options.suspicionMult, table.clusterSize, options.probeIntervalMs + lag.slackMs) /
       2;
   }
 
-  /** Call this when a push/pull starts. */
+  /** Marks the slot as busy. Call this when a push/pull starts. */
   occupy(): SlotUse {
     const { clock, options } = this.#engine;
     const startMs = clock.nowMs();

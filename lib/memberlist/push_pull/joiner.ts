@@ -24,7 +24,7 @@ export function joinAll(
   done: (result: JoinResult) => void,
 ): void {
   const queue = [...partners.entries()];
-  // `failures[i]` is the failure of `partners[i]`. Successful addresses have no entry.
+  // `failures[i]` records why joining `partners[i]` failed. There is no entry if the join succeeded.
   const failures: JoinFailure[] = [];
   let pending = queue.length;
   let contacted = 0;

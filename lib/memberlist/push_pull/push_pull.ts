@@ -44,8 +44,8 @@ const REPLY_BURST_MS = 5;
 const SMALL_REPLY_BYTES = 64 * 1024;
 
 /**
- * The maximum number of nodes that a newly started peer is expected to know: itself, plus a few learned through gossip.
- * A peer that lists no more than this is always sent the full node table.
+ * A peer that knows this many nodes or fewer is assumed to have just started. A new peer knows only itself and a few
+ * nodes from gossip, so it is always sent the full node table.
  */
 const STARTING_NODES_MAX = 3;
 
@@ -78,8 +78,8 @@ export class PushPull {
   /** True if the periodic push/pull was postponed due to overload. It is never postponed twice in a row. */
   #isPostponed = false;
   /**
-   * A cache of large replies, used when encoding is taking too much time. There is one entry per combination of reply
-   * flags. `key` is the key that the reply was encrypted with.
+   * A cache of large replies, used when encoding is taking too much time. There is one entry for each combination of
+   * `join`, `isBrief` and `isSure`. Each entry also records which encryption key was used.
    */
   readonly #lastReplies = new Map<string, { bytes: Uint8Array; key: Uint8Array | undefined }>();
   readonly #replyTime: TimeShare;
@@ -143,8 +143,8 @@ export class PushPull {
    * the same network path as the push/pull. If a different agent is at the address, the push/pull fails with a "closed"
    * TransportError.
    *
-   * @param done called at most once, after the merge or on failure. If the request cannot be sent, the call is
-   *   synchronous. There is no call if the transport closes, or if memberlist stops during the ping or merge.
+   * @param done called at most once, after the merge or on failure. Called synchronously if the request cannot be sent.
+   *   Never called if the transport closes, or if memberlist stops during the ping or merge.
    */
   exchange(partner: Partner, join: boolean, done: (error?: Error) => void): void {
     const cause = join ? "join" : "repair";
@@ -158,7 +158,7 @@ export class PushPull {
     });
   }
 
-  /** @param name used only for logging, and may be empty. */
+  /** Runs a push/pull with the agent at `address`. @param name the peer's name, for logging only. May be empty. */
   #exchangeAt(
     address: Address,
     name: string,

@@ -13,9 +13,15 @@ const vsnBytes = new Uint8Array(6);
 export interface StateKind {
   readonly join: boolean;
   readonly isBrief: boolean;
-  /** True if the node table can be trusted. If false, live peers are omitted, because they may no longer exist. */
+  /**
+   * True if the node table can be trusted. If false, the message omits peers that are listed as live, because those
+   * entries may be stale.
+   */
   readonly isSure: boolean;
-  /** The recipient's address. Used to tell a recipient that it is suspected, even when `isSure` is false. */
+  /**
+   * The recipient's address. If the recipient is suspected of having failed, the message always includes its entry, so
+   * that it can refute the suspicion.
+   */
   readonly to?: Address;
 }
 

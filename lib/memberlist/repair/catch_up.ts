@@ -3,11 +3,11 @@
  * time, members may have left, crashed or rejoined without this node noticing.
  *
  * ```
- *            most probes fail, many dead nodes return, or a pause
+ *          most probes fail, many dead nodes return, or the process pauses
  * up to date ---------------------------------------------> outdated
  *      ^                                                       | at most one push/pull per probe interval
  *      +-------------------------------------------------------+
- *        two replies from up-to-date members, or ten push/pulls
+ *      two up-to-date members reply, or ten push/pulls have been tried
  * ```
  * While the table is outdated, this node omits live peers from its push/pulls (state_encoder.ts). This keeps new
  * members from adding nodes that no longer exist.
@@ -33,14 +33,14 @@ const LEAD_OUTDATED = 3;
  */
 const LEAD_MAX = 6;
 /**
- * The threshold for detecting a healed partition, as a fraction of the live nodes. If this many dead nodes come back
- * within one probe interval, the node table is marked as outdated.
+ * The threshold for detecting a healed partition, as a fraction of the live nodes. For example, with 100 live nodes, 25
+ * dead nodes must come back within one probe interval. The node table is then marked as outdated.
  */
 const RETURNED_PART = 1 / 4;
 const RETURNED_MIN = 2;
 /**
- * The threshold for detecting that the process was paused, in probe intervals since the probe timer last fired. Extra
- * time is allowed under load.
+ * If the probe timer has not fired for this many probe intervals, the process is assumed to have been paused. The
+ * threshold is raised under load.
  */
 const PAUSE_INTERVALS = 3;
 /**
@@ -94,8 +94,10 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True if the process resumed from a pause less than one probe timeout ago. Packets read during this period may be
-   * stale. Pause detection happens here rather than in `onTick`, because packets may be read before `onTick` runs.
+   * True if the process has just resumed from a pause, which means that incoming packets may be stale. Stays true for
+   * one probe timeout.
+   *
+   * This getter also detects the pause. `onTick` would be too late, because packets may be read before it runs.
    */
   get isResuming(): boolean {
     const { clock, lag, options: { probeIntervalMs, probeTimeoutMs } } = this.#engine;
@@ -143,7 +145,7 @@ export class CatchUp implements TableReview {
       known.add(name);
       if (state === NodeStatus.alive) alive++;
     });
-    // A peer whose own table is outdated lists only itself as alive. Its reply says nothing about missing nodes.
+    // Ignore replies from peers with an outdated node table. Those peers list only themselves as alive.
     if (alive < 2) return;
     const { table, local } = this.#engine;
     const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);
@@ -156,11 +158,11 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True if the node joined or came back recently. A peer may not have heard of such a node yet. If the node had died,
-   * the peer would still list it as dead.
+   * True if the node recently joined or rejoined the cluster. A peer may not have heard of a new node yet, so the
+   * node's absence from a reply does not mean that it died. A node that died so recently would still be listed.
    *
-   * A pause or partition can delay updates, so any update received during an outage is backdated to the start of the
-   * outage.
+   * News of a join can be delayed by a pause or partition. Any join reported during an outage is therefore backdated to
+   * the start of the outage.
    */
   #isNewcomer({ statusChangeMs }: NodeState): boolean {
     const { clock, options } = this.#engine;

@@ -9,9 +9,9 @@ import type { PushPull } from "../push_pull/push_pull.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { RepairScheduler } from "./scheduler.ts";
 
-/** How long to wait after a node leaves before reacting to reports that it failed. Earlier reports may be stale. */
+/** For this long after a node leaves, reports that the node failed are ignored because they may be stale. */
 const SETTLED_MS = 1_000;
-/** Roughly how many members ping a departed node when it is reported as failed, regardless of cluster size. */
+/** When a node that left is reported as failed, about this many members ping it, even in a very large cluster. */
 const CHECKERS = 50;
 
 export class NodeRepairs {

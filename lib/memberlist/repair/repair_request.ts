@@ -10,9 +10,8 @@ export interface Remedy {
   readonly ping?: PingOptions;
   readonly pushPull?: "plain" | "join";
   /**
-   * If true, the push/pull starts after a random delay that scales with cluster size. Used for problems that gossip is
-   * likely to resolve soon. Only the first few members then run a push/pull, and the rest learn the result through
-   * gossip.
+   * If true, the push/pull starts after a random delay that grows with cluster size. The delay gives gossip time to
+   * resolve the problem. Only the first few members need a push/pull, and the rest learn the result through gossip.
    */
   readonly isSpread?: boolean;
 }
@@ -45,7 +44,8 @@ const TABLE = {
    */
   unanswered:  { ping: { effort: "stream" },   pushPull: "plain", isSpread: true },
   /**
-   * A peer suspects a node that is listed here as `left`. Either the peer missed the departure, or the node rejoined.
+   * A peer suspects a node that this member lists as `left`. Either the peer missed the departure, or the node
+   * rejoined.
    */
   missedLeave: { ping: { effort: "brief" } },
   /**
@@ -68,15 +68,15 @@ export interface RepairRequest {
   /** Returns false if the repair is no longer needed. Called before each step and before {@linkcode onPinged}. */
   readonly persists?: () => boolean;
   /**
-   * Returns the deadline for the push/pull. The deadline limits queueing to half of the remaining time. For example,
-   * with 10 s remaining, the repair waits at most 5 s for other push/pulls to finish.
+   * Returns the deadline for the push/pull. A repair spends at most half of the remaining time waiting for other
+   * push/pulls. For example, if the deadline is 10 s away, the repair waits at most 5 s.
    */
   readonly deadlineMs?: () => number;
   readonly onPinged?: PingEnd;
   /**
-   * An optional replacement for the scheduler's push/pull.
-   * @returns true if it started a push/pull, in which case it must call `done` exactly once. False to fall back to the
-   *   scheduler's push/pull.
+   * An optional function to run instead of the default push/pull. If the function starts a push/pull, it must call
+   * `done` exactly once.
+   * @returns true if a push/pull was started, or false to fall back to the default.
    */
   readonly pushPull?: (done: () => void) => boolean;
 }

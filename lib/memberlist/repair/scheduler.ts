@@ -26,13 +26,13 @@ import { type Reason, REASONS, REMEDIES, type RepairRequest } from "./repair_req
  */
 const TOKENS_BURST = 300;
 const TOKENS_PER_SECOND = 40;
-/** How many rate limit tokens each kind of ping costs, and how many a push/pull costs. */
+/** The cost of each kind of ping and of a push/pull, in rate limiter tokens. */
 const COST = { datagram: 1, stream: 2, brief: 4, full: 6, pushPull: 10 } as const;
 /** The maximum number of pending requests of each kind, so that one kind cannot crowd out the others. */
 const REQUESTS_MAX = 32;
 /**
- * How much each cluster member adds to the maximum random delay before a push/pull. The delay keeps members from all
- * contacting the same node at the same time. See `isSpread`.
+ * Some push/pulls start after a random delay, so that members do not all contact the same node at once (see
+ * `isSpread`). The maximum delay grows by this amount for each additional member.
  */
 const SPREAD_MS_PER_MEMBER = 40;
 const SPREAD_MS_MAX = 5_000;

@@ -11,11 +11,11 @@ import { isGone, type NodeState } from "../state/node_state.ts";
 import type { RepairScheduler } from "./scheduler.ts";
 
 /**
- * The maximum number of incarnations to announce without receiving any inbound connection. Without a limit, a node that
- * can only make outbound connections would be suspected and refute the suspicion forever.
+ * The maximum number of incarnations to announce while no peer is connecting to this node. If inbound connections are
+ * blocked, peers will keep suspecting this node. Without a limit, the node would refute those suspicions forever.
  *
- * The limit allows for a rejoin, which needs two announcements: the initial one, and a second to refute the node's
- * earlier failure.
+ * The limit is 2 because a rejoin takes two announcements. The first says that the node is alive, and the second
+ * refutes the old report of its failure.
  */
 const UNREACHED_INCARNATIONS_MAX = 2;
 
@@ -55,7 +55,10 @@ export class TcpAnnouncer {
     this.#repairs.report({ reason: "unannounced", about });
   }
 
-  /** @returns false if the incarnation must not be sent yet, because peers seem unable to connect to this node. */
+  /**
+   * Starts announcing a new incarnation.
+   * @returns false if the announcement must wait, because peers seem unable to connect to this node.
+   */
   #begin(incarnation: number): boolean {
     const { streamsServed } = this.#engine.counters;
     if (streamsServed > this.#unreached.streamsServed) this.#unreached = { streamsServed, incarnations: 0 };

@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
  * to answer. The score falls when a probe succeeds, and rises when:
  * - a probe timer fires late;
  * - this node has to refute a claim about itself;
- * - a probe fails, unless all expected nacks arrived.
+ * - a probe fails and some of the expected nacks do not arrive.
  *
  * See Lifeguard IV-A and protocol.md C.10.
  */

@@ -42,12 +42,12 @@ export interface BroadcastQueueOptions {
  */
 const slab = new Slab(4096);
 
-/** A packet is considered full once this many messages have failed to fit. This avoids scanning all of a long queue. */
+/** A packet is considered full once this many messages have failed to fit. This avoids scanning the entire queue. */
 const MISSES_MAX = 32;
 
 class Entry {
   transmits = 0;
-  /** See {@linkcode BroadcastQueue.withhold}. */
+  /** An address that this message must not be sent to. See {@linkcode BroadcastQueue.withhold}. */
   withheldFrom: Address | undefined = undefined;
   /** The previous and next entries in the same {@linkcode Tier}. */
   before: Entry | undefined = undefined;
@@ -56,7 +56,7 @@ class Entry {
     readonly message: Uint8Array,
     readonly key: string | undefined,
     readonly onFinished: (() => void) | undefined,
-    /** Increases with each queued message. */
+    /** A sequence number that records the order in which messages were queued. */
     readonly id: number,
   ) {}
 }
@@ -93,7 +93,7 @@ class Tier {
  * key can pile up, so the queue's owner must call {@linkcode prune}.
  */
 export class BroadcastQueue {
-  /** Decides whether to relay messages from other members. Should return false while those messages may be stale. */
+  /** Returns whether to relay messages from other members. Should return false if incoming messages may be stale. */
   isRelaying = (): boolean => true;
   readonly #options: BroadcastQueueOptions;
   /** Tier n holds the messages that have been sent n times. The transmit limit bounds the number of tiers. */

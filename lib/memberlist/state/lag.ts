@@ -25,7 +25,7 @@ const SLACK_PER_LAG = 4;
  * ms late, but acks were often a second late.
  */
 const SLICES_PER_REPLY = 6;
-/** Recorded delays decay with this half-life, so the protocol is back to full speed within 16 s after an overload. */
+/** The half-life of recorded timer delays. The protocol returns to full speed within 16 s after an overload ends. */
 const HALF_LIFE_MS = 3_000;
 
 export class Lag {
@@ -42,12 +42,12 @@ export class Lag {
     this.#isEnabled = isEnabled;
   }
 
-  /** How much to lengthen this member's timer intervals because of overload. Zero on a healthy host. */
+  /** The extra time to add to timer intervals while this host is overloaded. Zero on a healthy host. */
   get slackMs(): number {
     return this.#isEnabled ? SLACK_PER_LAG * Math.max(0, this.#secondMs - TOLERATED_MS) : 0;
   }
 
-  /** How much longer to wait for other members to respond because of overload. Zero on a healthy host. */
+  /** The extra time to wait for replies while this host is overloaded. Zero on a healthy host. */
   get replySlackMs(): number {
     return Math.min(SLICES_PER_REPLY * this.slackMs, SLACK_PER_LAG * LAG_MS_MAX);
   }

@@ -8,7 +8,7 @@ import type { Suspicion } from "./suspicion.ts";
 export const NodeStatus = { alive: 0, suspect: 1, dead: 2, left: 3 } as const;
 export type NodeStatus = typeof NodeStatus[keyof typeof NodeStatus];
 
-/** The maximum size of a node's metadata in bytes. HashiCorp's agents refuse to start if it is exceeded. */
+/** The maximum size of a node's metadata in bytes. HashiCorp's agents refuse to start with larger metadata. */
 export const META_BYTES_MAX = 512;
 /**
  * Incarnation numbers at or above this value are assumed to be forged.
@@ -57,7 +57,7 @@ export class NodeState {
   /** The state of the suspicion timer. Defined only while `status` is `suspect`. */
   readonly suspicion: Suspicion | undefined = undefined;
 
-  /** @param others the fields that differ from the defaults. */
+  /** @param others initial values for any other fields. */
   constructor(
     readonly name: string,
     address: Address,

@@ -3,7 +3,10 @@ import type { Random, RecordMap } from "../../base/ports.ts";
 import { sampleInto, shuffle } from "../../base/sampling.ts";
 import { type LocalNode, type NodeChanges, NodeState, NodeStatus } from "./node_state.ts";
 
-/** The table's capacity. It is larger than any real cluster, but limits the memory that forged nodes can consume. */
+/**
+ * The maximum number of nodes in the table. No real cluster is this large. The limit keeps forged nodes from using too
+ * much memory.
+ */
 export const NODES_MAX = 100_000;
 
 /** All known nodes. The capacity is enforced by table_room.ts, not by the table itself. */
@@ -49,7 +52,7 @@ export class NodeTable {
     return this.#names.map((name) => this.#byName.get(name)!);
   }
 
-  /** @param place the position in the probe order, from 0 to `size - 1`. */
+  /** Returns the node at a position in the probe order. @param place from 0 to `size - 1`. */
   at(place: number): NodeState {
     return this.#byName.get(this.#names[place]!)!;
   }
@@ -62,7 +65,7 @@ export class NodeTable {
     return this.#byName.get(name);
   }
 
-  /** Adds the local node. Unlike other records, it is updated in place. */
+  /** Adds the local node's record, which is the only record that is updated in place. */
   addLocal(node: LocalNode): void {
     this.#local = node;
     this.add(node);

@@ -80,8 +80,8 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * The earliest time at which the node can be declared dead if it answers a ping. Answering earns the node extra time,
-   * no matter how many members confirm the suspicion.
+   * The earliest possible deadline for a suspected node that answers a ping. The first ack extends the deadline, no
+   * matter how many members confirm the suspicion.
    */
   get answeredDeadlineMs(): number {
     return this.#postponements.includes("answered") ? this.#postponedMs : this.#startMs + 2 * this.#minMs;
@@ -126,7 +126,7 @@ export class Suspicion implements AckSink {
     return nowMs - this.#pingedMs > (FINAL_PINGS + 1) * probeTimeoutMs;
   }
 
-  /** Call this method after each ping to the suspected node. */
+  /** Records when the suspected node was last pinged. Call this after each ping. */
   onPinged(nowMs: number): void {
     this.#pingedMs = nowMs;
   }

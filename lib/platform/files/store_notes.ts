@@ -1,7 +1,7 @@
 /**
  * Detects when two agents store their deployment files in the same directory. Each agent writes a small marker file
- * there, called a _note_, and checks for notes from other agents. A note contains the agent's path to the directory,
- * plus some agent-specific text.
+ * there, called a _note_, and checks for notes from other agents. A note contains the directory path as its author sees
+ * it, plus some agent-specific text.
  */
 import { crc32 } from "node:zlib";
 import { attempt } from "../../base/attempt.ts";

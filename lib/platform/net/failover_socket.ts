@@ -1,6 +1,6 @@
 /**
- * Sends datagrams to a server whose name, such as `localhost`, resolves to several addresses. The server may be
- * listening on only one of them, so the socket fails over from one address to the next.
+ * Sends datagrams to a server whose host name resolves to several addresses, as `localhost` often does. The server may
+ * be listening on only one address, so the socket fails over from one to the next.
  */
 import { type ConnectedUdp, connectUdp } from "../process/c_sockets.ts";
 import { pause } from "../waiting.ts";

@@ -1,6 +1,6 @@
 /**
- * Ensures that signals ignored at startup stay ignored, such as SIGHUP under `nohup`. The program can still listen for
- * these signals explicitly.
+ * Ensures that a signal stays ignored if it was ignored at startup, as SIGHUP is under `nohup`. The program can still
+ * listen for the signal explicitly.
  *
  * When the first signal listener is added, Deno 2.9 installs its own handlers for SIGHUP, SIGINT and SIGTERM. A
  * previously ignored signal would then kill the process. This module calls `sigaction` to restore `SIG_IGN`. Unlike a
