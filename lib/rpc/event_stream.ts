@@ -1,6 +1,6 @@
 /**
- * Implements the `stream` RPC command, which forwards member events, user events and queries to clients. Events are
- * forwarded after coalescing, and clients can respond to the queries.
+ * Implements the `stream` RPC command, which forwards member events, user events and queries to clients. The agent
+ * coalesces events before forwarding them. A client can respond to the queries that it receives.
  */
 import { acceptsEvent, type EventFilter } from "../handlers/event_filter.ts";
 import { sourceOf } from "../handlers/event_source.ts";
@@ -64,9 +64,10 @@ export class EventStream implements RecordSource {
 }
 
 /**
- * Fans events out to all client streams. The hub subscribes to the agent only while at least one stream is open. Member
- * events and user events are encoded once and shared between streams. Streams that ask for the sender's name share a
- * second encoding.
+ * Fans events out to all client streams. The hub subscribes to the agent only while at least one stream is open.
+ *
+ * Streams share the encoded bytes of member events and user events. A user event is encoded at most twice: once with
+ * the sender's name and once without.
  */
 export class EventHub {
   readonly #backend: RpcBackend;

@@ -17,7 +17,7 @@ import { containedValues, measureValue } from "../wire/msgpack_scan.ts";
 /** A buffer larger than this is freed once it has been fully read. */
 const KEPT_BYTES_MAX = 4096;
 
-/** Finds the complete MessagePack values in received bytes. Do not use a decoder after {@linkcode next} has thrown. */
+/** Finds complete MessagePack values in the received bytes. Discard the decoder if {@linkcode next} throws. */
 export class FrameDecoder {
   /** The buffer that holds the current value. Valid until the next call to {@linkcode push} or {@linkcode retain}. */
   bytes: Uint8Array = NO_BYTES;

@@ -1,12 +1,15 @@
 /**
- * Encodes and decodes RPC headers (interfaces.md 3.1). The codecs are handwritten for speed, because every request,
- * reply and record has a header. The bodies are defined in messages.ts.
+ * Encodes and decodes RPC headers (interfaces.md 3.1). The codecs are handwritten for speed, because every message has
+ * a header. The bodies are defined in messages.ts.
  *
  * ```
- * request   {Command: str, Seq: u64}   then, for most commands, a body
- * response  {Error: str, Seq: u64}     then, for some commands, a body; Error "" means success
- * record    {Error: "", Seq: u64}      then a body; Seq is the number of the request that started the stream
+ * message         header                     followed by a body
+ * request         {Command: str, Seq: u64}   for most commands
+ * response        {Error: str, Seq: u64}     for some commands
+ * stream record   {Error: "", Seq: u64}      always
  * ```
+ * An empty `Error` means success. In a stream record, `Seq` identifies the request that started the stream.
+ *
  * A header or body can be a map keyed by the Go field names, an array in the Go field order, or nil. Missing fields
  * default to 0, false or empty.
  */
@@ -53,7 +56,7 @@ export interface ResponseHeader {
 }
 
 const RESPONSE_HEADER = new StructFields("Seq", "Error");
-/** The prefix shared by all successful responses and stream records: `82 a5 Error a0 a3 Seq`. */
+/** The pre-encoded start of every successful response and stream record (`82 a5 "Error" a0 a3 "Seq"`). */
 const SUCCESS = new MsgpackWriter(16, "new").mapHeader(2).string("Error").string("").string("Seq").copy();
 
 /** Appends a response header. @param error the error message, or "" on success. */

@@ -2,7 +2,7 @@
 import type { KeyReply } from "./messages.ts";
 import { RpcError } from "./rpc_error.ts";
 
-/** `error` is "" if the request succeeded on all members. */
+/** The result of an encryption key request. `error` is empty if the request succeeded on all members. */
 export type KeyRequestResult = KeyReply & { readonly error: string };
 
 /** Waits for the reply to a key request. */

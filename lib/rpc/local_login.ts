@@ -37,15 +37,15 @@ export async function connectWithFoundToken(
   const before = findToken(host);
   const client = await connect(before);
   if (tokenDirectory(host) === undefined) return client;
-  // If the agent is still starting, the token file may not be ready. The agent always writes the file before replying,
-  // so wait for the reply and then read the file again.
+  // An agent that is still starting may not have written the token file yet. The file is always written before the
+  // agent answers a login, so wait for that answer and then reread the file.
   const refusal = await loginResult(client, canceled);
   const after = findToken(host);
   const isRenewed = after?.token !== before?.token;
   if (canceled?.aborted || !isRenewed && refusal !== RpcErrorText.invalidToken) return client;
   client.close();
-  // If the token changed, retry with the new one. If not, a killed agent left a stale token behind, so retry without a
-  // token.
+  // If the token file changed, retry with the new token. Otherwise, the file is left over from an agent that was
+  // killed, so retry without a token.
   return await connect(isRenewed ? after : undefined);
 }
 

@@ -34,7 +34,7 @@ export class LogStream implements RecordSource {
 
   #onLine(line: string): void {
     if (this.#sink.offer(this, line)) return;
-    // Don't warn if the dropped line is itself a drop warning, or the warnings would flood the log.
+    // Don't warn about dropping a line that is itself a "Dropping ..." warning. Doing so would flood the log.
     if (!line.includes(DROP_NOTICE)) this.#sink.reportDrop("logs");
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Defines the RPC stream records, and the larger request and reply bodies used in commands.ts (interfaces.md 3.3, 3.4).
- * The quoted field names are the Go names. Missing fields default to 0, false or empty.
+ * Defines the formats of RPC stream records (interfaces.md 3.3, 3.4). Also defines the larger request and reply bodies
+ * for commands.ts. The field names in quotes match the Go implementation. Missing fields default to 0, false or empty.
  *
  * Decoded payloads are valid only until the receive buffer is overwritten.
  */
@@ -65,7 +65,7 @@ const MEMBER = record({
   addr: ["Addr", { ...bytes, read: (reader) => bytes.read(reader).slice() }],
   port: ["Port", uint(0xffff)],
   tags: ["Tags", map(text)],
-  /** `none`, `alive`, `leaving`, `left` or `failed`. */
+  /** The member's status: `none`, `alive`, `leaving`, `left` or `failed`. */
   status: ["Status", text],
   /** The member's minimum, maximum and current memberlist protocol versions. */
   protocolMin: ["ProtocolMin", uint(0xff)],
@@ -78,7 +78,7 @@ const MEMBER = record({
 });
 /** A member as returned by an agent. */
 export type RpcMember = Of<typeof MEMBER>;
-/** Agents encode this reply with member_encoding.ts, which is faster. */
+/** The format of a reply that lists members. For speed, agents encode this reply with member_encoding.ts instead. */
 export const MEMBERS = single("Members", list(MEMBER));
 
 const keyCounts = map(int);
@@ -131,8 +131,8 @@ export const RESPONSE = record({
   id: ["ID", uint64OrBig],
   payload: ["Payload", bytes],
   /**
-   * Set when the client declines to answer the query. The value is the reason, and may be empty. The reason is
-   * forwarded to the sender only for queries with the `Request` flag.
+   * The client's reason for declining the query. An empty string declines without giving a reason. The agent forwards
+   * the reason to the sender only if the query has the `Request` flag.
    */
   decline: ["Decline", optional(text)],
 });
@@ -197,8 +197,8 @@ export const QUERY_EVENT_RECORD = record({
   payload: ["Payload", payload],
   from: ["From", optional(text)],
   /**
-   * True if the sender expects either a response or a failure reason. The presence of this field also tells the client
-   * that the agent supports `Decline` in the `respond` command.
+   * True if the sender expects either a response or an explanation of what went wrong. If this field is present, the
+   * client can assume that the agent's `respond` command supports `Decline`.
    */
   isRequest: ["Request", optional(flag)],
 });
@@ -215,14 +215,14 @@ export const QUERY_RECORD = record({
    * send acks and responses with an empty name, which the caller must ignore.
    */
   from: ["From", text],
-  /** An empty payload is encoded as nil. HashiCorp's agents do the same. */
+  /** The response payload. An empty payload is encoded as nil, to match HashiCorp's agents. */
   payload: ["Payload", {
     ...bytes,
     write: (writer, value) => writer.bytes(value.length === 0 ? null : value),
   }],
   /** The names of the members that the query was sent to. Present only in `asked` records. */
   names: ["Names", optional(list(text))],
-  /** The reason for each lost response, keyed by member name. Present only in `done` records. */
+  /** Maps each member name to the reason why that member's response was lost. Present only in `done` records. */
   lost: ["Lost", optional(map(text))],
 });
 export type QueryRecord = Of<typeof QUERY_RECORD>;

@@ -13,7 +13,7 @@ import {
 } from "../access/clusters.ts";
 import type { TokenHost } from "../access/token_files.ts";
 
-/** Thrown if the selected cluster is unknown or stopped, or if the settings that select it conflict. */
+/** Thrown if the selected cluster is unknown or stopped, or if two settings select different clusters. */
 export class ClusterError extends Error {}
 
 export { DEFAULT_RPC_ADDRESS, hasServiceUnit };
@@ -46,9 +46,10 @@ export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
 }
 
 /**
- * Returns the RPC address that the cluster's agent published on this host. For the default cluster, the default address
- * is used as a fallback. The fallback is needed because an agent publishes no address if it is an older version or is
- * not running as a service.
+ * Returns the RPC address that the cluster's agent published on this host.
+ *
+ * Older agents do not publish an address, and neither do agents that are not running as a service. To reach these
+ * agents, the default cluster falls back to the default address.
  */
 function addressOf(cluster: string, host: TokenHost): string | undefined {
   const published = isClusterName(cluster) ? publishedAddress(cluster, host) : undefined;
@@ -71,7 +72,7 @@ export function withTokenDirectory(host: TokenHost, directory: string): TokenHos
   return { files: host.files, env: (name) => name === "SERF_TOKEN_DIR" ? directory : host.env(name) };
 }
 
-/** Lists the named clusters to suggest when nothing answers at `address`. Returns "" if there are none. */
+/** Returns the names of running clusters to suggest when connecting to `address` fails, or "" if there are none. */
 export function clustersInsteadOf(address: string, host: TokenHost): string {
   return address === DEFAULT_RPC_ADDRESS ? runningClusters(host).join(", ") : "";
 }
@@ -79,8 +80,8 @@ export function clustersInsteadOf(address: string, host: TokenHost): string {
 /**
  * Returns the cluster named by `SERF_CLUSTER`, after checking that `SERF_RPC_ADDR` points to the same agent. The two
  * variables can conflict when a handler script inherits both and then changes only one.
- * @returns undefined if `SERF_CLUSTER` is not set. Also returns undefined for an agent that was set up with `-dir`,
- *   which has no system service and must be reached by address.
+ * @returns undefined if `SERF_CLUSTER` is not set, or if the agent was set up with `-dir`. An agent set up that way has
+ *   no system service and must be reached by address.
  * @throws {ClusterError} if the two variables point to different agents.
  */
 export function clusterOfVariables(host: TokenHost): string | undefined {
@@ -95,7 +96,7 @@ export function clusterOfVariables(host: TokenHost): string | undefined {
   );
 }
 
-/** The cluster whose running agent has published this address. */
+/** Returns the name of the cluster whose agent published this RPC address. */
 export function clusterAt(address: string, host: TokenHost): string | undefined {
   return [DEFAULT_CLUSTER, ...namedClusters(host)].find((name) => publishedAddress(name, host) === address);
 }

@@ -12,7 +12,7 @@ export const PENDING_QUERIES_MAX = 1024;
 /** The queries that a client can still answer. Query IDs are scoped to the client's connection. */
 export class PendingQueries {
   readonly #clock: Clock;
-  // The queries by identifier, in ascending order. At most PENDING_QUERIES_MAX entries.
+  // The pending queries, keyed by ID, oldest first. At most PENDING_QUERIES_MAX entries.
   readonly #queries = new Map<Seq, QueryEvent>();
   #nextId = 1;
 
@@ -35,7 +35,7 @@ export class PendingQueries {
     this.#queries.set(this.#nextId++, query);
   }
 
-  /** @returns the query; undefined if the identifier is unknown or the query's deadline has passed. */
+  /** Returns the query with this ID, or undefined if the query is unknown or has expired. */
   get(id: Seq): QueryEvent | undefined {
     const query = this.#queries.get(id);
     if (query === undefined || !this.#isOver(query)) return query;
@@ -55,7 +55,7 @@ export class PendingQueries {
     this.#queries.clear();
   }
 
-  /** Removes expired queries from the front of the list. If the list is full, evicts the oldest query. */
+  /** Removes expired queries, oldest first. If there is still no room for a new query, evicts the oldest one. */
   #removeOld(): void {
     for (const [id, query] of this.#queries) {
       if (this.#queries.size < PENDING_QUERIES_MAX && !this.#isOver(query)) return;

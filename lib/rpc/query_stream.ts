@@ -9,9 +9,9 @@ import { QUERY_RECORD, type QueryRecord } from "./messages.ts";
 import type { RecordSink, RecordSource } from "./record_queue.ts";
 
 /**
- * The minimum delay between the last result and the `done` record. The delay gives HashiCorp's `serf query` command
- * time to read the results. That command closes its result channels and exits as soon as `done` arrives, losing
- * anything unread. Clients that send the `Progress` field do not need the delay.
+ * The minimum delay between the last query result and the `done` record. HashiCorp's `serf query` command needs this
+ * time to read the results: it exits as soon as `done` arrives, discarding any unread results. There is no delay for
+ * clients whose request includes the `Progress` field.
  */
 const DONE_GAP_MS = 50;
 

@@ -14,9 +14,9 @@ const QUEUED_BYTES_MAX = 5 << 20;
 /** The estimated memory overhead per record, in bytes. */
 const RECORD_OVERHEAD_BYTES = 32;
 
-/** A request for which the agent sends several records: `stream`, `monitor` or `query`. */
+/** A request that produces a series of records. The `stream`, `monitor` and `query` commands work this way. */
 export interface RecordSource {
-  /** The sequence number of the request. Each record contains it. */
+  /** The request's sequence number, which is included in each record. */
   readonly seq: Seq;
   /** The number of records queued for this request. Only {@linkcode RecordQueue} changes this field. */
   queued: number;
@@ -38,9 +38,11 @@ export interface QueuedRecord {
 /**
  * A FIFO queue of events, log lines and query results.
  *
- * It holds up to {@linkcode QUEUED_RECORDS_MAX} records per request and {@linkcode QUEUED_BYTES_MAX} bytes in total.
- * The `done` record that ends a query and the `gap` record that reports lost events are exempt from these limits. An
- * empty queue accepts a record of any size.
+ * The queue holds up to {@linkcode QUEUED_RECORDS_MAX} records per request and {@linkcode QUEUED_BYTES_MAX} bytes in
+ * total. These limits do not apply to:
+ * - the `done` record, which ends a query
+ * - the `gap` record, which reports lost events
+ * - a record that is added to an empty queue
  */
 export class RecordQueue {
   #records: QueuedRecord[] = [];

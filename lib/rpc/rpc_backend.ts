@@ -35,7 +35,7 @@ export interface LogSource {
 /**
  * Lists and changes the encryption keys on all members. `key` is base64-encoded.
  *
- * These methods can only throw before contacting any members. The error message is sent to the client.
+ * If a method throws, no member has been contacted yet, and the client receives the error message.
  */
 export interface KeyCommands {
   install(key: string, done: (result: KeyResult) => void): void;
@@ -82,8 +82,8 @@ export interface RpcBackend {
   services(name: string): Promise<Services>;
   /**
    * Looks for problems in the cluster.
-   * @param all true to test many links between members instead of just a few.
-   * @param options set `forGuest` to keep the output of handlers and health checks out of the result.
+   * @param all true to test many network links between members instead of just a few.
+   * @param options if `forGuest` is true, the result omits the output of handlers and health checks.
    */
   diagnose(all: boolean, options?: { readonly forGuest?: boolean }): Promise<Diagnosis>;
   /** Returns the cluster's history, merged from the records of this agent and other agents. */
@@ -97,7 +97,7 @@ export interface RpcBackend {
   onEvent(listener: (event: SerfEvent) => void): () => void;
   /**
    * Broadcasts a user event.
-   * @param payload may be modified by the caller once this method returns.
+   * @param payload the event's payload. The caller can reuse the buffer after this method returns.
    * @param done called once, when the event is first sent to another member.
    * @throws {SizeLimitError} if the event is too large. The error message is sent to the client.
    */

@@ -73,7 +73,7 @@ export class RpcClient {
    * because more records may still arrive.
    */
   readonly #streams = new Map<Seq, Decode<void>>();
-  // The library runs on Node.js 20, which has no Promise.withResolvers().
+  // Resolves the `closed` promise. We can't use Promise.withResolvers(), because the library supports Node.js 20.
   #onClosed: () => void = () => {};
   /** Resolves when either side has closed the connection. */
   readonly closed: Promise<void> = new Promise((resolve) => {
@@ -158,7 +158,7 @@ export class RpcClient {
     return this.#call("join", { addresses, replay });
   }
 
-  /** Makes the agent leave gracefully and exit. Resolves when it has left. */
+  /** Tells the agent to leave the cluster gracefully and exit. Resolves once the agent has left. */
   leave(): Promise<void> {
     return this.#call("leave", undefined);
   }
@@ -204,7 +204,7 @@ export class RpcClient {
     await this.#call("retain", { name, payload, user });
   }
 
-  /** @returns false if there is no such value. */
+  /** Deletes a retained event. @returns false if no retained event has this name. */
   deleteRetained(name: string): Promise<ResultOf<"retained-delete">> {
     return this.ask("retained-delete", name);
   }
@@ -241,7 +241,7 @@ export class RpcClient {
     return this.ask("history", { ...period, skipsUnknown: true });
   }
 
-  /** @returns the network coordinate of a node; undefined if the agent does not know it. */
+  /** Returns a node's network coordinate, or undefined if the coordinate is unknown. */
   async coordinate(node: string): Promise<Coordinate | undefined> {
     const { coordinate, isKnown } = await this.#call("get-coordinate", node);
     return isKnown ? coordinate : undefined;
@@ -274,9 +274,9 @@ export class RpcClient {
 
   /**
    * Sends a query to all members that match the filters.
-   * @param timeoutNs 0 for the agent's default.
-   * @param onRecord called for each record of the query. The last one has the type `done`. The payload is valid only
-   *   during the call.
+   * @param timeoutNs the query timeout, or 0 to use the agent's default.
+   * @param onRecord called for each result, and finally with a `done` record. A record's payload is valid only until
+   *   the callback returns.
    */
   async query(
     query: Readonly<RpcQuery>,

@@ -19,17 +19,17 @@ import { StatsEncoder } from "./stats_encoding.ts";
 /** Running totals since the RPC server was created. */
 export interface RpcCounters {
   clientsAccepted: number;
-  /** Connections that were refused or closed because there were too many. */
+  /** The number of connections that were refused or closed because the server reached its connection limit. */
   clientsRefused: number;
-  /** Connections that were closed because all clients together used too much memory. */
+  /** The number of connections that were closed because the clients' combined memory use exceeded the limit. */
   clientsDropped: number;
-  /** All requests, successful or not. */
+  /** The number of requests, including failed ones. */
   commands: number;
-  /** Malformed requests. Each one causes the server to close the connection. */
+  /** The number of malformed requests. The server disconnects any client that sends one. */
   malformed: number;
   eventsDropped: number;
   logsDropped: number;
-  /** Dropped query results, such as acks and responses. */
+  /** The number of dropped query results, such as acks and responses. */
   resultsDropped: number;
 }
 
@@ -92,8 +92,8 @@ export class RpcLog {
 }
 
 /**
- * The state shared by all connections to an RPC server, including the MessagePack reader and writers. A session must
- * not hold the reader or a writer across an `await`. Anything written must be sent synchronously.
+ * The state shared by all connections to an RPC server. Because the MessagePack reader and writers are shared too, a
+ * session must finish using them and send its output before any `await`.
  */
 export class RpcContext {
   readonly replies = new MsgpackWriter(4096, "new");

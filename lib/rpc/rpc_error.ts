@@ -28,7 +28,7 @@ export const RpcErrorText = {
 } as const;
 
 /**
- * True if this error is always sent without a body. Other errors include a body if the command normally returns one.
+ * True if a reply with this error never has a body. With any other error, the reply still has the command's usual body.
  */
 export function isBodiless(error: string): boolean {
   return error === RpcErrorText.authRequired || error === RpcErrorText.handshakeRequired ||

@@ -32,7 +32,7 @@ const STREAMS_MAX = 1024;
  */
 const JOIN_ADDRESSES_MAX = 1024;
 
-/** Replaces the `event_handlers` stats section for clients without the `admin` role. */
+/** The empty `event_handlers` section that non-admin clients see in the `stats` reply. */
 const NO_HANDLERS = {};
 
 const HANDLERS: Handlers = {
@@ -112,9 +112,9 @@ const HANDLERS: Handlers = {
     }),
 
   /**
-   * Replies with the agent's statistics. Only the `admin` role sees the event handler commands, which may contain
-   * secrets. Note that the commands of slow or failed handlers still appear in the log, which any authenticated client
-   * can read.
+   * Replies with the agent's statistics. Event handler command lines may contain secrets, so only admins see them here.
+   * However, the command line of a slow or failed handler is also logged, and any authenticated client can read the
+   * log.
    */
   stats(session, seq) {
     const { backend, stats } = session.context;

@@ -18,9 +18,9 @@ const CLIENTS_PER_UNAUTHENTICATED = 16;
 export interface RpcServerOptions {
   readonly access: AccessTokens;
   /**
-   * The maximum number of connections. A closed connection counts until its system resources are released. At the
-   * limit, each new client evicts an existing client (see client_eviction.ts). The server may briefly exceed the limit
-   * by a few connections.
+   * The maximum number of connections, including closed ones that still hold system resources. When the server is full,
+   * it evicts an existing client to make room for each new one (see client_eviction.ts). The server may briefly exceed
+   * the limit by a few connections.
    */
   readonly clientsMax: number;
   /** The commands that the server supports. @default {all} */
@@ -36,7 +36,7 @@ export class RpcServer {
   /** The number of closed connections that still use system resources. */
   #unreleased = 0;
 
-  /** @param listener is closed by {@linkcode close}. */
+  /** @param listener the listening socket. Closing the server also closes the listener. */
   constructor(backend: RpcBackend, clock: Clock, listener: StreamListener, options: RpcServerOptions) {
     this.#listener = listener;
     this.#options = options;

@@ -104,7 +104,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   #pending: Promise<void> | undefined;
   /** True while request handling is paused until the client reads all queued data. */
   #isWaitingForOutbox = false;
-  /** True if the current header is on hold until the earlier `event` requests have been answered. */
+  /** True if the current request must wait until all earlier `event` requests have been answered. */
   #isHeaderDeferred = false;
   #receivedBytes = 0;
   #lastRequest: number;
@@ -152,8 +152,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   get isBusy(): boolean {
-    // Never treat guests (clients without a token) as busy. A full server evicts idle clients first. If busy guests
-    // filled the server, new clients would be evicted before they could log in.
+    // Always treat guests (clients without a token) as idle, because a full server evicts idle clients first.
+    // Otherwise, busy guests could fill the server and cause new clients to be evicted before logging in.
     if (this.isGuest) return false;
     return this.streams.size > 0 || this.monitor !== undefined ||
       this.queries.size > 0 || this.attachment?.isBusy === true ||
@@ -275,8 +275,8 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   }
 
   /**
-   * True until the session starts closing or a write fails. After that, all remaining requests are ignored. Otherwise,
-   * thousands of leftover requests from a disconnected client could block the agent for minutes.
+   * True until the session starts closing or a write fails. Requests are handled only while the session is open. A
+   * disconnected client can leave thousands of requests behind, and handling them could block the agent for minutes.
    */
   get isOpen(): boolean {
     return this.#state !== "closing" && this.#state !== "closed" && !this.#connection.isClosed;

@@ -19,8 +19,8 @@ type Handler<Request> = (session: RpcSession, seq: Seq, request: Request) => voi
 type JsonHandler<Request, Result> = (session: RpcSession, request: Request) => Result | Promise<Result>;
 
 /**
- * One handler per command. Malformed or denied requests never reach a handler, so they have no effect. The session
- * moves on to the next request once the handler returns or its promise resolves.
+ * The handlers for all RPC commands. Malformed and unauthorized requests are rejected before they reach a handler. The
+ * session waits for each handler to finish, even an async one, before starting the next request.
  */
 export type Handlers = {
   readonly [Name in RpcCommand]: Name extends JsonCommand ? JsonHandler<RequestOf<Name>, ResultOf<Name>>

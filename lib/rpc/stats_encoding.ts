@@ -13,7 +13,7 @@ interface KeptSection {
 
 /** Encodes the agent's statistics and caches the results. The server uses one encoder for all clients. */
 export class StatsEncoder {
-  /** At most one entry for each section of the statistics. */
+  /** The cache of encoded sections, with at most one entry per section. */
   readonly #kept = new Map<string, KeptSection>();
   readonly #scratch = new MsgpackWriter(512, "new");
 

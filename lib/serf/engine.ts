@@ -24,7 +24,7 @@ import { EventBuffer } from "./events/event_buffer.ts";
 /** The state of the local node. */
 export type SerfState = "alive" | "leaving" | "left" | "shutdown";
 
-/** The part of the memberlist API that the Serf layer uses. Only serf.ts needs more than this. */
+/** The subset of the memberlist API that the Serf layer uses. Only serf.ts needs the rest of the API. */
 export type MemberlistCalls = Pick<
   Memberlist,
   | "aliveCount"
@@ -49,7 +49,7 @@ export type MemberlistCalls = Pick<
 export interface SerfEngine extends SerfPorts {
   readonly options: SerfOptions;
   readonly localName: string;
-  /** Undefined when the cluster is not encrypted. */
+  /** The encryption keys, or undefined if encryption is off. */
   readonly keyring: Keyring | undefined;
   /** Supplies the warning to report after a key is removed. See {@linkcode KeyManager.warningOnRemoval}. */
   warningOnRemoval?: (key: Uint8Array, done: (warning: string) => void) => void;

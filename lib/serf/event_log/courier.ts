@@ -14,7 +14,7 @@ import { RECENT_BYTES, type Spreader } from "./spreader.ts";
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
 /** The maximum number of pushes (TCP requests that carry events) in flight. */
 const RUNNING_MAX = 16;
-/** The delay after a multi-event push, which lets the next batch build up. A full batch is sent without delay. */
+/** The pause after sending multiple events over TCP, so that more can accumulate. Full batches skip the pause. */
 const PUSH_GAP_MS = 10;
 /** The maximum number of datagrams sent in one burst when falling back from TCP to UDP. */
 const DATAGRAMS_MAX = 32;
@@ -28,13 +28,13 @@ interface Parcel {
   readonly log: SenderLog;
   readonly event: LoggedEvent;
   readonly isGossiped: boolean;
-  /** The running total, in bytes, of all events added since startup, up to and including this one. */
+  /** The event's end offset: the total size in bytes of this event and all earlier events since startup. */
   readonly end: number;
 }
 
 /**
- * A caller waiting for an event to be sent. This is separate from `Parcel` because parcels live much longer. Storing
- * the callback in a parcel would keep the caller's whole request in memory.
+ * A caller that is waiting for an event to be sent. The callback is not stored in the longer-lived `Parcel`, because
+ * that would keep the caller's whole request in memory.
  */
 interface Waiter {
   readonly end: number;
@@ -42,13 +42,14 @@ interface Waiter {
 }
 
 /**
- * Sends this node's events to another member, called the keeper, as a backup. Events are batched per event loop turn.
- * - Large batches are sent over TCP, and the keeper confirms them.
- * - Small batches are sent over UDP, with no confirmation. These events are resent over TCP once a full batch has built
- *   up, or at shutdown.
+ * Sends this node's events to another member, called the keeper, as a backup. Events from the same event loop turn form
+ * one batch.
+ * - Large batches go over TCP, and the keeper confirms receipt.
+ * - Small batches go over UDP and are not confirmed. Their events are resent over TCP when enough have accumulated, or
+ *   at shutdown.
  *
- * If the keeper does not reply promptly, the courier is "stuck" and tries other members one at a time. In that state,
- * callers have to wait only if the backlog exceeds {@linkcode UNCONFIRMED_BYTES_MAX}.
+ * If the keeper is slow to reply, the courier is "stuck" and tries other members one at a time. Meanwhile, callers can
+ * keep sending events until the backlog exceeds {@linkcode UNCONFIRMED_BYTES_MAX}.
  */
 export class Courier {
   readonly #engine: SerfEngine;
@@ -69,11 +70,11 @@ export class Courier {
   readonly #running = new Set<string>();
   #keeper: string | undefined = undefined;
   #isStuck = false;
-  // Running totals of the event bytes added, sent and confirmed. They can be compared with Parcel.end.
+  // The total bytes of events added, sent and confirmed so far. Like Parcel.end, these totals serve as offsets.
   #added = 0;
   #sent = 0;
   #confirmed = 0;
-  /** Events up to this offset are pushed without waiting for a full batch. */
+  /** The byte offset up to which events are urgent. Urgent events are sent without waiting for a full batch. */
   #urgent = 0;
 
   constructor(engine: SerfEngine, peers: Peers, spreader: Spreader) {
@@ -82,10 +83,7 @@ export class Courier {
     this.#spreader = spreader;
   }
 
-  /**
-   * True if TCP pushes have stalled with events still unconfirmed. Callers were already told that those events were
-   * sent.
-   */
+  /** True if the backup over TCP has stalled, so some events that were reported as sent are still unconfirmed. */
   get isBehind(): boolean {
     return this.#isStuck && this.#keeper !== undefined && this.#confirmed < this.#urgent;
   }
@@ -239,7 +237,10 @@ export class Courier {
     });
   }
 
-  /** Tries another member immediately after the first failure. Later retries wait for the timer. */
+  /**
+   * Handles a failed TCP request. After the first failure, another member is tried immediately. After repeated
+   * failures, each retry waits for a timeout.
+   */
   #onFailed(name: string): void {
     if (name !== this.#keeper || this.#isStuck) return;
     this.#engine.clock.disarm(this.#patience);

@@ -20,7 +20,7 @@ import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 const BURST = 128;
 const PER_SECOND = 20_000;
 const PAUSE_MS = 5;
-/** The maximum number of logs compared when picking the earliest event. Any other logs wait their turn. */
+/** The maximum number of logs to examine when choosing the next event to deliver. The rest are examined later. */
 const COMPARED_MAX = 256;
 /**
  * The maximum number of queued events without a sequence number. When the queue fills up, it is flushed regardless of
@@ -32,8 +32,8 @@ export const COPIES_MAX = 8192;
 
 export class Delivery {
   /**
-   * Content keys of the events that were delivered from a push/pull. The same event may arrive again through the
-   * sender's log, and must not be delivered twice. Each entry suppresses one duplicate. At most COPIES_MAX entries.
+   * Identifies, by content, the events that were delivered from a push/pull. If the same event arrives again through
+   * the sender's log, the duplicate is dropped and the entry is removed. At most COPIES_MAX entries.
    */
   readonly copies = new Map<string, true>();
   /** Called when an event is taken from its log, just before it is delivered. */

@@ -1,16 +1,17 @@
 /**
- * Restores the event log after a restart. The inputs are the snapshot and the position file, which records the events
- * already delivered. Depending on these files, the node either resumes its old membership or starts over. The files
- * also determine the floor, a cutoff time: the node only receives events sent after it (see floor.ts).
+ * Restores the event log after a restart. The state comes from the snapshot and from the position file, which records
+ * the events already delivered. The node either resumes where it left off or starts over as a new member:
  *
  * ```
- * snapshot        position file            membership
- * after a leave   any                      starts over. The floor is at least the saved Lamport time
- * any other       intact                   resumes
- * has events      lost or outdated         resumes. The floor is the startup time and the snapshot's Lamport time
- * has no events   lost or another node's   starts over
- * from an image   another node's           starts over
+ * snapshot                   position file                  result
+ * shows that the node left   in any state                   start over (1)
+ * in any other state         intact                         resume
+ * contains events            missing or outdated            resume (2)
+ * contains no events         missing or from another node   start over
+ * copied from a disk image   from another node              start over
  * ```
+ * The files also determine the cutoff for old events (see floor.ts). In case (1), the cutoff is no earlier than the
+ * saved Lamport time. In case (2), the cutoff consists of the startup time and the snapshot's Lamport time.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { LogLevel, type Storage } from "../../base/ports.ts";
@@ -23,7 +24,7 @@ import type { LogParts } from "./log_parts.ts";
 import { parsePositions, type PositionLine } from "./position_lines.ts";
 
 export interface EarlierRun {
-  /** The agent's records from the position file. If the file was rejected, the records are in `discarded` instead. */
+  /** The records that the agent saved in the position file. If the file was rejected, see `discarded` instead. */
   readonly records: readonly unknown[];
   readonly discarded: readonly unknown[];
   /** Add this offset to a monotonic clock reading to convert it to a timestamp for the position file. */
@@ -78,8 +79,9 @@ function belongsTo(
 }
 
 /**
- * Returns the highest Lamport time in the position file. This is normally the `clock` field, but version 1.2.0 could
- * write a higher time to `joined`. A missing `node` field identifies a file from that version.
+ * Returns the highest Lamport time in the position file, which is normally in the `clock` field. In files written by
+ * version 1.2.0, the `joined` field may hold a higher time. Those files are recognizable because they have no `node`
+ * field.
  */
 function timeOf(lines: readonly PositionLine[]): LamportTime {
   const { node, joined } = lines[0]!;

@@ -31,9 +31,9 @@ export class EventIntake {
   onSkipped: (log: SenderLog) => void = () => {};
   readonly #engine: SerfEngine;
   readonly #parts: LogParts;
-  /** The log that most recently had events skipped. Cleared after requesting a push/pull from that log's sender. */
+  /** The last log in which this node skipped events. Cleared once this node asks the log's sender for a push/pull. */
   #skipped: SenderLog | undefined = undefined;
-  /** True if this node skipped some events and has no upper bound for their timestamps yet. */
+  /** True if this node skipped events and does not yet know the latest timestamp that they could have had. */
   #lacksStamp = false;
 
   constructor(engine: SerfEngine, parts: LogParts) {
@@ -41,7 +41,7 @@ export class EventIntake {
     this.#parts = parts;
   }
 
-  /** False if this node cannot advertise event log support, in which case it behaves like an older agent. */
+  /** True if this node advertises support for the event log. If not, the node behaves like an older agent. */
   get isModern(): boolean {
     return this.#engine.table.get(this.#engine.localName)?.isModern === true;
   }
@@ -107,13 +107,13 @@ export class EventIntake {
     const { fetcher, spreader, newest, floor } = this.#parts;
     const grown: SenderLog[] = [];
     const skippedBefore = this.#skipped;
-    // Event ages are exact only if they come from the process that wrote the log. Identify that process by its log ID
-    // (`own`) when possible. Matching by member name would also match logs from before a restart.
+    // Only the process that originally sent an event knows the event's exact age. Recognize that process by its log ID
+    // (`own`) if available. The member name is less precise, because the name stays the same after a restart.
     const isSender = (log: number) => own === 0 ? isWrittenBy(log, from) : own === log;
     for (const head of heads) {
       const log = this.#onHead(head, tookMs < Infinity);
       if (log === undefined || log.gaps.length === 0) continue;
-      // This member told us about the missing events, so ask it for them first.
+      // Fetch the missing events from this member first, since it is the one that reported them.
       log.source = from;
       // Fetch the missing events. If this message also carried events, wait briefly first, because the missing ones may
       // still be in transit.
@@ -142,10 +142,10 @@ export class EventIntake {
   }
 
   /**
-   * Requests a push/pull from the log's sender, to recover recent events that were skipped during a cluster merge. A
-   * push/pull carries only the latest events, so the next scheduled one could be too late.
-   * @param substitute the member to ask if the sender is not in the member list yet. The sender is still asked later,
-   *   because the substitute may have skipped the same events.
+   * Requests a push/pull from the log's sender, to recover events that were skipped during a cluster merge. Push/pulls
+   * carry only recent events, so waiting for the next scheduled push/pull could lose some.
+   * @param substitute another member to ask if the sender is not in the member list yet. That member may have skipped
+   *   the same events, so this node still asks the sender later.
    */
   #askForCopies(log: SenderLog, substitute: string | undefined): void {
     const { floor, peers } = this.#parts;
@@ -194,8 +194,8 @@ export class EventIntake {
 
   /**
    * Handles another member's report of the highest event number in a log.
-   * @param isStartTrue true if the report's `start` field is reliable. The other member computes `start` from this
-   *   node's join time, and a delayed request makes that time appear too recent.
+   * @param isStartTrue true if `start` is reliable. `start` is the other member's estimate of the last event sent
+   *   before this node joined. Network delay can make the estimate too high.
    * @returns the log, if the report revealed new events.
    */
   #onHead(
@@ -210,11 +210,11 @@ export class EventIntake {
     log.mergePoint = Math.max(log.mergePoint, Math.min(mergePoint, number));
     if (number <= head && log.gaps.length === 0) return undefined;
     this.#raise(log, number, last);
-    // Try to skip missing events in three ranges:
-    // - events sent before this node joined
-    // - events sent before a cluster merge
+    // Check whether any missing events are old enough to skip. There are three candidate ranges:
+    // - the events sent before this node joined
+    // - the events sent before a cluster merge
     // - the whole log
-    // For each range, it is enough to check the latest possible send time of the last event.
+    // If the last event in a range is definitely old enough, the whole range is skipped.
     const beforeFloor = { atMs: floor.earliestMs, lTime: floor.lTime };
     if (isStartTrue) this.#admit(log, Math.min(start, number, log.first - 1), beforeFloor, Infinity);
     this.#admit(log, Math.min(log.mergePoint, log.first - 1), last, Infinity);

@@ -49,7 +49,7 @@ export type EventReports = Pick<
   | "isBehind"
 >;
 
-/** Warnings that explain why a returning member skips the events sent before it rejoined. */
+/** The warnings to log when this node rejoins and skips earlier events, keyed by cause. */
 const SKIP_TEXTS = {
   left:
     "The user events since this node left the cluster are skipped. To get them after a reboot, set rejoin_after_leave",
@@ -66,16 +66,15 @@ export class EventLog {
    */
   onGap: (gap: EventGap) => void = () => {};
   /**
-   * Called to correct a report of missed events. Either the events arrived late, or they were sent before this node
-   * joined.
+   * Called when events that were reported as missed arrive late, or turn out to have been sent before this node joined.
    */
   onLate: (sender: string, count: number) => void = () => {};
   /** Called when this node rejoins and skips earlier events. The number of skipped events is unknown. */
   onSkipped: (cause: SkipCause) => void = () => {};
   #skipCause: SkipCause | undefined = undefined;
-  /** Saves the highest Lamport time of any event that may have been delivered. */
+  /** Saves a Lamport time to disk, to record that events up to that time may have been delivered. */
   #saveTime: (lTime: LamportTime) => void = () => {};
-  /** Undefined if there is no snapshot. */
+  /** The file that records which events were delivered. Undefined if there is no snapshot. */
   #file: PositionFile | undefined = undefined;
   /** Returns the member names remembered from the previous run. */
   #remembered = (): ReadonlySet<string> | undefined => undefined;
@@ -135,21 +134,21 @@ export class EventLog {
   }
 
   /**
-   * True if this node may still need recent events from push/pulls. For example, events sent before a cluster merge are
-   * not fetched from the logs.
+   * True if this node may still need the recent events included in push/pulls. For example, a push/pull is how this
+   * node gets the events sent before a cluster merge.
    */
   get takesCopies(): boolean {
     return this.#parts.floor.takesCopies;
   }
 
-  /** The number that identifies this node's cluster, or 0 if unknown. */
+  /** The ID of this node's cluster, or 0 if unknown. */
   get cluster(): number {
     return this.#parts.floor.cluster;
   }
 
   /**
-   * Returns a new revision (a sort key) for an event name. The revision sorts after all known coalescing events with
-   * that name.
+   * Returns a new revision, which is a sort key for events with the same name. The new revision sorts after every
+   * coalescing event that this node has seen with that name.
    */
   nextRevision(name: string): EventNumber {
     const { clock, localName, random } = this.#engine;
@@ -158,12 +157,12 @@ export class EventLog {
     return { stamp, log: createLogId(localName, random), number: 0 };
   }
 
-  /** Ensures that the next coalescing event this node sends under `name` is newer than `stamp`. */
+  /** Records a timestamp for an event name. This node's next coalescing event with that name gets a later timestamp. */
   onStamp(name: string, stamp: number): void {
     this.#parts.newest.onHeard(name, stamp);
   }
 
-  /** The newest delivered coalescing event for each name. Names longer than 64 characters are hashed. */
+  /** Maps each event name to the newest coalescing event delivered. Names longer than 64 characters are hashed. */
   get newestDelivered(): ReadonlyMap<string, EventNumber> {
     return this.#parts.newest.delivered;
   }
@@ -174,7 +173,7 @@ export class EventLog {
     if (event.type === "user") this.#saveTime(event.lTime);
   }
 
-  /** Counts of the events that did not arrive in time, keyed by sender name. At most 256 senders. */
+  /** The number of events that did not arrive in time, keyed by sender name. Holds at most 256 senders. */
   get missed(): ReadonlyMap<string, MissedEvents> {
     return this.#parts.gaps.missed;
   }
@@ -185,7 +184,7 @@ export class EventLog {
     return { logs: size, bytes, lacking: lacking.size };
   }
 
-  /** True if events that were acknowledged to clients may not have reached any other member yet. */
+  /** True if clients were told that their events were sent, but the events may not have reached another member yet. */
   get isBehind(): boolean {
     return this.#parts.courier.isBehind;
   }
@@ -238,7 +237,7 @@ export class EventLog {
     if (!isSet && store.lacking.size > 0) fetcher.hurry(false);
     if (log === undefined || !this.intake.isModern) return;
     this.onSummary(log.name, log.summary);
-    // If the cluster has no identifying number yet, send a request so that the other member assigns one.
+    // If the cluster has no ID yet, send a request to the other member. Any request makes the receiver assign an ID.
     if (floor.cluster === 0 && join !== "none") fetcher.compare(log.name);
   }
 
@@ -266,8 +265,8 @@ export class EventLog {
     }
     this.intake.onMessage(message, Infinity);
     floor.found();
-    // A higher cluster number means that the requester's cluster is merging into this one. Don't send any events yet.
-    // The requester will ask again after working out which events to skip.
+    // If the requester has a higher cluster ID, its cluster is younger and is merging into ours. Don't send any events
+    // yet. The requester will ask again after working out which events to skip.
     const answer = floor.cluster !== 0 && message.cluster > floor.cluster ? {} : server.answer(message);
     return peers.encode(message.from, {
       ...answer,
@@ -298,7 +297,7 @@ export class EventLog {
     const { floor, store, fetcher } = this.#parts;
     const isNew = name !== localName && table.get(name)?.goneMs === 0;
     if (isNew && !this.#remembered()?.has(name)) floor.onNewMember();
-    // The joining member may have events that no other member could supply.
+    // Retry fetching any missing events, because the member that just joined may have them.
     if (store.lacking.size > 0) fetcher.hurry(false);
   }
 

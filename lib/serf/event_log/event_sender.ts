@@ -26,7 +26,7 @@ export class EventSender {
   readonly #parts: LogParts;
   readonly #intake: EventIntake;
   readonly #writer = new MsgpackWriter(1024);
-  /** One timeout timer for each {@linkcode handOver} call in progress. */
+  /** The timers that enforce the timeout for pending {@linkcode handOver} calls. */
   readonly #handOvers = new Set<Timer>();
   /** The sequence number of the last event sent. */
   #number = 0;
@@ -62,7 +62,7 @@ export class EventSender {
   }
 
   /**
-   * Ensures that other members receive any events that may exist only on this node.
+   * Hands this node's events over to other members, so that no event exists only on this node.
    * @param done called once: on completion, after {@linkcode HAND_OVER_MS}, or when {@linkcode stop} is called.
    */
   handOver(done: () => void): void {
@@ -74,7 +74,8 @@ export class EventSender {
     });
     this.#handOvers.add(limit);
     clock.arm(limit, HAND_OVER_MS);
-    // Older agents cannot fetch events. Start a push/pull instead, which carries events for the last 512 Lamport times.
+    // Older agents cannot fetch events, so send them the events in a push/pull. A push/pull covers the last 512 ticks
+    // of the Lamport clock.
     const isOlder = !this.#intake.isModern;
     const older = this.#queued > 0
       ? peers.sample(OLDER_MEMBERS_MAX, ({ isModern }) => isOlder || !isModern)

@@ -15,7 +15,10 @@ import {
 import type { LogStore } from "./log_store.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 
-/** The maximum fraction of time spent serving fetches. Beyond that, members get empty replies and ask elsewhere. */
+/**
+ * The maximum fraction of time spent answering fetch requests. Over this limit, the node sends empty replies, and
+ * requesters try another member.
+ */
 const TIME_SHARE = 0.25;
 const BURST_MS = 50;
 
@@ -55,8 +58,8 @@ export class FetchServer {
       const log = this.#store.get(id);
       if (log === undefined) continue;
       logs.add(log);
-      // A request for event 1 means that the member is new to this log. Omit events sent before the member joined, and
-      // events sent before a cluster merge.
+      // A member that requests event 1 is reading this log for the first time. Leave out any events that were sent
+      // before the member joined or before a cluster merge.
       if (from === 1) starts.set(log, Math.max(log.mergePoint, log.lastBefore(joined)));
       const index = log.indexOf(Math.max(from, (starts.get(log) ?? 0) + 1));
       const end = log.indexOf(to + 1);

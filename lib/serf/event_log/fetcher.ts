@@ -18,8 +18,8 @@ const GAP_MS = 20;
 /** The maximum backoff between fetch attempts, in probe intervals. */
 const PAUSE_INTERVALS_MAX = 8;
 /**
- * How long to fetch without progress before assuming that no member has the missing events. By then, the events have
- * already been reported as missed.
+ * How long fetches can keep coming back empty before this node assumes that no member has the missing events. The
+ * events are reported as missed well before this timeout.
  */
 const IN_VAIN_MS = 20_000;
 /** The maximum number of fetches in flight. A fetch from an unreachable member holds its slot until the TCP timeout. */
@@ -99,8 +99,8 @@ export class Fetcher {
   }
 
   /**
-   * The allowance for network delay. Each request states how long ago this node joined, and this margin is added to
-   * that duration.
+   * A safety margin for network delay. Each fetch request says how long ago this node joined. The margin is added to
+   * that value to cover the time that the request spends in transit.
    */
   get #marginMs(): number {
     return this.#engine.options.memberlist.probeIntervalMs;
@@ -176,7 +176,7 @@ export class Fetcher {
     lacking.delete(log);
     lacking.add(log);
     const source = this.#idle(log.source);
-    // Stop preferring this member for later fetches. It becomes the source again if it replies with new events.
+    // Clear this member as the preferred source. If the member replies with new events, the preference is restored.
     for (const other of lacking) if (other.source === source?.name) other.source = undefined;
     if (source !== undefined) return source;
     const attempt = this.#attempts++;
@@ -187,8 +187,8 @@ export class Fetcher {
   }
 
   /**
-   * Lists the ranges of missing events to request. Logs whose delivery is blocked come first. Ties go to the log that
-   * `#choose` picked most recently.
+   * Lists the ranges of missing events to request. Logs in which a missing event is holding up delivery come first.
+   * Apart from that, the logs most recently picked by `#choose` take priority.
    */
   #wants(): Want[] {
     const logs = [...this.#parts.store.lacking].reverse();

@@ -1,11 +1,11 @@
 /**
  * Tracks the floor, which is this node's cutoff for old user events. The floor is normally the time when the node
- * joined, and verdict.ts skips events sent before it. Changing the floor never makes an old event deliverable. See
- * protocol.md D.14.
+ * joined, and verdict.ts skips any earlier events. An event that is too old stays too old, even if the floor changes.
+ * See protocol.md D.14.
  *
- * When two clusters merge, the join time is not enough to stop each side from receiving the other's old events. Each
- * cluster therefore has a unique number, which lets members detect a merge. Members of the younger cluster then:
- * - adopt the older cluster's number
+ * When two clusters merge, neither side should receive the other's old events. Join times alone cannot ensure this, so
+ * each cluster has a unique ID that lets members detect a merge. Members of the younger cluster then:
+ * - adopt the older cluster's ID
  * - raise their floor to the time of the merge
  * - set a merge point in each log, marking the last event that the older cluster should skip
  */
@@ -17,7 +17,7 @@ import type { LogStore } from "./log_store.ts";
 import type { SenderLog } from "./sender_log.ts";
 import type { FloorState, Moment } from "./verdict.ts";
 
-/** An upper bound on how much two members can disagree about when an event was sent. */
+/** The maximum difference between two members' estimates of when an event was sent. */
 const SLACK_MS = 60 * 60 * 1_000;
 /** The time allowed for the members of two clusters to compare their logs after first contact. */
 const MERGE_MS = 30_000;
@@ -26,7 +26,7 @@ const MERGE_MS = 30_000;
 export interface Partner {
   /** The latest Lamport time that the partner has seen. */
   readonly lTime: LamportTime;
-  /** The number that identifies the partner's cluster. It is 0 if not known yet, and undefined for older agents. */
+  /** The ID of the partner's cluster. The value is 0 if the ID is not known yet, and undefined for older agents. */
   readonly cluster: number | undefined;
   /** True if this node was already in the partner's member list. */
   readonly listsThisNode: boolean;
@@ -50,19 +50,16 @@ export class Floor implements FloorState {
   lTime: LamportTime = 0n;
   earlierTime: LamportTime = 0n;
   replays = false;
-  /**
-   * The number that identifies the cluster, or 0 if unknown. The number is based on the creation time, so older
-   * clusters have smaller numbers.
-   */
+  /** The cluster's ID, or 0 if unknown. IDs are based on creation time, so an older cluster has a lower ID. */
   cluster = 0;
-  /** Called after the floor (the cutoff for old events) or the cluster number changes. */
+  /** Called when the cutoff for old events changes, or when this node gets a new cluster ID. */
   onChanged: () => void = () => {};
   readonly #engine: SerfEngine;
   readonly #store: LogStore;
   #ringTime: LamportTime | undefined = undefined;
   /** The highest Lamport time of any skipped event. After a cluster merge, this can be higher than `lTime`. */
   #lastSkipped: LamportTime | undefined = undefined;
-  /** When this node last discovered a new member. Used as the latest possible time of a cluster merge. */
+  /** The time when this node last discovered a new member. If clusters merged, they did so no later than this time. */
   #metMs = -Infinity;
   /** When this node became a member, in both monotonic and wall-clock time. Not restored after a restart. */
   #began = { atMs: -Infinity, wallMs: -Infinity };
@@ -78,8 +75,8 @@ export class Floor implements FloorState {
    * The Lamport time cutoff for events that come from older agents or from push/pulls. Events up to this time are
    * skipped.
    *
-   * The cutoff is cleared once those events are too old for the ring buffer to accept. A permanent cutoff would
-   * eventually block new events, because Lamport times wrap around.
+   * Lamport times wrap around, so a permanent cutoff would eventually block new events. The cutoff is therefore cleared
+   * once the buffer of recent events would reject the old events anyway.
    */
   get ringTime(): LamportTime | undefined {
     const { eventClock, options } = this.#engine;
@@ -89,8 +86,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * True if this node may still need recent events from push/pulls. This happens after a cluster merge or a join with
-   * `-replay`. In both cases, earlier events come from other members' ring buffers instead of from the logs.
+   * True if this node may still need the recent events included in push/pulls. After a cluster merge or a join with
+   * `-replay`, the node gets earlier events from push/pulls instead of fetching them from the logs.
    */
   get takesCopies(): boolean {
     const { eventClock, options } = this.#engine;
@@ -123,7 +120,7 @@ export class Floor implements FloorState {
     this.earlierTime = earlierTime;
   }
 
-  /** Resumes the membership from before a restart. If no join time was saved, the startup time is used. */
+  /** Restores the cluster ID and join time after a restart. The join time defaults to the startup time. */
   resume(cluster = 0, { atMs, earliestMs, lTime }: Moment & { earliestMs: number } = this): void {
     Object.assign(this, { isSet: true, cluster, atMs, earliestMs, lTime });
   }
@@ -139,11 +136,12 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Uses an event to correct the Lamport time at which this node joined. The original value came from the first member
-   * contacted, whose clock may have been behind. If an event sent before the join has a higher Lamport time, that time
-   * is used instead.
+   * Corrects the Lamport time recorded for this node's join. That time came from the first member contacted, whose
+   * clock may have been behind. For example, suppose the join was recorded at Lamport time 5. If an event sent before
+   * the join has time 8, the join time becomes 8.
    *
-   * Do not call this with a `Head`. After a restart, a head's age depends on the wall clock and is unreliable.
+   * Pass only the send time of an actual event. The age in a `Head` is unreliable after a restart, because it is then
+   * based on the wall clock.
    */
   onDated({ atMs, lTime }: Moment): void {
     const { clock, eventClock } = this.#engine;
@@ -179,14 +177,14 @@ export class Floor implements FloorState {
     // This node may hear about a merge before it hears about the other cluster's members.
     if (members > table.size || table.get(from) === undefined) this.onNewMember();
     const merge = { atMs: this.#metMs, lTime: eventClock.witness(time) ? time : this.lTime };
-    // Hosts that boot together may form a separate cluster before finding the main one. If no events have been sent
-    // yet, treat the merge as this node's first join. A restarted node that resumed its membership never counts as a
-    // newcomer, even if it formed a new cluster after an outage.
+    // Hosts that boot together may form a separate cluster before finding the main one. If that separate cluster has no
+    // events yet, treat this node as a newcomer that is joining for the first time. A node that was already a member
+    // before restarting is never a newcomer.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
-    // A newcomer normally skips the other cluster's recent events. This is unsafe with older agents, which do not
-    // report when an event was sent. Detecting a merge can take several seconds, and events sent during that delay
-    // would be lost.
+    // A newcomer skips the other cluster's recent events, but only if there are no older agents. Older agents do not
+    // report when an event was sent. The node would therefore also skip new events sent during the few seconds that it
+    // takes to detect a merge.
     if (isNewcomer && table.isAllModern) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
@@ -203,8 +201,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Assigns the cluster its identifying number, if it has none yet. The member that receives a request picks the
-   * number. That way, all nodes that join through the same member get the same number.
+   * Generates an ID for the cluster if there is none yet. Called when this node receives a request, so that all nodes
+   * that join through this node get the same ID.
    */
   found(): void {
     const { clock, random } = this.#engine;
@@ -214,8 +212,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Adopts the given cluster number if it belongs to an older cluster, or if this node has none yet. This does not
-   * affect which events are skipped.
+   * Adopts the given cluster ID if this node has no ID yet, or if the ID belongs to an older cluster. Adopting an ID
+   * does not affect which events are skipped.
    */
   adopt(cluster: number): void {
     const isFirst = this.cluster === 0 && cluster !== 0 && this.isSet;
@@ -238,10 +236,10 @@ export class Floor implements FloorState {
     this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
     this.#joinedMs = nowMs;
     this.replays ||= join !== "skips" && options.replayOnReturn;
-    // Skip the partner's existing events, unless this node is the founder and the partner is an older agent. Older
-    // agents do not say when their events were sent, so the founder accepts them all.
+    // Skip the events that the partner already has. As an exception, a cluster's founder accepts all events from an
+    // older agent, because older agents do not report when an event was sent.
     if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
-    // Share the latest events that this node sent while it was alone, up to the capacity of the ring buffer.
+    // Let other members fetch the latest events that this node sent before joining. The limit is `eventBuffer` events.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {
       raiseMergePoint(log, log.head - options.eventBuffer);
       // Stop gossiping the events up to `mergePoint`, which other members should skip. If a member accepted one of
@@ -254,8 +252,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Handles a join when this node is already a member. Rejoining the same cluster (after a partition, for example) must
-   * not cause missed events to be skipped.
+   * Handles a join when this node is already a member. If the node is rejoining the same cluster, for example after a
+   * partition, it must still receive the events that it missed.
    */
   #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
     const { clock, options } = this.#engine;

@@ -16,8 +16,8 @@ import type { Floor } from "./floor.ts";
 /** The maximum number of senders whose missed events are counted. */
 const SENDERS_MAX = 256;
 /**
- * How late the timer must fire for the process to be considered paused. This is also the grace period for fetching
- * missing events after a pause.
+ * The threshold for detecting that the process was paused. If the timer fires at least this late, the node assumes a
+ * pause. The node then allows the same amount of extra time to fetch missing events.
  */
 const PAUSE_MS = 500;
 /** The rate limit for log messages. */
@@ -37,7 +37,7 @@ export interface MissedEvents {
   readonly missed: number;
   /** How many of the missed events arrived later. */
   readonly late: number;
-  /** The time of the last gap, in milliseconds since the Unix epoch. */
+  /** The last time that events were reported as missed, in milliseconds since the Unix epoch. */
   readonly atMs: number;
 }
 
@@ -100,8 +100,8 @@ export class GapReports {
   }
 
   /**
-   * Corrects an earlier report of missed events. Either the events arrived late, or they were sent before this node
-   * joined.
+   * Updates the counts when events that were reported as missed arrive late. Also called if the events turn out to have
+   * been sent before this node joined.
    */
   onLate(log: SenderLog, count = 1): void {
     const sender = log.reportedAs;

@@ -3,9 +3,11 @@
  * event number in each log). See protocol.md D.14.
  *
  * ```
- * as a datagram      Heads (a notice) or Events
- * request over TCP   Wants and Buckets (a fetch), or Events (a push)
- * reply              Heads and Events
+ * purpose                transport     fields
+ * announce new events    UDP           Heads
+ * push events            UDP or TCP    Events
+ * fetch missing events   TCP           Wants and Buckets
+ * reply to a request     TCP           Heads and Events
  * ```
  * The codec is handwritten for speed, because a small cluster sends every event in one of these messages.
  */
@@ -29,10 +31,10 @@ export const BATCH_BYTES_MAX = 60_000;
 /** The maximum size of an encoded {@linkcode Head}, and the maximum framing overhead per event in a batch. */
 export const HEAD_BYTES = 51;
 export const EVENT_FRAME_BYTES = 9;
-/** Ages are sent in milliseconds, up to 49 days. */
+/** The maximum event age that a message can represent, in milliseconds (about 49 days). */
 const AGE_MS_MAX = 0xffffffff;
 
-/** The value of the `Own` field when a member has no log. Zero cannot be used, because zero fields are omitted. */
+/** The value of the `Own` field when a member has no log. The value cannot be 0, because the encoder omits zeros. */
 export const NO_LOG = 1;
 
 /** What a member knows about a log. */
@@ -131,7 +133,7 @@ export interface LogMessage {
   from: string;
   /** The name of the receiver. Any other node ignores the message. */
   to: string;
-  // The sender's cluster number, member count, Lamport time and join time. See floor.ts.
+  // The sender's cluster ID, member count, Lamport time and join time. See floor.ts.
   cluster: number;
   members: number;
   time: LamportTime;
@@ -139,7 +141,7 @@ export interface LogMessage {
   joinedTime: LamportTime;
   /** The highest timestamp that the sender has seen on any coalescing event. Set only in replies. */
   stamp: number;
-  /** The sender's current log, or {@linkcode NO_LOG}. Set only in replies. Version 1.2.0 does not send it. */
+  /** The ID of the sender's current log, or {@linkcode NO_LOG}. Set only in replies, and never by version 1.2.0. */
   own: number;
   /** Hashes for comparing logs. The sender groups its logs into buckets and sends a four-byte hash per bucket. */
   buckets: Uint8Array;
@@ -187,7 +189,8 @@ export function encodeLogMessage(writer: MsgpackWriter, message: Readonly<LogMes
 }
 
 /**
- * Decodes `input[start, end)`, a message without its type byte. Byte fields of the result are views into `input`.
+ * Decodes the message in `input[start, end)`. The range must not include the type byte. Byte arrays in the result share
+ * memory with `input`.
  * @throws {WireError} when the message is malformed.
  */
 export function decodeLogMessage(input: Uint8Array, start: number, end: number): LogMessage {
@@ -245,12 +248,15 @@ export interface Summary {
   readonly listedDigest?: number;
 }
 
-/** The length of the summary in an ack. */
+/** The size in bytes of the log summary that is attached to a ping ack. */
 export const SUMMARY_BYTES = 11;
 const wholeSummary = new Uint8Array(SUMMARY_BYTES + 4);
 const shortSummary = wholeSummary.subarray(0, SUMMARY_BYTES);
 
-/** @returns `cluster:u56be | digest:u32be | listedDigest:u32be`, valid until the next call. */
+/**
+ * Encodes a log summary as big-endian unsigned integers: `cluster` (7 bytes), `digest` (4 bytes) and, if present,
+ * `listedDigest` (4 bytes). The result is valid until the next call.
+ */
 export function encodeSummary({ cluster, digest, listedDigest }: Summary): Uint8Array {
   writeUint(wholeSummary, 0, 7, cluster);
   writeUint(wholeSummary, 7, 4, digest);

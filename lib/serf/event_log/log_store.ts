@@ -29,7 +29,7 @@ const BYTES_MAX = 16 * 1024 * 1024;
  * no age limit, because a wrong clock could then erase the record of delivered events.
  */
 export const LOGS_MAX = 16_384;
-/** When a limit is exceeded, free this fraction of the capacity in one go, so that eviction runs only rarely. */
+/** The fraction of the capacity to free when a limit is exceeded. Freeing in bulk makes evictions less frequent. */
 const FREED_PART = 1 / 32;
 /** The minimum and maximum interval between expiry sweeps. */
 const SWEEP_MS_MIN = 1_000;
@@ -47,9 +47,9 @@ export class LogStore {
    */
   onForgotten: (last: Moment) => void = () => {};
   readonly #engine: SerfEngine;
-  // At most LOGS_MAX entries.
+  // All known logs, keyed by ID. At most LOGS_MAX entries.
   readonly #logs = new Map<number, SenderLog>();
-  /** The logs that are included in comparisons with other members, and the hash of each. */
+  /** Maps each log to its hash. Contains only the logs that this node compares with other members. */
   readonly #listed = new Map<SenderLog, number>();
   readonly #timer = new Timer(() => this.#sweep());
   #digest = 0;
@@ -85,7 +85,7 @@ export class LogStore {
     return this.#logs.get(id);
   }
 
-  /** True if another member's summary shows that it knows about the same events as this node. */
+  /** True if the summary shows that the other member knows about the same events as this node. */
   isLevelWith({ digest, listedDigest }: Summary): boolean {
     return listedDigest === undefined ? digest === this.digest : listedDigest === this.listedDigest;
   }
