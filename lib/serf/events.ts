@@ -59,8 +59,8 @@ export interface QueryEvent {
    */
   respond(payload: Uint8Array): void;
   /**
-   * Tells the query's sender why there will be no response. Unless `isRequest` is set, use this only to report a failed
-   * handler or a response that could not be sent.
+   * Tells the query's sender why there will be no response. If `isRequest` is set, any reason may be reported. For
+   * other queries, report only that a handler failed or that the response could not be sent.
    */
   reportUnsent?(why: string): void;
 }

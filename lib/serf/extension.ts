@@ -13,7 +13,7 @@ import { ExtensionLevel, extensionLevelOf } from "./members/tags.ts";
 const TYPE = Uint8Array.of(SerfMessageType.extension);
 const DIGEST_BYTES = 4;
 
-/** True if the member supports extension requests. Members that don't would log an error on receiving one. */
+/** True if the member supports extension requests. Other members log an error if they receive such a request. */
 export function hasExtension({ meta }: Pick<MemberRecord, "meta">): boolean {
   return extensionLevelOf(meta) >= ExtensionLevel.services;
 }
@@ -34,7 +34,7 @@ export class Extension implements AckTrailer {
   readonly #beforeBytes: number;
 
   /**
-   * @param before provides the ping ack data that the digest is appended to.
+   * @param before supplies the data that precedes the digest in a ping ack.
    * @param beforeBytes the length of that data.
    */
   constructor(engine: SerfEngine, before: AckTrailer, beforeBytes: number) {

@@ -1,11 +1,14 @@
-/** Tracks the newest user event with each name, for event coalescing. All members order events the same way. */
+/**
+ * Tracks the newest user event for each event name, so that coalescing can skip older events. Every member uses the
+ * same rule to decide which event is the newest.
+ */
 import { setNewest } from "../../base/newest_entries.ts";
 import { hashText } from "../../base/seeded_random.ts";
 import { type EventNumber, NUMBER_MAX } from "../events/event_messages.ts";
 
 /** The maximum number of names tracked. Beyond that, the least recently used name is evicted. */
 export const NAMES_MAX = 4096;
-/** Longer names are stored as a hash. */
+/** The maximum length of an event name that is used directly as a map key. Longer names are hashed. */
 const KEY_LENGTH_MAX = 64;
 /**
  * The value at which timestamps wrap around to 0. Without wraparound, an event with a forged maximum timestamp would
@@ -13,7 +16,7 @@ const KEY_LENGTH_MAX = 64;
  */
 const STAMPS = NUMBER_MAX + 1;
 
-/** Orders events by timestamp (`stamp`), then log ID, then event number. The highest is the newest. */
+/** Tracks the newest event for each name. Events are compared by timestamp, then by log ID, then by event number. */
 export class NewestEvents {
   /** The newest delivered event for each name. At most NAMES_MAX entries. */
   readonly delivered = new Map<string, EventNumber>();
@@ -21,14 +24,17 @@ export class NewestEvents {
   readonly #heard = new Map<string, number>();
   /** The highest timestamp across all event names. */
   highest: number | undefined = undefined;
-  /** The highest event timestamp from before this node joined. Used as the default for unknown event names. */
+  /**
+   * The highest timestamp among the events sent before this node joined. {@linkcode nextStamp} falls back to this value
+   * for an event name that this node has not seen.
+   */
   skippedStamp: number | undefined = undefined;
   /** Called after an entry in {@linkcode delivered} changes. */
   onChanged: (key: string) => void = () => {};
 
   /**
-   * Returns the timestamp for a new event, which is normally the wall-clock time. If necessary, the timestamp is
-   * increased so that it is later than the previous event with the same name.
+   * Returns the timestamp for a new event, normally the wall-clock time. The result is always later than the timestamp
+   * of the previous event with the same name.
    */
   nextStamp(name: string, wallMs: number): number {
     const last = this.#heard.get(keyOf(name)) ?? this.skippedStamp;

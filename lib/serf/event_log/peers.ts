@@ -60,7 +60,10 @@ export class Peers {
     return log.sender;
   }
 
-  /** Encodes a message addressed to `to`. @returns Serf's type byte and the body, valid until the next call. */
+  /**
+   * Encodes a message for the member named `to`.
+   * @returns the encoded message, starting with Serf's type byte. The bytes are valid until the next call.
+   */
   encode(to: string, fields: Partial<LogMessage>): Uint8Array {
     encodeLogMessage(writer.reset(), this.#complete(to, fields));
     return writer.view();

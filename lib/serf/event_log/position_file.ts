@@ -29,9 +29,15 @@ const STEP_MS = 60_000;
  * both mark an event as delivered and save the agent's data about the event.
  */
 export interface EventJournal {
-  /** The previous run's records, in order. They come from disk, so validate them. Empty until Serf starts. */
+  /**
+   * The records saved before the restart, in order. Empty until Serf starts. The records are read from disk, so
+   * validate them before use.
+   */
   readonly restored: readonly unknown[];
-  /** Records that were dropped because the file did not match the snapshot. The user must be told about the loss. */
+  /**
+   * The records that were dropped because the position file did not match the snapshot. The agent must report this loss
+   * to the user.
+   */
   readonly discarded: readonly unknown[];
   /** Supplies the full set of records to keep when the file is rewritten. Returns `restored` by default. */
   records: () => readonly unknown[];
@@ -57,8 +63,8 @@ export class PositionFile implements EventJournal {
   readonly #syncPause = new Timer(() => this.#syncChanges());
   #clock: LamportTime;
   /**
-   * The offsets from monotonic time to wall-clock time and to the timestamps in the file. The two offsets can differ if
-   * the wall clock is set back during a restart, because file timestamps must not go backwards.
+   * Offsets that convert a monotonic time to a wall-clock time and to a file timestamp, respectively. File timestamps
+   * must never go backwards, so the offsets can differ if the wall clock was set back during a restart.
    */
   #wallOffsetMs: number;
   #fileOffsetMs: number;
@@ -75,8 +81,8 @@ export class PositionFile implements EventJournal {
   #isOutdated = true;
 
   /**
-   * @param onSaved called with the saved Lamport time once the position file is on disk. The snapshot records that time
-   *   only afterwards. A snapshot with a later time must therefore come from an older Serf version.
+   * @param onSaved called with the saved Lamport time once the position file is on disk. The snapshot waits for this
+   *   call, so the snapshot is never ahead of the position file unless an older Serf version wrote the snapshot.
    */
   constructor(
     engine: SerfEngine,

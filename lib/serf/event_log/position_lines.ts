@@ -7,8 +7,8 @@ import { NUMBER_MAX } from "../events/event_messages.ts";
 export const POSITIONS_HEADER = "serf-events 1\n";
 
 /**
- * The saved state of a log:
- * - `atMs`, `lTime`: when the last event was sent
+ * The saved state of one sender's event log:
+ * - `atMs`, `lTime`: the wall-clock time and Lamport time of the last event
  * - `done`: the ranges of delivered or skipped events, flattened to `[from, to, from, to, ...]`
  */
 export type LogPosition = readonly [
@@ -30,22 +30,34 @@ export interface PositionLine {
   readonly atMs?: number | undefined;
   /** The node name. Present only in the first line. */
   readonly node?: string | undefined;
-  /** Which cluster this node joined, and when event delivery starts. Present only in the first line. */
+  /**
+   * The ID of the cluster that this node joined, and the time from which this node should receive events. Present only
+   * in the first line.
+   */
   readonly joined?: readonly [cluster: number, atMs: number, lTime: string] | undefined;
-  /** The latest possible join time. Unlike the time in `joined`, this estimate ignores the node's downtime. */
+  /**
+   * An upper bound on when this node joined the cluster. Unlike the time in `joined`, this estimate assumes that no
+   * time passed while the node was down.
+   */
   readonly joinedByMs?: number | undefined;
   /** The highest timestamp of any skipped event. */
   readonly floor?: number | undefined;
   readonly logs?: readonly LogPosition[] | undefined;
   /** For each entry in `logs`, the highest event number that was reported as missed. */
   readonly reported?: readonly (readonly [id: number, number: number])[] | undefined;
-  /** The first accepted event number of each log that has skipped events. 0 means no event was accepted. */
+  /**
+   * The sequence number of the first event that this node accepted from each log, or 0 if none was accepted. Logs
+   * without skipped events are omitted.
+   */
   readonly firsts?: readonly (readonly [id: number, number: number])[] | undefined;
-  /** The newest coalescing event for each name. */
+  /** The newest delivered event for each event name. Includes only events that allow coalescing. */
   readonly names?:
     | readonly (readonly [key: string, log: number, number: number, stamp: number])[]
     | undefined;
-  /** Events that were delivered by a push/pull. `waits` is true while the event log has yet to receive the event. */
+  /**
+   * The delivered events that came from a push/pull, recorded so that they are not delivered twice. `waits` is true
+   * until the same event also arrives through the event log.
+   */
   readonly copies?: readonly (readonly [key: string, waits: boolean])[] | undefined;
   /** Records added through `EventJournal`. */
   readonly records?: readonly unknown[] | undefined;

@@ -9,7 +9,7 @@ export const GAP_WAIT_MS = 5_000;
 const GAPS_MAX = 64;
 /** The memory overhead per stored event, in bytes, on top of its message. */
 const EVENT_OVERHEAD_BYTES = 200;
-/** The number of events at which a log starts packing new messages into shared buffers. */
+/** Once a log holds this many events, new messages are packed into shared buffers. */
 const SHARING_MIN = 16;
 const CHUNK_BYTES = 4096;
 
@@ -35,13 +35,16 @@ export interface Gap {
 }
 
 /**
- * Each event number from 1 to {@linkcode head} is in one of three states:
+ * The events from one sender. Each event number from 1 to {@linkcode head} is in one of three states:
  * ```
  * in a gap --add--> waiting --take--> done        in a gap --skip--> done
  * ```
  */
 export class SenderLog {
-  /** The highest event number that this node knows of. */
+  /**
+   * The sequence number of the last event sent before two clusters merged. A member that reads this log for the first
+   * time starts with the next event.
+   */
   head = 0;
   /** The number of the last event before a cluster merge. Members that are new to this log start after it. */
   mergePoint = 0;
@@ -55,7 +58,7 @@ export class SenderLog {
   source: string | undefined = undefined;
   /** The sender's name, cached after the first successful lookup. */
   sender: string | undefined = undefined;
-  /** The sender name used in the most recent gap report. */
+  /** The name that identified the sender the last time that missed events were reported. */
   reportedAs: string | undefined = undefined;
   /** The ranges of missing events, in ascending order. At most {@linkcode GAPS_MAX} entries. */
   readonly gaps: Gap[] = [];
@@ -76,12 +79,12 @@ export class SenderLog {
     this.#baseMoment = last;
   }
 
-  /** True if this node knows which event to deliver first. That requires event 1 to have been received or skipped. */
+  /** True if this node knows where in the log to start delivering, because event 1 was either received or skipped. */
   get isAnchored(): boolean {
     return this.head > 0 && this.gaps[0]?.from !== 1;
   }
 
-  /** The last event number in the last gap that was reported as missed, or 0 if there is no such gap. */
+  /** The sequence number of the newest event that was reported as missed and is still missing, or 0 if none. */
   get reported(): number {
     return this.gaps.findLast(({ isReported }) => isReported)?.to ?? 0;
   }
@@ -186,7 +189,7 @@ export class SenderLog {
     assert(this.firstWaiting >= 0, "a waiting event was dropped");
   }
 
-  /** The number of the last event known to have been sent before `moment`, or 0 if there is none. */
+  /** The sequence number of the last event known to have been sent before `moment`, or 0 if there is none. */
   lastBefore(moment: Moment): number {
     if (isBefore(this.last, moment)) return this.head;
     const stored = this.events[countWhile(this.events, (event) => isBefore(event, moment)) - 1];
@@ -208,7 +211,7 @@ export class SenderLog {
   }
 
   /**
-   * Restores the {@linkcode doneRanges} saved before a restart. Any resulting gaps count as already reported.
+   * Restores the {@linkcode doneRanges} saved before a restart. Gaps between the ranges are marked as already reported.
    * @param reported the highest event number that was reported as missed before the restart.
    */
   restore(ranges: readonly number[], reported: number, nowMs: number): void {
@@ -246,7 +249,7 @@ export class SenderLog {
     if (gap === undefined) return false;
     const isInside = gap.from < number && number < gap.to;
     if (isInside && !(this.#hasRoomForGap() && this.gaps.includes(gap))) return false;
-    // Reset the deadline of a trailing gap, because until now no later event was waiting for the gap to be filled.
+    // A gap at the end of the log was not delaying any events. The new event may have to wait, so restart the timeout.
     if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + GAP_WAIT_MS;
     const index = this.gaps.indexOf(gap);
     if (isInside) this.gaps.splice(index + 1, 0, { ...gap, from: number + 1 });
@@ -257,8 +260,8 @@ export class SenderLog {
   }
 
   /**
-   * Returns true if there is room for another gap. If the list is full and over half of the gaps were reported as
-   * missed, drops the oldest gap to make room. Otherwise stale gaps could block the log.
+   * Returns true if there is room for another gap. To keep stale gaps from blocking the log, a full list drops its
+   * oldest gap once more than half of the gaps have been reported.
    */
   #hasRoomForGap(): boolean {
     const { gaps } = this;

@@ -1,15 +1,13 @@
 /**
- * Decides how user events spread through the cluster, and sends the event log's datagrams. A notice is a datagram that
- * announces new events, so that members can fetch them. See protocol.md D.14.
+ * Decides how user events spread through the cluster, and sends the event log's datagrams. See protocol.md D.14.
  *
- * ```
- * cluster               normal delivery               notices and fetches are used
- * small, all modern     one datagram to each member   if the events of one event loop turn do not fit in a packet
- * large, all modern     gossip                        during a burst
- * with older members    gossip                        during a burst, in addition to gossip
- * ```
- * Members also announce the events that they fetch. In a small cluster, a sender adds gossip as a fallback if any
- * live member stops answering direct pings.
+ * An event can be sent directly, gossiped or announced. An announcement ("notice") tells members to fetch the event.
+ * - In a small cluster, events are sent directly to each member. If the events from one event loop turn do not fit in a
+ *   packet, they are announced instead. The sender also gossips if any live member stops answering direct pings.
+ * - In a large cluster, events are gossiped. During a burst, they are announced instead.
+ * - With older agents, events are gossiped regardless of cluster size. During a burst, they are announced as well.
+ *
+ * Members also announce the events that they fetch.
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { transmitLimit } from "../../memberlist/formulas.ts";
@@ -23,14 +21,14 @@ import type { SenderLog } from "./sender_log.ts";
  * more CPU time. For other members' events, the gossip interval is used instead.
  */
 const OWN_GAP_MS = 30;
-/** The maximum number of logs to announce in one datagram, chosen so that it fits in a packet. */
+/** The maximum number of logs per announcement. This limit ensures that an announcement fits in one packet. */
 const HEADS_MAX = 32;
 /**
  * In a small cluster, the number of members to notify when this node relays an event. If each member notified all the
  * others, a single forged event could trigger a message between every pair of members.
  */
 const RELAY_MEMBERS = 2;
-/** While events are being sent, wait at least this many probe intervals between log comparisons. */
+/** The minimum time between log comparisons while events are being sent, in probe intervals. */
 const BUSY_INTERVALS = 5;
 /**
  * Space reserved in each datagram for the latest event numbers of two other senders. Receivers use these numbers to
@@ -44,7 +42,7 @@ export class Spreader {
   readonly #timer = new Timer(() => this.#sendNotice());
   /**
    * Sends all members a reminder of the latest event numbers after this node stops sending events. Members normally
-   * detect a lost datagram when the next one arrives. The reminder lets them detect a lost final datagram too.
+   * notice a lost datagram when the next one arrives. If the last datagram was lost, the reminder reveals the loss.
    */
   readonly #tail = new Timer(() => this.#sendToAll({ heads: this.#headsOf(this.#own, ...this.#recent) }));
   /** Logs with new events, in the order they will be announced. */
@@ -123,10 +121,10 @@ export class Spreader {
   }
 
   /**
-   * Returns true if a digest mismatch should trigger a log comparison now.
+   * Decides whether to compare event logs with a peer whose digest differs from this node's digest.
    *
-   * Comparisons are rate-limited while events are in flight, because digests then differ even if nothing was lost. This
-   * is safe because members detect nearly all losses from the event numbers in datagrams.
+   * While events are in flight, digests can differ even though nothing was lost, so comparisons are rate-limited. The
+   * limit is safe because the event numbers in datagrams already reveal nearly all losses.
    */
   isWorthComparing(): boolean {
     const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine;

@@ -4,7 +4,7 @@
  */
 import { isAfter, type LamportTime } from "../lamport/lamport_clock.ts";
 
-/** A point in time, given as both a local monotonic time and the latest Lamport time at that point. */
+/** A point in time, measured on both the local monotonic clock and the Lamport clock. */
 export interface Moment {
   readonly atMs: number;
   readonly lTime: LamportTime;
@@ -18,15 +18,15 @@ export interface FloorState extends Moment {
   /** False until this node becomes a member by completing its first push/pull. */
   readonly isSet: boolean;
   /**
-   * The earliest possible join time, estimated from the wall clock. After a restart, `atMs` is too late because it
-   * ignores downtime. This estimate is used only to decide whether to report a skipped event as missed.
+   * A lower bound on when this node joined, based on the wall clock. Unlike `atMs`, this estimate accounts for downtime
+   * during restarts. Used only to decide whether to report a skipped event as missed.
    */
   readonly earliestMs: number;
   /**
    * The cutoff for events that come from a push/pull or an older agent. Events up to this Lamport time are skipped.
    *
-   * A `-replay` join or a cluster merge sets the cutoff below `lTime`. This lets a push/pull deliver past events that
-   * this node would not fetch itself.
+   * After a `-replay` join or a cluster merge, the cutoff is earlier than `lTime`. This node then accepts past events
+   * from push/pulls, although it does not request those events.
    */
   readonly ringTime: LamportTime | undefined;
   /** True if this node asked to replay earlier events when it joined. */
@@ -100,7 +100,8 @@ function judgeNumbered(event: Numbered, floor: FloorState): Reason {
   if (!floor.isSet && atMs <= floor.atMs) return "noMembership";
   if (isBefore(event, floor)) return atMs <= floor.earliestMs ? "beforeFloor" : "mayBeBeforeFloor";
   if (isAfter(lTime, floor.lTime) || atMs - slackMs > floor.atMs) return "afterFloor";
-  // The event was sent around the time of the join. Deliver it only if no previous run could have delivered it.
+  // The event was sent at about the time this node joined. Do not deliver the event if this node may already have
+  // delivered it before a restart.
   return isDated && isAfter(lTime, floor.earlierTime) ? "inFlightAtJoin" : "ageUnknown";
 }
 
@@ -109,7 +110,7 @@ function judgeUnnumbered({ way, lTime, isInRing, isInLog, hasId }: Unnumbered, f
   if (floor.ringTime !== undefined && !isAfter(lTime, floor.ringTime)) return "beforeFloor";
   if (way === "ring" && !floor.isSet) return "noMembership";
   if (isAfter(lTime, floor.lTime)) return isInLog ? "comesFromLog" : "afterFloor";
-  // The event may be new despite its low Lamport time, because new hosts start with low times. Prefer to fetch the
-  // event from the sender's log, unless this node asked for a replay.
+  // A low Lamport time does not prove that the event is old, because a new host's clock starts low. If possible, fetch
+  // the event from the sender's log instead, unless this node asked for a replay.
   return isInLog && hasId && !floor.replays ? "comesFromLog" : "replayed";
 }

@@ -14,8 +14,8 @@ export interface Logged {
   /** The event's position in the log. May be undefined, because version 1.2.0 omits the position in push/pulls. */
   readonly id: EventNumber | undefined;
   /**
-   * The deadline for version 1.2.0 members to fetch the event from an event log, in monotonic milliseconds. Undefined
-   * if the event arrived only in a push/pull, because such events are not stored in a log.
+   * The time until which members running version 1.2.0 can fetch the event, in monotonic milliseconds. Undefined if the
+   * event arrived only in a push/pull and is therefore not in an event log.
    */
   readonly untilMs: number | undefined;
 }
@@ -24,7 +24,7 @@ export interface StoredEvent {
   readonly name: string;
   /** A copy of the received payload. null is equivalent to an empty payload. */
   readonly payload: Uint8Array | null;
-  /** Undefined if the event has no sequence number. */
+  /** The event's log details, or undefined if the event has no sequence number. */
   readonly logged?: Logged;
 }
 
@@ -46,9 +46,7 @@ const RING_BYTES_MAX = 2 * 1024 * 1024;
 const DROPPED: StoredEvent[] = [];
 /** The maximum number of events to search linearly for a duplicate. Above this number, a Set is faster. */
 const COMPARED_MAX = 32;
-/**
- * The longest payload that is converted to a deduplication key byte by byte. TextDecoder is faster for longer payloads.
- */
+/** Payloads up to this size are converted to strings with a simple loop. TextDecoder is faster for larger ones. */
 const LOOP_BYTES_MAX = 64;
 /** Maps each byte value to a distinct character. */
 const ONE_TO_ONE = new TextDecoder("windows-1252");
@@ -87,7 +85,7 @@ export class EventBuffer {
 
   /**
    * Adds an event to the buffer if it is new.
-   * @param payload copied, so the caller can reuse the buffer.
+   * @param payload the event's payload. The bytes are copied, so the caller can reuse them.
    */
   record(lTime: LamportTime, name: string, payload: Uint8Array | null, logged?: Logged): EventVerdict {
     const slot = this.#ring.open(lTime);

@@ -36,7 +36,7 @@ export interface EventNumber {
 export interface UserEventMessage {
   lTime: LamportTime;
   name: string;
-  /** null is equivalent to an empty payload. */
+  /** The event's payload. null is equivalent to an empty payload. */
   payload: Uint8Array | null;
   /** True if receivers can skip this event when there is a newer one with the same name. */
   coalesce: boolean;

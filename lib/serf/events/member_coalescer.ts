@@ -6,8 +6,8 @@ import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.
 import type { ListedMember, MemberEvent, MemberEventType } from "../members/member.ts";
 
 /**
- * The coalescing window for members whose process is known to have exited. It is short because there is no false alarm
- * to wait out. Its only purpose is to group processes that exit together.
+ * The coalescing window for members whose process is known to have exited. These failures cannot be false alarms, so
+ * the window only needs to be long enough to group simultaneous exits.
  */
 const ENDED: CoalesceOptions = { coalescePeriodMs: 200, quiescentPeriodMs: 50 };
 
@@ -22,7 +22,7 @@ interface Latest {
 }
 
 /**
- * Delivers at most one event per member when the window closes:
+ * Delivers at most one event per member when the coalescing window closes. The table shows which event is delivered:
  * ```
  * last delivered event   last event in this time window
  *                        join or update         leave     failed    reap

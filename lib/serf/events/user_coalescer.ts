@@ -14,7 +14,7 @@ const BYTES_MAX = 4 * 1024 * 1024;
  * - Events that do not allow coalescing are delivered immediately, ahead of any buffered events.
  */
 export class UserCoalescer {
-  /** Called when an event enters the buffer, and again when it is removed to be delivered or discarded. */
+  /** Called when an event enters the buffer, and again when the event leaves the buffer. */
   onBuffered: (event: UserEvent, isBuffered: boolean) => void = () => {};
   readonly #window: Coalescer;
   readonly #deliver: (event: UserEvent) => void;
@@ -51,8 +51,8 @@ export class UserCoalescer {
   /**
    * Delivers an event without buffering it.
    *
-   * Events from a push/pull are never buffered, even if they were sent with coalescing enabled (`stamp` is nonzero).
-   * The buffer is flushed before such an event to keep the events in order.
+   * Events from a push/pull always take this path, even if their sender allowed coalescing (shown by a nonzero
+   * `stamp`). If the sender did allow coalescing, the buffer is flushed first to keep the events in order.
    */
   #pass(event: UserEvent): void {
     if (event.isOutdated) return;
@@ -63,8 +63,8 @@ export class UserCoalescer {
   #collect(event: UserEvent): void {
     this.#lamportClock.witness(event.lTime);
     const known = this.#latest.get(event.name);
-    // Outdated events with sequence numbers were filtered out earlier. If all the events have sequence numbers, this
-    // event must therefore be the newest.
+    // If this event and the buffered events all have sequence numbers, this event must be the newest, because onEvent()
+    // drops outdated events.
     const isNewest = event.id !== undefined && known?.every(({ id }) => id !== undefined);
     if (known === undefined || isNewest || this.#lamportClock.isLater(event.lTime, known[0]!.lTime)) {
       for (const old of known ?? []) this.#setBuffered(old, false);

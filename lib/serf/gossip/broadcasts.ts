@@ -1,6 +1,6 @@
 /**
- * Serf's three broadcast queues, for joins and leaves, user events, and queries. In most packets, memberlist's messages
- * go first and these queues fill the remaining space. See protocol.md C.12.
+ * Serf's three broadcast queues: one for joins and leaves, one for user events and one for queries. In most packets,
+ * memberlist's messages go first and these queues fill the remaining space. See protocol.md C.12.
  */
 import { type Metric, type MetricsSink, NO_METRICS } from "../../base/metrics.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
@@ -100,7 +100,8 @@ export class Broadcasts {
       if (served < 0 && this.#measuring.hasAdded) served = index;
     });
     this.#measuring.sink = undefined;
-    // The queue that was served first goes last next time. A queue whose messages did not fit keeps its priority.
+    // Rotate the queues: the first queue that added a message moves to the back. A queue does not lose its turn if its
+    // messages did not fit.
     if (served >= 0) this.#inOrder.push(...this.#inOrder.splice(served, 1));
   }
 
@@ -122,8 +123,8 @@ export class Broadcasts {
   /**
    * Queues a join or leave message from the local node, and waits up to `timeoutMs` for the broadcast to finish. A
    * broadcast finishes when the message reaches its transmit limit or is dropped.
-   * @param done called once, asynchronously, with false on timeout and true otherwise. Not called after {@linkcode
-   *   stop}.
+   * @param done receives true if the broadcast finished, or false on timeout. Called once, asynchronously, but never
+   *   after {@linkcode stop}.
    */
   queueAndWait(message: Uint8Array, timeoutMs: number, done: (sent: boolean) => void): void {
     this.queue(

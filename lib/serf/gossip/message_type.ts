@@ -1,6 +1,9 @@
 /** Serf's message types. The first byte of every message is its type. See protocol.md D. */
 
-/** `conflictResponse`, `keyRequest` and `keyResponse` appear only inside query and response payloads. */
+/**
+ * The type byte of each Serf message. `conflictResponse`, `keyRequest` and `keyResponse` appear only inside query and
+ * response payloads.
+ */
 export const SerfMessageType = {
   leave: 0,
   join: 1,

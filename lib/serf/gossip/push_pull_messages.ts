@@ -19,8 +19,9 @@ import { SerfMessageType } from "./message_type.ts";
 /** Maximum number of members in a push/pull. */
 const NAMES_MAX = 1_048_576;
 /**
- * Maximum number of user events (and of event groups) accepted in a push/pull. This limits decoding time. A legitimate
- * peer sends at most 32,768 events: its buffer holds 2 MiB, at 64 bytes or more per event (event_buffer.ts).
+ * Maximum number of user events accepted in a push/pull, to limit decoding time. The same limit applies to event
+ * groups. A legitimate peer sends at most 32,768 events, because its buffer holds 2 MiB and each event takes at least
+ * 64 bytes (event_buffer.ts).
  */
 const EVENTS_MAX = 131_072;
 /** Number of names to decode before yielding, which is about 0.1 ms of work. */
@@ -37,7 +38,7 @@ export const Numbered = { no: 0, inLog: 1, copy: 2 } as const;
 
 export interface BufferedEvent {
   name: string;
-  /** null is equivalent to an empty payload. */
+  /** The event's payload. null is equivalent to an empty payload. */
   payload: Uint8Array | null;
   /** A {@linkcode Numbered} value, which tells the receiver whether the event can be fetched from an event log. */
   numbered?: number;

@@ -19,7 +19,7 @@ import {
   readPushPull,
 } from "./push_pull_messages.ts";
 
-/** The kinds of join that this node can start, in order of precedence when joins overlap. */
+/** The kinds of join that this node can start. If several kinds are in progress, the first one listed applies. */
 const OWN_JOINS = ["skips", "replays", "returns"] as const satisfies JoinKind[];
 export type OwnJoin = typeof OWN_JOINS[number];
 
@@ -103,8 +103,8 @@ export class StateExchange {
       return this.#isNews(name, lTime);
     });
     this.#mergeClocks(state);
-    // If this node is joining, decide now which old events to skip. #mergeIntents() yields, and old events could arrive
-    // from another member in the meantime.
+    // If this node is joining, decide which old events to skip before calling #mergeIntents(). That method yields, so
+    // another member could send old events before it finishes.
     const ownJoin = OWN_JOINS.find((kind) => join && this.#joins[kind] > 0);
     this.#events.onPushPull(state, isListed, ownJoin ?? "none");
     yield* this.#mergeIntents(state);
@@ -187,7 +187,7 @@ function numberedOf(logged: Logged | undefined, nowMs: number): number {
 }
 
 /**
- * Returns the Lamport time to report for a member in a push/pull. The receiver adds 1 if the member left, so this
+ * Returns the Lamport time to report for a member in a push/pull. Receivers add 1 to the time of a leave, so this
  * function subtracts 1 to compensate.
  */
 function sentTimeOf({ lastIntent, statusTime }: MemberRecord): LamportTime {

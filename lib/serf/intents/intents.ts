@@ -66,8 +66,8 @@ export class Intents {
     const member = table.get(node);
     if (member === undefined) return this.#remember(lTime, node);
     if (node === localName && state === "alive") {
-      // This node is not leaving, so refute the message. That is unnecessary only if this node's last join is strictly
-      // newer. In a tie, members keep whichever message arrived first.
+      // This node is not leaving, so refute the leave unless this node has already sent a newer join. A join with the
+      // same Lamport time is not enough, because members keep whichever message arrived first.
       if (!memberClock.isLater(member.statusTime, lTime)) this.#refute();
       return false;
     }
@@ -94,8 +94,8 @@ export class Intents {
   onListedLeft(lTime: LamportTime, node: string): void {
     const { table } = this.#engine;
     const member = table.get(node);
-    // Trust the push/pull only if the cluster has no older agents, alive or failed. Failed agents count because the
-    // sender may still be marked as failed just after a partition heals.
+    // Trust the push/pull only if the cluster has no older agents. Check failed members too: just after a partition
+    // heals, the peer that sent the push/pull may itself still be marked as failed.
     const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;
     if (member === undefined || member.returnIncarnation > 0 && !isExact) return;
     const isMissed = member.status === MemberStatus.failed && isExact;
@@ -114,8 +114,10 @@ export class Intents {
   }
 
   /**
-   * Sends a new join message if a peer seems to think that this node is leaving. HashiCorp's agents do not flag leaving
-   * members in a push/pull. The only sign is a Lamport time later than this node's last join.
+   * Sends a new join message if a peer seems to think that this node is leaving.
+   *
+   * HashiCorp's agents do not say in a push/pull which members are leaving. This node therefore assumes that a Lamport
+   * time later than its last join belongs to a leave message.
    * @param lTime the Lamport time that the peer reported for this node.
    */
   onOwnStatusTime(lTime: LamportTime): void {
@@ -140,11 +142,12 @@ export class Intents {
    */
   announceLeave(node: string, prune: boolean, timeoutMs: number, done: (sent: boolean) => void): void {
     const { memberClock, broadcasts, localName } = this.#engine;
-    // Check for receivers first, because onLeave() marks `node` as leaving. `node` must count as a receiver so that it
-    // gets a chance to refute the leave.
+    // Check for receivers before onLeave() marks the node as leaving, which would exclude it from the check. The node
+    // needs to receive the message in order to refute it.
     const hasReceivers = this.#hasReceivers();
-    // When the local node leaves, skip one Lamport time. Peers may have incremented this node's time during a
-    // push/pull. Without the skip, they would ignore the leave as stale and later report this node as failed.
+    // When the local node leaves, advance the clock by one extra tick. During a push/pull, peers may have added 1 to
+    // the Lamport time that they store for this node. Without the extra tick, those peers would ignore the leave as
+    // stale and later report this node as failed.
     const lTime = node === localName && hasReceivers ? memberClock.increment() : memberClock.time;
     // onLeave() returns false if the local node refuted the leave, in which case there is nothing to send.
     if (!this.onLeave(lTime, node, prune, { kind: "requested", by: localName }) || !hasReceivers) {

@@ -1,7 +1,9 @@
 /**
- * Delays leave messages about failed members. A member that is actually running then has time to refute the message.
- * For example, a member may leave and rejoin during a partition. After the partition heals, news of the leave may
- * arrive first.
+ * Waits before applying a leave message to a failed member. If the member is actually running, the delay gives it time
+ * to refute the message.
+ *
+ * For example, suppose that a member leaves and rejoins during a partition. When the partition heals, this node may
+ * hear about the leave before it hears about the rejoin.
  */
 import type { StatusReason } from "../../base/status_reason.ts";
 import { Timer } from "../../base/timer_heap.ts";

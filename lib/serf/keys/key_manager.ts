@@ -71,8 +71,8 @@ export class KeyManager {
   }
 
   /**
-   * Makes an installed key the primary key on all nodes. First lists every node's keys, and aborts if a node reports
-   * that the key is missing. That node would be unable to decrypt any messages after the switch.
+   * Makes an installed key the primary key on all nodes. A node without the key could not decrypt messages after the
+   * switch. This method therefore lists every node's keys first, and aborts if any list lacks the key.
    */
   use(key: Uint8Array, done: (result: KeyResult) => void): void {
     const { keyring, memberlist } = this.#engine;

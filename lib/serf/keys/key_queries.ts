@@ -68,7 +68,7 @@ export class KeyQueries {
 
   /**
    * Changes the keyring.
-   * @returns the key on success, or else a (possibly empty) error message for the response.
+   * @returns the key on success, or an error message on failure. The message is empty if the request was malformed.
    */
   #change(
     verb: string,
@@ -127,8 +127,8 @@ export class KeyQueries {
         if (message !== "") this.#limiter.log(LogLevel.warn, `serf: ${message}`);
         return answer;
       }
-      // The response is too large, so estimate how many keys will fit. The estimate is never too low. Removing keys one
-      // at a time would block the agent if there were thousands.
+      // The response is too large, so retry with an upper estimate of how many keys will fit. With thousands of keys,
+      // removing one key at a time would block the agent.
       count = Math.max(0, Math.min(count - 1, Math.floor(count * bytesMax / bytes)));
     }
   }

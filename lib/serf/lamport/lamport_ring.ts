@@ -13,10 +13,10 @@ export interface RingSlot<Entry> {
 }
 
 /**
- * Why a Lamport time has no slot:
- * - `old`: it is not among the `size` most recent times.
- * - `ignored`: it was excluded by {@linkcode LamportRing.ignoreUntil}.
- * - `refused`: it predates the clock's wraparound from 2^64-1 to 0.
+ * The reason why the ring buffer rejected a Lamport time:
+ * - `old`: the time is too old to fit in the buffer.
+ * - `ignored`: the time was excluded by {@linkcode LamportRing.ignoreUntil}.
+ * - `refused`: the time is from before the clock wrapped around from 2^64-1 to 0.
  */
 export type RingRefusal = "old" | "ignored" | "refused";
 

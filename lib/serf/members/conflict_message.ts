@@ -17,7 +17,7 @@ export interface ConflictMember {
   readonly versions: Readonly<NodeVersions>;
 }
 
-/** The response is nil if the responder does not know the requested member. */
+/** The codec for a conflict response. The response is nil if the responder does not know the requested member. */
 const RESPONSE = message(
   SerfMessageType.conflictResponse,
   nullable(record({

@@ -3,7 +3,7 @@
  * The extension level byte is followed by a flat array with three values per instance:
  * ```
  * service   the service name, or an index into the member's tags
- * value     a string, or nil to use that tag's value
+ * value     a string, or nil to use the value of the tag that `service` refers to
  * number    state + 8 * weight; the default weight is encoded as 0
  * ```
  * An optional second array holds the deployment status:

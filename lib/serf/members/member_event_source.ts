@@ -20,7 +20,7 @@ export class MemberEventSource {
     this.#onEvent = onEvent;
   }
 
-  /** Reports that a member joined or came back. @param hasFlapped true if the member had failed shortly before. */
+  /** Reports that a member joined or came back. @param hasFlapped true if the member recently failed. */
   joined(member: MemberRecord, hasFlapped: boolean): void {
     if (hasFlapped) this.#metrics.counter("serf.member.flap", 1);
     this.#metrics.counter("serf.member.join", 1);

@@ -59,8 +59,7 @@ export class MemberLog {
    */
   log(kind: string, name: string, host?: string): void {
     if (!this.#logger.enabled(LogLevel.info)) return;
-    // If earlier events are waiting to be logged as a group, this event must wait too, to keep the log roughly in
-    // order.
+    // If earlier events are still waiting to be logged, buffer this event too, so the log stays roughly in order.
     if (this.#groups.size > 0 || !this.#singles.has(this.#clock.nowMs())) return this.#group(kind, name);
     const line = `serf: ${kind}: ${name}${host === undefined ? "" : ` ${host}`}`;
     this.#singles.take(tokensOf(line));

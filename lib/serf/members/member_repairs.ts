@@ -13,22 +13,21 @@ import { MemberStatus } from "./member.ts";
 import type { MemberRecord } from "./member_table.ts";
 
 /**
- * The cluster-wide limit on pings to failed members per probe interval. Each failed member normally gets about one ping
- * per interval. If many members fail, they share this budget. A few pings are enough, because a single reply can heal a
- * partition.
+ * The maximum number of pings that the whole cluster sends to failed members per probe interval. Below this limit, each
+ * failed member gets about one ping per interval. The limit can be low because one reply is enough to heal a partition.
  */
 const PINGED_PER_INTERVAL_MAX = 10;
 /**
- * The factor by which pings are slowed when a failed member's address seems to belong to another cluster's agent. This
- * avoids flooding that agent's log. Pings never stop entirely, because a proxy that closes connections can be mistaken
- * for such an agent.
+ * If an agent from another cluster seems to have taken over a failed member's address, only 1 in 10 pings is sent. This
+ * avoids flooding that agent's log. Some pings are still needed, because the "agent" may just be a proxy that closes
+ * connections.
  */
 const REPLACED_ONE_IN = 10;
 /** Delay before the first check on a leaving member. This is long enough for a normal leave message to be gossiped. */
 const LEAVING_MS = 2_000;
 /**
- * Maximum delay between checks on leaving members. The checks back off exponentially, because a member that cannot
- * refute a false leave message stays `leaving` indefinitely.
+ * Maximum delay between checks on leaving members. A member can stay `leaving` forever if it cannot refute a false
+ * leave message, so the checks use exponential backoff.
  */
 const LEAVING_PAUSE_MS_MAX = 60_000;
 /** Roughly how many checks per second a leaving member should receive from the whole cluster. */
@@ -154,8 +153,7 @@ export class MemberRepairs {
 
   /**
    * Checks on a random member whose status is `leaving`:
-   * - If the member is running, a push/pull gives it a chance to refute the leave. Otherwise, a later crash could be
-   *   misreported as a leave.
+   * - If the member is running, a push/pull lets it refute the leave, so that a later crash is not reported as a leave.
    * - If the member has exited, it is marked as suspect, which speeds up the transition to `left`.
    */
   #repairLeaving(): void {

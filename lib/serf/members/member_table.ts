@@ -10,7 +10,7 @@ import type { LamportTime } from "../lamport/lamport_clock.ts";
 import { type ListedMember, MEMBER_STATUS_NAMES, MemberStatus } from "./member.ts";
 import { announcesExtensions, decodeTags, readCopies, readNews } from "./tags.ts";
 
-/** Whether a message announces a join or a leave. */
+/** The two kinds of membership announcement. */
 export type Intent = "join" | "leave";
 
 /**
@@ -33,13 +33,13 @@ export class MemberRecord implements ListedMember {
   /** The Lamport time of the newest join or leave message about the member; 0 for none. */
   readonly statusTime: LamportTime = 0n;
   /**
-   * Whether the member most recently announced a join or a leave. Resets to "join" as soon as the member is alive
-   * again, even if its join message has not arrived yet.
+   * The type of the member's most recent announcement: "join" or "leave". Resets to "join" as soon as the member is
+   * alive again, even if its join message has not arrived yet.
    */
   readonly lastIntent: Intent = "join";
-  /** If the member left and then rejoined, the incarnation number it rejoined with. Otherwise 0. */
+  /** The member's incarnation number when it rejoined after leaving, or 0 if it has not rejoined. */
   readonly returnIncarnation: number = 0;
-  /** The time of the member's last leave or failure, in monotonic milliseconds, or 0. A rejoin does not reset it. */
+  /** When the member last left or failed, in monotonic milliseconds, or 0 if it never did. Not reset by a rejoin. */
   readonly goneMs: number = 0;
   readonly revision: number = 0;
 
@@ -70,8 +70,8 @@ export class MemberRecord implements ListedMember {
   }
 
   /**
-   * The member's service instances and failed deployments, decoded on every access. A deployment is listed only if it
-   * is retained (saved for hosts that missed it) and its last run failed.
+   * The member's service instances and failed deployments, decoded on every access. Only retained deployments are
+   * listed, and only if the last run failed. A retained deployment is one that is saved for hosts that missed it.
    */
   get news(): ServiceNews | undefined {
     return readNews(this.meta);
@@ -141,7 +141,7 @@ export class MemberTable {
     return this.#olderCounts[status]!;
   }
 
-  /** True if {@linkcode MemberRecord.isModern} is set for every alive or leaving member, including the local node. */
+  /** True if every alive or leaving member, including the local node, supports the protocol extensions. */
   get isAllModern(): boolean {
     return this.countOlder(MemberStatus.alive) + this.countOlder(MemberStatus.leaving) === 0;
   }

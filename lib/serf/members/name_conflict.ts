@@ -39,7 +39,7 @@ const VOTE_PAUSE_MS = 30_000;
  *
  * This node keeps running without a majority in two cases:
  * - No member responds. Shutting down would let an attacker stop this node by forging a conflict.
- * - The other node is no longer running. It was probably this same agent, before a restart at a new address.
+ * - The other node is no longer running. This agent probably just restarted at a new address.
  */
 export class NameConflicts {
   readonly #engine: SerfEngine;
@@ -53,7 +53,7 @@ export class NameConflicts {
   #nextVoteMs = 0;
   /** The address of the node that has the same name as this node. */
   #other: Address | undefined;
-  /** True if most responses so far in the latest vote support this node. */
+  /** True if this node has a majority of the responses received so far in the latest vote. */
   #hasMajority = false;
 
   /** @param onVoteLost called if this node loses the vote and must shut down. */

@@ -39,8 +39,8 @@ export class NodeEvents {
   }
 
   /**
-   * Handles a node that a push/pull lists as having left. If the node has rejoined, this information may be stale. It
-   * is therefore ignored if `incarnation` is from before the rejoin.
+   * Handles a node that a push/pull lists as having left. The entry is ignored as stale if the node has since rejoined
+   * with a higher incarnation number.
    */
   onListedLeft(name: string, incarnation: number): void {
     const { table } = this.#engine;
@@ -55,7 +55,7 @@ export class NodeEvents {
     const member = table.get(node.name);
     if (member === undefined) return this.onJoin(node);
     const updated = table.refresh(member, node);
-    // Emit no event if only the extension level or service state changed, because member events include neither.
+    // Member events do not include the extension level or service state, so skip the event if nothing else changed.
     const hasChangedRest = updated.isModern !== member.isModern || !bytesEqual(member.meta, updated.meta);
     const isHidden = hasChangedRest && hasSameTags(member.meta, updated.meta) &&
       member.address.equals(updated.address);

@@ -60,7 +60,10 @@ export class PingCoordinates {
   #encoded = false;
   #trailerBytes = 0;
 
-  /** @param isMember limits stored coordinates to members. Call {@linkcode forget} when a member is erased. */
+  /**
+   * @param isMember returns true if a node is a member. Coordinates are stored only for members, so call
+   *   {@linkcode forget} when a member is erased.
+   */
   constructor(
     clock: Clock,
     random: Random,
@@ -99,7 +102,7 @@ export class PingCoordinates {
   /** Updates the coordinates when a node answers a ping. @param payload the ack payload, which may be empty. */
   onPing(node: string, rttMs: number, payload: Uint8Array): void {
     if (payload.length === 0) return;
-    // Ignore nodes that are not members. Only members have a stored coordinate, so check that first to save a lookup.
+    // Ignore nodes that are not members. A node with a stored coordinate must be a member, so it needs no lookup.
     if (!this.#client.knows(node) && !this.#isMember(node)) return;
     const version = payload[0]!;
     if (version !== COORDINATE_PAYLOAD_VERSION) {

@@ -53,7 +53,10 @@ export class Reaper {
     for (const member of table.left) this.#armBy(this.#expiryMs(member));
   }
 
-  /** Schedules a scan for `atMs`, unless an earlier scan is pending. The minimum delay is `reapIntervalMs`. */
+  /**
+   * Schedules a scan for expired members at `atMs`, unless an earlier scan is already scheduled. The delay is always at
+   * least `reapIntervalMs`.
+   */
   #armBy(atMs: number): void {
     if (!this.#running) return;
     const { clock, options } = this.#engine;

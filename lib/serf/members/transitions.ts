@@ -22,8 +22,8 @@ import type { Intent, MemberRecord } from "./member_table.ts";
 const { alive, leaving, left, failed } = MemberStatus;
 
 /**
- * A row of the transition table: the new `lastIntent` (undefined if unchanged), followed by the new status for each
- * previous {@linkcode MemberStatus}.
+ * A row of the transition table. The first element is the new `lastIntent`, or undefined for no change. The other
+ * elements give the new status, indexed by the old {@linkcode MemberStatus}.
  */
 type Row = readonly [Intent | undefined, MemberStatus, MemberStatus, MemberStatus, MemberStatus];
 
@@ -63,8 +63,8 @@ export function applyNews(
 ): boolean {
   const { memberClock, table } = engine;
   if (lTime !== undefined && !memberClock.isLater(lTime, member.statusTime)) {
-    // Ignore stale updates, but accept a failure with an unchanged Lamport time. That happens when a member leaves,
-    // rejoins and then fails, and the reporting peer missed the join message.
+    // Ignore stale updates. The exception is a reported failure whose Lamport time equals the stored time. The times
+    // are equal if the member left, rejoined and then failed, but the reporting peer missed the rejoin message.
     if (news !== "listedFailed" || lTime !== member.statusTime) return false;
   }
   const [lastIntent = member.lastIntent] = TRANSITIONS[news];
