@@ -6,7 +6,7 @@ import type { ServiceCopy } from "../base/service_copy.ts";
 import { encodeTags } from "./members/tags.ts";
 import { SERF_DEFAULTS } from "./option_defaults.ts";
 
-/** How long failed members with a certain tag are kept. */
+/** Overrides the reconnect timeout for members that have a given tag value. */
 export interface TagTimeout {
   readonly tag: string;
   /** The exact value of the tag. */
@@ -23,7 +23,7 @@ export interface SerfOptions {
   /** The service instances on the local node. @default {none} */
   readonly copies?: readonly ServiceCopy[];
   /**
-   * How long a leave, force-leave or tag update waits for its broadcast to be sent.
+   * How long to wait for a broadcast to be sent when leaving, forcing a member to leave, or updating tags.
    * @default {5000}
    */
   readonly broadcastTimeoutMs: number;
@@ -61,8 +61,8 @@ export interface SerfOptions {
    */
   readonly eventBuffer: number;
   /**
-   * Maximum number of live members for sending user events directly. Sending directly takes one datagram per member, so
-   * larger clusters use gossip instead.
+   * The largest cluster, in live members, in which user events are sent directly to each member. Direct delivery takes
+   * one datagram per member, so larger clusters use gossip instead.
    * @default {32}
    */
   readonly directMembersMax: number;
@@ -96,7 +96,7 @@ export interface SerfOptions {
    */
   readonly resolveNameConflicts: boolean;
   /**
-   * True to rejoin the members in the snapshot file after a restart, even if this node had left the cluster.
+   * Whether to rejoin the cluster on restart even after a graceful leave. Peers are read from the snapshot file.
    * @default {false}
    */
   readonly rejoinAfterLeave: boolean;

@@ -30,7 +30,7 @@ import { figuresOf, SerfStats } from "./stats.ts";
 import type { ServiceCopy } from "../base/service_copy.ts";
 import { encodeMeta } from "./members/tags.ts";
 
-/** Number of entries in some of Serf's collections. */
+/** The sizes of Serf's member table, buffers and queues. */
 export interface SerfSizes {
   readonly members: number;
   readonly recentIntents: number;
@@ -46,12 +46,12 @@ export interface SerfSizes {
  * alive --leave--> leaving --> left        any --shutdown--> shutdown
  * ```
  * An invalid method call throws and has no effect. A valid call reports its result by calling `done` once, possibly
- * synchronously. Only {@linkcode ask} and {@linkcode testLink} may skip `done`, if a shutdown interrupts them.
+ * synchronously. The exceptions are {@linkcode ask} and {@linkcode testLink}, which never call `done` after shutdown.
  *
  * The `onEvent` callback must not modify Serf's state synchronously.
  */
 export class Serf {
-  /** The layer below Serf, which receives incoming packets from the transport. */
+  /** The memberlist layer that Serf runs on. The transport delivers incoming packets to this object. */
   readonly memberlist: Memberlist;
   readonly #engine: OwnedEngine;
   readonly #parts: SerfParts;
@@ -162,7 +162,7 @@ export class Serf {
     return this.#engine.table.get(name);
   }
 
-  /** Returns the local node as a member. Call it after {@linkcode start}. */
+  /** Returns the local node's member record. Only available after {@linkcode start}. */
   localMember(): MemberRecord {
     return this.#engine.table.get(this.#engine.localName)!;
   }
@@ -172,7 +172,7 @@ export class Serf {
     return this.#engine.tags;
   }
 
-  /** A number that increases when a member is added, changed or erased. */
+  /** A counter that increases whenever a member is added, updated or removed. */
   get membersRevision(): number {
     return this.#engine.table.revision;
   }
@@ -220,8 +220,8 @@ export class Serf {
     if (engine.state === "leaving") throw new StateError("Leave already in progress");
     if (engine.state === "shutdown") throw new StateError("Leave called after Shutdown");
     engine.state = "leaving";
-    // A leaving node must not contact failed members, so stop the repairs. Also stop the reaper, which would eventually
-    // remove the local node from the member list.
+    // Stop reconnecting to failed members, because a leaving node must not contact them. Also stop the reaper, which
+    // would eventually remove the local node from the member list.
     this.#parts.repairs.stop();
     this.#parts.reaper.stop();
     this.#recovery?.leave();
@@ -279,7 +279,7 @@ export class Serf {
    * Sends a user event to all members. Local delivery is synchronous unless the rate limit delays it.
    * @param payload the bytes to send, or null for no payload. The bytes are copied.
    * @param coalesce true if receivers may skip this event when a newer event has the same name.
-   * @param done called once, when the event is first sent to another member, or at shutdown.
+   * @param done called once the event has been sent to another member, or at shutdown if that comes first.
    * @throws {SizeLimitError} if the event exceeds the configured size limit.
    * @throws {StateError} after shutdown.
    */
@@ -311,7 +311,7 @@ export class Serf {
     else this.#parts.eventLog.sender.handOver(done);
   }
 
-  /** The event log's interface for the agent and the library. For example, it reports missed user events. */
+  /** Gives the agent and the library access to the event log, for example to find out about missed user events. */
   get events(): EventReports {
     return this.#parts.eventLog;
   }
@@ -329,7 +329,7 @@ export class Serf {
   }
 
   /**
-   * Requests another agent's status report over TCP. The member can have any status, even failed.
+   * Requests another agent's status report over TCP. The request is sent even if the agent is marked as failed.
    * @param request the encoded request: 1 to 4096 bytes.
    * @param done called once, but never after the transport closes. `answer` is the report, and is valid only during the
    *   call. If `error` and `answer` are both undefined, the agent is alive but did not send a report.
@@ -366,14 +366,14 @@ export class Serf {
     return member;
   }
 
-  /** Changes and lists the encryption keys of all members. */
+  /** The key manager, which lists and changes encryption keys across the cluster. */
   get keys(): KeyManager {
     return this.#parts.keys;
   }
 
   /**
-   * The last known network coordinate of a member or of the local node. Undefined for a member that has not yet sent a
-   * coordinate in an ack.
+   * Returns a node's last known network coordinate. Peers send their coordinates in acks, so the result for a peer is
+   * undefined until one arrives.
    */
   coordinateOf(name: string): Coordinate | undefined {
     return this.#engine.coordinates.coordinateOf(name);
@@ -412,7 +412,7 @@ export class Serf {
     return this.#recovery?.fault;
   }
 
-  /** How many messages were malformed or had an unknown type, and how many Lamport times were invalid. */
+  /** Counts of malformed messages, messages of unknown type, and invalid Lamport times. */
   get counters(): { readonly malformed: number; readonly unknown: number; readonly refusedTimes: number } {
     const { memberClock, eventClock, queryClock } = this.#engine;
     const { malformed, unknown } = this.#parts.router;

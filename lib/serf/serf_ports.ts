@@ -22,6 +22,6 @@ export interface SerfPorts extends CorePorts {
    * the member list in the snapshot is used.
    */
   readonly isFromImage?: boolean | undefined;
-  /** Called after Serf has lost the vote in a name conflict and has shut down. */
+  /** Called after this node shuts itself down because it lost a name conflict vote. */
   readonly onSelfShutdown?: (() => void) | undefined;
 }

@@ -1,4 +1,4 @@
-/** Finds the line of a script's output that explains its failure. */
+/** Extracts the error message from a failed script's output. */
 import { decodeText } from "../wire/text.ts";
 
 /** The maximum length of the line, in characters. */

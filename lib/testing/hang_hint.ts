@@ -51,7 +51,7 @@ export class HangHint {
   #drivers = 0;
   #timer: ReturnType<typeof setTimeout> | undefined = undefined;
 
-  /** Wraps the member's methods to watch the promises and streams that they return. */
+  /** Wraps the member's methods to detect when a test waits on a returned promise or stream. */
   watch(member: Member): Member {
     const methods = Object.getPrototypeOf(member);
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(methods))) {

@@ -86,7 +86,7 @@ export class Machine {
   }
 }
 
-/** Rejects a DNS lookup or RPC connection. Simulated members only need IP addresses and the gossip transport. */
+/** Returns a rejected promise for a DNS lookup or RPC connection. Simulated members need neither. */
 function refuse(error: Error): Promise<never> {
   return Promise.reject(error);
 }

@@ -61,7 +61,10 @@ export class TestNetwork {
   /** The member names on each side of the partition. Unlisted members form an additional group. */
   #groups: readonly (readonly string[])[] = [];
 
-  /** @param options `seed` is an integer that determines delays, packet loss and the members' random choices. */
+  /**
+   * Creates an empty network.
+   * @param options set `seed` to an integer to seed the network delays, packet loss and the members' random choices.
+   */
   constructor(options: { readonly seed?: number } = {}) {
     checkOptions(options, { seed: "number" });
     this.#world = new SimWorld(options.seed ?? 1, "ipv4", false);

@@ -5,7 +5,7 @@ import type { SimClock } from "../sim/sim_clock.ts";
 /** The real `setImmediate`, captured before a test can replace it with a fake. */
 const { setImmediate } = timers;
 
-/** The maximum length of a condition's source code in an error message. */
+/** Maximum number of characters to show when an error message quotes a condition function's source code. */
 const CONDITION_CHARS_MAX = 100;
 
 /**

@@ -3,9 +3,10 @@
  * protocol.md D.16.
  *
  * ```
- * f5 | length u32 | 01 | nonce 12 | ciphertext | tag 16      the first six bytes and the label are authenticated too
- * f5 | length u32 | 00 | message                             without encryption
+ * encrypted     f5 | length u32 | 01 | nonce (12 bytes) | ciphertext | tag (16 bytes)
+ * unencrypted   f5 | length u32 | 00 | message
  * ```
+ * The authentication tag also covers the first six bytes of the frame and the cluster label.
  */
 import { concatBytes, readU32, writeU32 } from "../base/bytes.ts";
 import { WireError } from "../base/errors.ts";

@@ -1,6 +1,6 @@
 /**
- * Shows the cluster's services. Unavailable service instances do not appear in a member's tags, so this module also
- * lists those instances for each member.
+ * Shows the cluster's services. Also lists each member's unavailable service instances, which are not visible in the
+ * member's tags.
  */
 import { SERVICE_TERM, termsOf } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";

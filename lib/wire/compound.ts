@@ -2,7 +2,7 @@
  * Encodes and decodes compound messages, which bundle several messages into one packet.
  *
  * ```
- * 07 | count u8 | count x length u16 big-endian | the messages, one after the other
+ * 07 | count u8 | length of each message (u16, big-endian) | concatenated messages
  * ```
  * Bytes after the last message are ignored. See protocol.md A.4.
  */

@@ -2,7 +2,7 @@
  * Writes and verifies a packet's checksum header.
  *
  * ```
- * 0c | CRC-32/IEEE of the rest, u32 big-endian | rest
+ * 0c | CRC-32/IEEE of the payload (u32, big-endian) | payload
  * ```
  * Only the label and encryption headers may come before the checksum header. See protocol.md A.5.
  */

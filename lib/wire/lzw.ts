@@ -3,8 +3,9 @@
  *
  * ```
  * codes   0..255 literals | 256 clear | 257 end | 258..4095 sequences, numbered in order of appearance
- * width   9 bits at first and after a clear; one more when `high` reaches 512, 1024, 2048; at most 12
- * stream  clear, data codes..., end, zero bits up to the next byte
+ * width   starts at 9 bits, and grows by one bit when `high` reaches 512, 1024 and 2048 (12 bits maximum)
+ *         a clear code resets the width to 9 bits
+ * stream  clear code | data codes | end code | zero padding to the next byte boundary
  * ```
  * `high` is the highest code in use. It starts at 257 and increases by one after every data code. The encoder emits a
  * clear code when `high` reaches 4095. The decoder's table has no codes above 4095. See protocol.md A.6.

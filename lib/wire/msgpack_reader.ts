@@ -2,13 +2,13 @@
  * A MessagePack reader that accepts and rejects the same input as HashiCorp's agents (protocol.md A.2).
  *
  * ```
- * requested      accepted
- * uint           any integer format, if not negative and in range; no floats
+ * type           accepted encodings
+ * uint           any integer format, if the value is non-negative and in range; no floats
  * float          float64, float32 or any integer
  * bool           c2, c3, 00, 01
  * string, key    a0-bf, d9, da, db; never bin
- * bytes          like string; also bin, and an array of integers from 0 to 255
- * struct         map (unknown keys skipped, last duplicate wins), or array of the values in the order of the fields
+ * bytes          any string encoding, bin, or an array of integers from 0 to 255
+ * struct         map (unknown keys skipped, last duplicate wins), or an array of values in field order
  * ```
  * Nil is accepted for every type, and decodes to the type's zero value.
  *

@@ -2,10 +2,12 @@
  * AES-GCM encryption of packets and stream frames.
  *
  * ```
- * version 1   01 | nonce 12 | ciphertext, as long as the plaintext  | tag 16
- * version 0   00 | nonce 12 | ciphertext of plaintext and padding   | tag 16
- *             padding: 1 to 16 bytes, up to a multiple of 16. Each byte is the padding's length; only the last is read
+ * version 1   01 | nonce (12 bytes) | ciphertext (unpadded) | tag (16 bytes)
+ * version 0   00 | nonce (12 bytes) | ciphertext (padded)   | tag (16 bytes)
  * ```
+ * Version 0 pads the plaintext to a multiple of 16 bytes by appending 1 to 16 bytes. Every padding byte holds the
+ * padding length, but the decoder reads only the last byte.
+ *
  * For packets, the additional authenticated data is the label. For streams, it is the five bytes `0a | length` followed
  * by the label. Keys of 16, 24 or 32 bytes select AES-128, AES-192 or AES-256. See protocol.md A.7.
  *

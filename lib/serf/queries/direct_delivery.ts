@@ -61,7 +61,7 @@ export class DirectDelivery {
     this.#armRepeat();
   }
 
-  /** Call this method when the query has ended. */
+  /** Cancels the next retry. Call this when the query ends. */
   stop(): void {
     this.engine.clock.disarm(this.#timer);
   }
@@ -90,7 +90,7 @@ export class DirectDelivery {
     return isNeeded ? this.engine.memberlist.liveNode(member)?.address : undefined;
   }
 
-  /** @returns bytes that are valid until the next call. */
+  /** Encodes the query, or a ping if the member already has the query. The result is valid until the next call. */
   #encode(): Uint8Array {
     const ageMs = Math.floor(this.engine.clock.nowMs() - this.#startMs);
     const query = this.running.hasReached(this.member)

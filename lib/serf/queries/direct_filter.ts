@@ -11,8 +11,8 @@ const REMEMBERED_MAX = 16_384;
 const TRAVEL_MS_MAX = 1_000;
 
 /**
- * The result of a duplicate check. `unsure` means that the query is older than the filter's records, which are lost on
- * eviction or restart.
+ * The result of a duplicate check. `unsure` means that the filter may have seen the query and forgotten it. The filter
+ * forgets queries when it fills up or the node restarts.
  */
 export type DirectVerdict = "new" | "duplicate" | "unsure";
 
@@ -29,7 +29,7 @@ export class DirectFilter {
     this.#sinceMs = clock.nowMs();
   }
 
-  /** Records the query if it is new. @param ageMs how long the query had been running when this message was sent. */
+  /** Records the query if it is new. @param ageMs the time since the sender's first attempt. */
   record(from: Address, id: number, ageMs: number): DirectVerdict {
     const key = `${from} ${id}`;
     const nowMs = this.#clock.nowMs();

@@ -40,11 +40,11 @@ export class IncomingQuery implements QueryEvent, ResponseTarget {
   readonly #clock: Clock;
   readonly #responses: ResponseSender;
   #isAnswered = false;
-  /** Why the latest response was not sent. */
+  /** The error message to send to the querying node if this node declines the query. */
   #fault: string | undefined = undefined;
   /**
-   * Number of event handlers and RPC clients that may still respond. The query is declined when the count reaches 0.
-   * Starting at 1 prevents that from happening while the query is still being dispatched.
+   * The number of event handlers and RPC clients that may still respond. The query is declined when the count reaches
+   * 0. The count starts at 1 so that it cannot reach 0 during dispatch.
    */
   #claims = 1;
 

@@ -30,7 +30,7 @@ export class QueryAdmission {
     this.#directFilter = new DirectFilter(engine.clock);
   }
 
-  /** @param message the encoded query, including Serf's type byte. */
+  /** Decides whether to handle a query. @param message the encoded query, including Serf's type byte. */
   admit(query: QueryMessage, message: Uint8Array, isOwn: boolean): Admission {
     const { metrics } = this.#engine;
     const admission = (query.flags & QueryFlag.direct) === 0
@@ -50,8 +50,8 @@ export class QueryAdmission {
     }
     if (verdict === "full") this.#warn(`dropped query ${name}: too many messages with time ${lTime}`);
     if (verdict !== "new") return "dropped";
-    // Ignore `noBroadcast` on large queries. In that case the flag is meant only for HashiCorp's agents, which cannot
-    // forward large messages.
+    // Forward large queries even if `noBroadcast` is set. Senders set the flag on these queries only because
+    // HashiCorp's agents cannot forward large messages.
     const isPassedOn = (flags & QueryFlag.noBroadcast) === 0 || broadcasts.isLong(message.length);
     // Rebroadcast the query even if its filters do not match this node.
     if (isOwn) broadcasts.queue("query", message);

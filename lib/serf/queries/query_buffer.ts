@@ -26,8 +26,8 @@ export class QueryBuffer {
   }
 
   /**
-   * Ignores all queries at or before `lTime`, because this node already handled them before it restarted. The clock
-   * must have advanced past `lTime`.
+   * Ignores queries up to and including `lTime`, which were already handled before the restart. Advance the Lamport
+   * clock past `lTime` before calling this method.
    */
   ignoreUntil(lTime: LamportTime): void {
     this.#ring.ignoreUntil(lTime);

@@ -10,18 +10,21 @@ import { isHandlerFailure } from "./request_faults.ts";
 
 /** Receives the acks and responses to one query. Its methods must not throw. */
 export interface QuerySink {
-  /** Called at most once per node. @param from the name of the node. */
+  /** Receives an ack. Called at most once per node. @param from the node's name. */
   onAck(from: string): void;
-  /** Called at most once per node. @param payload a copy; empty if the response has no payload. */
+  /** Receives a response. Called at most once per node. @param payload a copy of the payload, which may be empty. */
   onResponse(from: string, payload: Uint8Array): void;
   /**
    * Called once, when the query ends or Serf shuts down. Not called for a cancelled query.
-   * @param lost maps node names to error messages, for lost responses and failed handlers. Undefined if nothing failed.
+   * @param lost an error message for each node whose response was lost or whose handler failed, keyed by node name.
+   *   Undefined if nothing failed.
    */
   onDone(lost?: ReadonlyMap<string, string>): void;
   /**
-   * Called with the names of the targeted members, possibly before `QuerySender.send` returns. Not called for internal
-   * queries, or if a tag filter's regular expression is invalid or too slow.
+   * Receives the names of the members that the query targets. May be called before `QuerySender.send` returns.
+   *
+   * This callback is skipped for internal queries. It is also skipped if a tag filter is invalid or takes too long to
+   * evaluate.
    */
   onAsked?(names: readonly string[]): void;
   /** Called when a member will not respond: it has no handler for the query, or it has failed or left. */
@@ -37,7 +40,7 @@ const RUNNING_MAX = 4096;
 const NEWCOMERS_MAX = 64;
 /** Maximum size of `#endedEarly`, the set that suppresses warnings about late responses. */
 const ENDED_EARLY_MAX = 64;
-/** Failure reasons come from other nodes, so they are truncated to this length. */
+/** Maximum length of an error message received from another node. Longer messages are truncated. */
 const REASON_BYTES_MAX = 200;
 const NOT_ARRIVED_TEXT = "it did not arrive before the end of the query";
 const LOG_BURST = 20;
@@ -45,15 +48,15 @@ const LOG_PER_SECOND = 2;
 
 /** A handle to a running query that the local node sent. */
 export interface RunningQuery {
-  /** Ends the query early. Its {@linkcode QuerySink} is not called after this. */
+  /** Cancels the query. No more {@linkcode QuerySink} callbacks are made. */
   cancel(): void;
 }
 
-/** A handle to a running query. Unlike `cancel`, the {@linkcode end} method calls `onDone`. */
+/** Extends {@linkcode RunningQuery} with methods to check which nodes have replied and to finish the query early. */
 export interface CollectedQuery extends RunningQuery {
   /** False once the query has ended or been cancelled. */
   readonly isRunning: boolean;
-  /** Ends the query early. `onDone` is deferred until the current event loop turn finishes. */
+  /** Ends the query early. Unlike `cancel`, this method calls `onDone`, after the current event loop turn. */
   end(): void;
   /** True if the named node has sent any kind of reply, which proves that the query arrived. */
   hasReached(name: string): boolean;
@@ -75,7 +78,7 @@ interface Running {
   readonly reached: Map<string, boolean>;
   readonly acked: Set<string>;
   readonly answered: Set<string>;
-  /** Maps each node whose response is missing to the reason why. */
+  /** The reason for each missing response, keyed by node name. */
   readonly missing: Map<string, string>;
   readonly answersMax: number;
   readonly sink: QuerySink;
@@ -86,7 +89,7 @@ interface Running {
  * Collects responses for all of the local node's running queries. A query moves through these states:
  * ```
  * running --timeout, end() or stop()--> ended, and onDone() is called
- *    +----cancel()--------------------> ended, without a call
+ *    +----cancel()--------------------> ended, and onDone() is not called
  * ```
  */
 export class QueryCollector {
@@ -199,7 +202,7 @@ export class QueryCollector {
     for (const { sink } of [...this.#running.values()]) sink.onDecline?.(name);
   }
 
-  /** Ends all queries, and calls their `onDone`. */
+  /** Ends all running queries and calls `onDone` for each one. */
   stop(): void {
     for (const key of [...this.#running.keys()]) this.#finish(key);
   }
@@ -220,7 +223,7 @@ export class QueryCollector {
     const running = this.#take(key);
     if (running === undefined) return;
     const { name, missing, sink, isRequest } = running;
-    // Do not log lost responses for a request (`isRequest`), because the caller already gets an error.
+    // Skip logging for single-member requests, because the caller already gets an error if the response is lost.
     for (const [from, why] of isRequest ? [] : missing) {
       if (isHandlerFailure(why)) continue;
       this.#metrics.counter("serf.query_lost_responses", 1);

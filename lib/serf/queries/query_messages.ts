@@ -61,7 +61,10 @@ const FILTERS: Codec<readonly Uint8Array[]> = {
 };
 const QUERY = record({
   lTime: ["LTime", uint64],
-  /** The query ID: random for gossiped queries, otherwise sequential. The pair (`lTime`, `id`) identifies a query. */
+  /**
+   * The query ID, which together with `lTime` identifies the query. IDs are random for gossiped queries and sequential
+   * for direct queries.
+   */
   id: ["ID", uint32],
   /** The sender's IP address: 4 or 16 bytes. May be any length if the query is malformed. */
   addr: ["Addr", bytes],

@@ -23,7 +23,7 @@ import { ResponseSender } from "./response_sender.ts";
 const LOG_BURST = 20;
 const LOG_PER_SECOND = 2;
 
-/** Handles incoming queries immediately or, in large clusters, after a short random delay (response_delay.ts). */
+/** Handles incoming queries. In large clusters, queries first wait for a short random delay (response_delay.ts). */
 export class QueryResponder {
   readonly #engine: SerfEngine;
   readonly #limiter: LogLimiter;
@@ -104,7 +104,7 @@ export class QueryResponder {
   /**
    * Answers a name conflict query, which asks for the address of a named node.
    * - For a known node, responds with the address.
-   * - For an unknown node, sends an empty response. A HashiCorp agent would shut down if nobody responded.
+   * - For an unknown node, sends an empty response, because HashiCorp's agents shut down if no one answers.
    * - For the local node, does not respond.
    */
   #onConflict(query: IncomingQuery): void {

@@ -63,13 +63,14 @@ const ID_BOUND = 2 ** 31;
  */
 const DIRECT_MEMBERS_MAX = 8;
 /**
- * Maximum cluster size at which `isBurst` queries bypass gossip and go directly to each member. At this size, members
- * respond without a random delay. Sending one packet per member costs no more than receiving the responses.
+ * Maximum cluster size for sending `isBurst` queries directly instead of by gossip. In clusters this small, members
+ * respond without a random delay. Direct delivery takes one packet per member, which costs no more than receiving the
+ * responses.
  */
 export const BURST_MEMBERS_MAX = 64;
 /**
- * Maximum number of unresponsive members for relaying retries during a burst of queries. If more members are
- * unresponsive, the cluster is probably overloaded, and relaying would only add load.
+ * During a burst of queries, retries are not relayed if more than this many members are unresponsive. The cluster is
+ * probably overloaded at that point, and relaying would only add load.
  */
 const RELAYED_MEMBERS_MAX = 2;
 const NS_PER_MS = 1_000_000;
@@ -84,7 +85,7 @@ export class QuerySender {
   readonly #engine: SerfEngine;
   readonly #router: MessageRouter;
   readonly #writer = new MsgpackWriter(1024);
-  /** Queue for queries sent over TCP. Needs no cleanup at shutdown, because ended queries are discarded. */
+  /** The queue for queries sent over TCP. The queue drops finished queries itself, so shutdown needs no cleanup. */
   readonly #streams: StreamQueue;
   /**
    * The ID of the last query sent without gossip. These IDs are sequential to avoid collisions. Receivers remember

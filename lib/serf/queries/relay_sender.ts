@@ -26,7 +26,7 @@ export function wrapForRelay({ ip, port }: Address, destName: string, message: U
   return writer.view();
 }
 
-/** Sends the result of {@linkcode wrapForRelay} to `count` random members other than `except`. */
+/** Sends a message from {@linkcode wrapForRelay} to `count` random members. @param except a member to exclude. */
 export function sendToRelays(engine: SerfEngine, wrapped: Uint8Array, count: number, except?: string): void {
   const { table, random, memberlist, localName } = engine;
   const canRelay = ({ name, status, versions }: MemberRecord) =>

@@ -7,16 +7,16 @@ import type { RunningQuery } from "./query_collector.ts";
 import { QUERY_DEFAULTS, type QueryParams, type QuerySender } from "./query_sender.ts";
 import { fittingCount } from "../../base/fitting_count.ts";
 
-/** The query, and the callbacks for its result. */
+/** Options and callbacks for a {@linkcode RepeatedQuery}. */
 export interface RepeatedQueryOptions {
   readonly name: string;
-  /** Must not be modified until the query ends. */
+  /** The query payload. Do not modify it until the query ends. */
   readonly payload: Uint8Array;
   /** The members that must respond. Responses from other nodes are ignored. */
   readonly members: readonly string[];
   /** The overall timeout, including retries. */
   readonly timeoutMs: number;
-  /** Called at most once per member. */
+  /** Receives a member's response. Called at most once per member. */
   onResponse(from: string, payload: Uint8Array): void;
   /**
    * Called once: when all members have responded, or after the timeout.
@@ -110,7 +110,7 @@ export class RepeatedQuery {
   }
 }
 
-/** Returns the longest prefix of `names` that fits in one retry. */
+/** Returns as many names as fit in a retry's node filter, starting from the front of the list. */
 function fitting(names: readonly string[]): string[] {
   return names.slice(0, fittingCount(names, NAMES_BYTES_MAX, (name) => encodeText(name).length));
 }

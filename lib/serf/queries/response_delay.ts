@@ -9,8 +9,8 @@ import { Timer } from "../../base/timer_heap.ts";
 /** Responses are not delayed in clusters up to this size, because all responses and acks fit in the socket buffer. */
 const FEW_MEMBERS = 64;
 /**
- * Time added to the maximum response delay for each member, in milliseconds. This gives the querying node enough time
- * to read the member's ack and response. A slow agent needs 0.1 ms per packet.
+ * How much the maximum response delay grows per cluster member, in milliseconds. The querying node needs this time to
+ * read each member's ack and response. A slow agent takes 0.1 ms to read one packet.
  */
 const MS_PER_MEMBER = 0.25;
 /** Maximum delay, as a fraction of the query's timeout. */

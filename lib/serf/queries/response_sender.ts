@@ -27,7 +27,7 @@ export interface ResponseTarget {
   readonly deadlineMs: number;
   /** How many other members forward the response, as a backup for the direct path. */
   readonly relayFactor: number;
-  /** True if the node that sent the query understands {@linkcode ResponseFlag.decline}, and accepts long responses. */
+  /** True if the querying node supports large responses and the {@linkcode ResponseFlag.decline} flag. */
   readonly isExtended: boolean;
   readonly isDirect?: boolean;
 }
@@ -150,8 +150,8 @@ export class ResponseSender {
   }
 
   /**
-   * True if the querying node failed or left after the query arrived. In that case, the reply address may now belong to
-   * another program.
+   * True if the querying node has failed or left since the query arrived. Replying would be unsafe, because another
+   * program may now be using that node's address.
    */
   #hasGone({ sourceNode, arrivalMs }: ResponseTarget): boolean {
     const member = this.#engine.table.get(sourceNode);

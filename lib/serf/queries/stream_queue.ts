@@ -12,11 +12,12 @@ import type { SerfEngine } from "../engine.ts";
 const OPEN_MAX = 24;
 const OPEN_PER_MEMBER_MAX = 4;
 /**
- * Maximum total size of queued and in-flight messages. A single destination can take only half of the available space,
- * so it cannot fill the queue. For example, if other destinations use 12 MiB, it can take 10 of the remaining 20 MiB.
+ * Maximum total size of queued and in-flight messages. To keep one destination from filling the queue, each is limited
+ * to half of the space that the others leave free. For example, if the others use 12 of the 32 MiB, the limit is 10
+ * MiB.
  */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
-/** Minimum size counted for each message. This makes the queue's size limit cap the number of messages too. */
+/** Every message counts as at least this many bytes, so that the queue cannot hold too many tiny messages. */
 const MESSAGE_BYTES_MIN = 1024;
 /**
  * Rate limit for outgoing bytes. Without it, a member could send small queries to trigger a flood of large responses.
@@ -50,7 +51,7 @@ interface Entry {
   failures: number;
 }
 
-/** The messages for one address. */
+/** The queued messages and open connection count for one destination. */
 interface Link {
   readonly key: string;
   readonly waiting: Entry[];
@@ -74,7 +75,7 @@ export class StreamQueue {
     this.#rate = new TokenBucket(BYTES_BURST, BYTES_PER_SECOND, engine.clock.nowMs());
   }
 
-  /** @returns false if the queue is full, in which case the callbacks on `parcel` are never called. */
+  /** Queues a message. @returns false if the queue is full. A rejected message's callbacks are never called. */
   add(parcel: Parcel): boolean {
     const key = `${parcel.to}`;
     const bytes = Math.max(parcel.bytes, MESSAGE_BYTES_MIN);
@@ -106,8 +107,8 @@ export class StreamQueue {
   }
 
   /**
-   * Finds the next destination that has a queued message and is below its connection limit. Only destinations with open
-   * connections are skipped, so the loop skips at most {@linkcode OPEN_MAX} entries.
+   * Finds the next destination that has a queued message and is below its connection limit. The search is short: at
+   * most {@linkcode OPEN_MAX} destinations can be busy at a time.
    */
   #nextLink(): Link | undefined {
     for (const link of this.#links.values()) {

@@ -98,7 +98,7 @@ export class Recovery {
     this.#snapshot.leave();
   }
 
-  /** Writes the last lines of the snapshot, and closes the file. Idempotent. */
+  /** Stops trying to rejoin, then flushes and closes the snapshot file. Idempotent. */
   stop(): void {
     this.#rejoiner.stop();
     this.#snapshot.stop();

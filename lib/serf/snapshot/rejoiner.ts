@@ -21,7 +21,7 @@ export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void)
 /**
  * Contacts the members in the snapshot until one answers with the expected name:
  * ```
- * idle --start--> trying --(one answers)--> merging --(no attempt left, or all members known)--> done
+ * idle --start--> trying --(one answers)--> merging --(out of attempts, or all members known)--> done
  *                 trying --(no more members)--> done                                     any --stop--> done
  * ```
  * Members are tried in random order, to spread the load when many nodes restart together. Every host is tried once
@@ -32,7 +32,7 @@ export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void)
  */
 export class Rejoiner {
   readonly #engine: SerfEngine;
-  // At most one entry for each member in the snapshot.
+  // The snapshot members that have not been tried yet. Each member appears at most once.
   #previous: Previous[];
   readonly #join: JoinMember;
   #isStopped = false;
@@ -53,7 +53,7 @@ export class Rejoiner {
     this.#join = join;
   }
 
-  /** The other members in the snapshot. Empty before {@linkcode start}. */
+  /** The members listed in the snapshot, excluding the local node. Empty until {@linkcode start} is called. */
   get remembered(): readonly PingTarget[] {
     return this.#remembered;
   }
@@ -95,7 +95,7 @@ export class Rejoiner {
     const next = this.#attemptsLeft > 0 ? this.#takeUnknown() : undefined;
     if (next === undefined) {
       clock.disarm(this.#timer);
-      // Even if every attempt failed, another member may have contacted this node. Don't log a warning in that case.
+      // Warn only if this node is still alone. A peer may have contacted this node even though every attempt failed.
       const isAlone = table.count(MemberStatus.alive) <= 1;
       if (!this.#hasJoined && this.#running === 0 && isAlone) {
         logger.log(LogLevel.warn, "serf: Failed to re-join any previously known node");

@@ -38,14 +38,14 @@ const BYTES_PER_NODE = 256;
 const WARN_BURST = 20;
 const WARN_PER_SECOND = 2;
 
-/** The error from the last snapshot write, or {@linkcode NOT_A_SNAPSHOT}. */
+/** A snapshot error: either the last write failed, or the file is not a snapshot ({@linkcode NOT_A_SNAPSHOT}). */
 export interface SnapshotFault {
   readonly text: string;
   /** The time of the error, in milliseconds since the Unix epoch. */
   readonly atMs: number;
 }
 
-/** @param content the result of `storage.read()`. */
+/** True if the file is a snapshot and is within the size limit. @param content the result of `storage.read()`. */
 export function isUsableSnapshot(storage: Storage, content: Uint8Array): boolean {
   return storage.size <= STORAGE_BYTES_MAX && isSnapshot(content);
 }
@@ -55,8 +55,9 @@ export function isUsableSnapshot(storage: Storage, content: Uint8Array): boolean
  * ```
  * recording --leave--> left        any --stop--> stopped
  * ```
- * In the `left` state, only the Lamport times of the leave message and of user events are recorded. User events keep
- * arriving until shutdown.
+ * After the node leaves, only two things are recorded:
+ * - the Lamport time of the leave message
+ * - the Lamport times of user events, which keep arriving until shutdown
  *
  * A failed compaction is retried after 30 seconds, or sooner if the node leaves or stops.
  *
@@ -68,7 +69,7 @@ export class Snapshot {
   readonly isUsable: boolean;
   readonly #engine: SerfEngine;
   readonly #file: StateFile;
-  // The content of the file. `alive` has at most one entry for each node.
+  // An in-memory copy of the state stored in the file. The `alive` map has at most one entry per node.
   readonly #state: SnapshotState;
   /** Timer that saves the membership Lamport clock. Needed because the clock can advance without a member event. */
   readonly #clockTimer = new Timer(() => this.#onClockTimer());
@@ -208,7 +209,7 @@ export class Snapshot {
 
   #recordClock(): void {
     const { memberClock } = this.#engine;
-    // If the clock is at 0, no Lamport time has been used.
+    // A clock at 0 has never advanced, so there is nothing to record.
     if (memberClock.time === 0n) return;
     const seen = memberClock.time - 1n;
     if (!memberClock.isLater(seen, this.#state.clock)) return;

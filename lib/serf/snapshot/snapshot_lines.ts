@@ -35,7 +35,7 @@ export interface ReplayedSnapshot {
   readonly hasLeft: boolean;
 }
 
-/** Options and callbacks of {@linkcode replaySnapshot}. */
+/** Options and callbacks for {@linkcode replaySnapshot}. */
 export interface ReplayOptions {
   /** True to ignore `leave` lines. */
   readonly rejoinAfterLeave: boolean;
@@ -75,7 +75,7 @@ export function notAliveLine(name: string): string {
   return `not-alive: ${name}\n`;
 }
 
-/** @param time the latest Lamport time that this node has seen. */
+/** Formats a snapshot line for a Lamport clock. @param time the latest Lamport time that this node has seen. */
 export function clockLine(kind: "clock" | "event-clock" | "query-clock", time: LamportTime): string {
   return `${kind}: ${time}\n`;
 }
@@ -128,8 +128,8 @@ export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): Repla
     if (end < 0) break;
     const line = lineAt(bytes, start, end);
     replayLine(line, state, options);
-    // After a `leave` line, it takes two members to show that this node rejoined. One is not enough, because the node
-    // always adds itself at startup.
+    // After a `leave` line, the node counts as rejoined once the snapshot lists at least two live members. A single
+    // member proves nothing, because the node always adds itself at startup.
     if (line === "leave") hasLeft = !options.rejoinAfterLeave;
     else if (state.alive.size > 1) hasLeft = false;
     start = end + 1;
