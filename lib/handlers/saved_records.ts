@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes queued user events for storage on disk. The agent also uses the same file to record which events
- * it has received. See interfaces.md 5.
+ * Encodes and decodes the records in `SNAPSHOT.events`, which let the agent resume after a restart. The records hold
+ * the user events that are queued for handlers, and track which events were already received. See interfaces.md 5.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";

@@ -60,7 +60,8 @@ export interface Stats {
     readonly messagesReceived: number;
     /**
      * The number of times that events may have been lost, for example during a long event loop pause. Each time, event
-     * streams receive a `members` event with `afterGap` set to true.
+     * streams receive a `members` event with `afterGap` set to true. Events dropped because one stream was read too
+     * slowly are not counted.
      */
     readonly gaps: number;
     readonly queriesSent: number;

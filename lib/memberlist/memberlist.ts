@@ -335,8 +335,8 @@ export class Memberlist implements TransportSink {
   }
 
   /**
-   * Checks whether another node with this node's name is running at `address`. If there is no such node, this node
-   * rebroadcasts its own address. The broadcast prompts the other members to run the same check.
+   * Checks whether another node with this node's name is running at `address`. If nothing answers, this node
+   * broadcasts an `alive` message so that the other members learn its current address.
    * @param done called once, unless {@linkcode stop} cancels the check.
    */
   checkNamesake(address: Address, done: (isRunning: boolean) => void): void {

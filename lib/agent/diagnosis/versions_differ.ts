@@ -88,8 +88,8 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0) return [];
-  // Don't warn yet if a recent deployment may be a canary. The same goes for a deployment made with `-retain`, because
-  // the remaining hosts will catch up automatically.
+  // A version mismatch is normal shortly after a canary deployment. It is also normal shortly after a rollout with
+  // `-retain`, while the remaining hosts catch up.
   if (newest.ageMs < CANARY_MS && (mayBeCanary(deployment) || lastRelease?.isRetained)) return [];
   const earlier = others.find(({ isRetained }) => isRetained) ?? others.find(({ state }) => state === "ok") ??
     others[0]!;

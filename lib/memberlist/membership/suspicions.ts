@@ -1,13 +1,13 @@
 /**
  * Runs a timer for each node that is suspected of having failed, and pings the node before declaring it dead. See
- * precedence.ts for the rules, suspicion.ts for the deadlines, and Lifeguard IV-B.
+ * precedence.ts for the state transitions. The deadlines (suspicion.ts) follow section IV-B of the Lifeguard paper.
  *
  * A running node refutes a suspicion through gossip, but this member may miss that gossip. The pings give the node
  * another chance:
  *
  * ```
  * event                  condition                   action
- * a ping is due          no ping was answered yet    send a ping and a `suspect` message for the node to refute
+ * a ping is due          no ping has been answered   send a ping and a `suspect` message for the node to refute
  * a ping is due          a ping was answered         start a push/pull with the node
  * the deadline passes    a ping was answered         postpone by the minimum timeout, and start a push/pull
  * the deadline passes    no ping was sent recently   postpone by one probe timeout, and send a ping

@@ -145,7 +145,7 @@ export class CatchUp implements TableReview {
       known.add(name);
       if (state === NodeStatus.alive) alive++;
     });
-    // Ignore replies from peers with an outdated node table. Those peers list only themselves as alive.
+    // A peer that is still catching up reports only itself as alive, so ignore its reply.
     if (alive < 2) return;
     const { table, local } = this.#engine;
     const lacking = table.nodes.filter((node) => !known.has(node.name) && node !== local);

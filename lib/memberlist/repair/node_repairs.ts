@@ -1,6 +1,6 @@
 /**
- * Requests repairs (extra pings or push/pulls) when there are signs that membership gossip was missed. Serf requests
- * its own repairs in member_repairs.ts.
+ * Requests repairs (extra pings or push/pulls) when there are signs that membership gossip was missed. See
+ * member_repairs.ts for the equivalent in the Serf layer.
  */
 import type { Parts } from "../membership/parts.ts";
 import { refuseAddress } from "../network/address_filter.ts";
