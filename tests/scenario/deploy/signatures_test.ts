@@ -292,3 +292,28 @@ Deno.test("A handler that a tag change swaps in gets the copy that the same prep
   equal(await send(fleet, "v1", "h1"), "h1 ok");
   equal(h1.runs[0].env.SERF_FILES, h1.builds[0].env.SERF_FILES);
 });
+
+Deno.test("signers: an unrelated handler still gets its restored event after the host loses a tag", async () => {
+  const logger = { command: "log", events: ["user:deploy"], tags: { role: "a" } };
+  const [fleet, leader, h1] = await start([SIGNED, logger]);
+  const logged = defineCommand(h1, "log", () => ({ ms: 20_000 }));
+  await fleet.until(h1.agent.setTags(new Map([["role", "a"]]), []));
+  await queueEvent(fleet, "v1");
+  await fleet.until(h1.agent.setTags(new Map(), ["role"]));
+  await h1.restart("agent", 100, leader);
+  await fleet.pass(60_000);
+  equal(logged.at(-1).payload, "v1");
+});
+
+Deno.test("signers: a handler that a reload removes before verification does not drain the host", async () => {
+  const undrained = { command: "deploy", events: ["user:deploy"] };
+  const [fleet, leader, h1] = await start([{ ...SIGNED, restarts: "agent" }]);
+  // With `restarts`, the run first tests whether the agent would start again.
+  h1.agent.startFault = () => {
+    h1.reload(undrained);
+    return Promise.resolve("");
+  };
+  const dns = fleet.watchDns(leader);
+  equal(await send(fleet, "forged", "h1"), "h1 ok");
+  equal(dns.least, 2);
+});
