@@ -1,6 +1,6 @@
 /**
- * Reads the token files that an agent creates when `token_dir` is set. File permissions control which tokens a user can
- * read, and therefore the user's role. For the code that writes the files, see lib/daemon/token_directory.ts.
+ * Reads the token files that an agent creates when `token_dir` is set. Each token grants a role, so the permissions on
+ * these files determine which role a user gets. For the code that writes the files, see lib/daemon/token_directory.ts.
  */
 import { attempt } from "../base/attempt.ts";
 import { unixPath } from "../base/host_port.ts";

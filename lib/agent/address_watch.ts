@@ -27,8 +27,9 @@ const LOOK_GAP_MS = 1_000;
 const CHECK_PER_COST = 400;
 const LOOK_GAP_PER_COST = 20;
 /**
- * How many consecutive scans must miss the advertised address before the agent picks a new one. The delay gives DHCP
- * 10 s to restore the old address. If the interface already has a new address, the agent switches immediately.
+ * The agent picks a new address once the advertised address has been absent for this many consecutive scans. Periodic
+ * scans are 5 s apart, so DHCP has 10 s to restore the old address. If the interface already has a new address, the
+ * agent switches immediately.
  */
 const MISSES = 3;
 
@@ -159,8 +160,9 @@ export class AddressWatch {
       throw new Error(`${own.label ?? own.interfaceName} has no other address that the configuration allows`);
     }
     this.#moves.listenAt?.(host!);
-    // Encode the new address the same way as the old one, so that the encoding won't change after a restart.
-    // HashiCorp's agents treat the 4-byte and 16-byte encodings of an IPv4 address as different addresses.
+    // HashiCorp's agents treat the 4-byte and 16-byte encodings of an IPv4 address as different addresses. Keep the
+    // encoding that was chosen at startup. The next startup will choose it again, so switching now would make the
+    // address appear to change after a restart.
     const address = Address.fromBytes(old.ip.length === 16 ? toV4Mapped(ip) : ip, old.port)!;
     this.#logger.log(
       LogLevel.warn,

@@ -47,9 +47,10 @@ import type { HostServices } from "../checks/host_services.ts";
 /**
  * A Serf agent. The diagram shows its states and the methods that change them:
  * ```
- * create --> running --leave--> left (still answers) --shutdown--> finished
- *               +------------------shutdown--------------------------^
+ * create --> running --leave--> left --shutdown--> finished
+ *               +-------------shutdown----------------^
  * ```
+ * In the `left` state, the agent has left the cluster but still answers RPC requests.
  */
 export class Agent {
   readonly config: AgentConfig;
@@ -70,7 +71,7 @@ export class Agent {
   /** Runs the configured scripts when events arrive. */
   readonly handlers: EventHandlers;
   readonly losses: Losses;
-  /** Manages rollouts. Also keeps deployment payloads, so that hosts that missed a deployment can catch up. */
+  /** Runs deployments, and keeps their payloads so that hosts that missed a deployment can catch up. */
   readonly deployments: Deployments;
   /** Changes and lists the encryption keys of the whole cluster. */
   readonly keys: AgentKeys;

@@ -54,7 +54,7 @@ export class AgentTags {
   /** The service state that was last broadcast, as JSON. */
   #sentNews = "";
 
-  /** @param config if `config.snapshotPath` is empty, no state files are saved next to the snapshot. */
+  /** @param config if `config.snapshotPath` is empty, health check results and drains are not saved to disk. */
   constructor(own: Tags, config: TagsConfig, platform: Platform, disk: DiskWatch, logger: Logger) {
     this.#own = own;
     this.#config = config;

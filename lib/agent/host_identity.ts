@@ -2,8 +2,8 @@
  * Detects whether this host was cloned from another host's disk image. The host counts as a clone if both the node name
  * and the machine ID changed since the last startup.
  *
- * Either value can change on its own for other reasons. Renaming a host changes the name, and attaching a volume to a
- * new container changes the ID.
+ * A change to just one of the two values is not enough, because that can happen without cloning. Renaming a host
+ * changes the name, and attaching a volume to a new container changes the ID.
  */
 import { attempt } from "../base/attempt.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";

@@ -82,8 +82,8 @@ export function invitationTo(
 }
 
 /**
- * Appends `port` to addresses that don't specify a port. Otherwise, the joining agent would default to its own gossip
- * port.
+ * Appends `port` to addresses that don't specify a port. This is necessary because the joining agent would use its own
+ * gossip port for those addresses.
  * @param ownPort the joining agent's gossip port.
  */
 export function withPort(addresses: readonly string[], port: number, ownPort = DEFAULT_PORT): string[] {

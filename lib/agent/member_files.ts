@@ -30,8 +30,8 @@ export interface MemberFiles {
    */
   earlierAddress(name: string): Address | undefined;
   /**
-   * Opens the file that records which deployments ran on this host. Programs that embed Serf as a library don't need
-   * this file, because they have no event handlers.
+   * Opens the file that records which deployments ran on this host. Deployments are run by event handlers. Programs
+   * that embed Serf as a library have no event handlers, so they don't need this file.
    */
   openRecords(isFromImage: boolean): Promise<RecordStorage | undefined>;
   /** Opens the `.extra` file, which stores details about deployments and about this host. See `ExtraFile`. */
@@ -80,8 +80,8 @@ export async function withMemberFiles<T>(
 }
 
 /**
- * Opens a file in the snapshot's directory, or logs a warning if that fails. The failure is not fatal, because existing
- * setups may lack write access to the directory. Earlier versions didn't require it.
+ * Opens a file in the snapshot's directory, or logs a warning if that fails. The failure is not fatal, because earlier
+ * versions did not need write access to the directory, and existing setups may not grant that access.
  */
 async function openBeside(
   path: string,

@@ -33,10 +33,11 @@ export async function resolveHostPort(
 }
 
 /**
- * Resolves the configured advertise address. If `text` has no port, the default is:
+ * Resolves the configured advertise address.
  *
- * - The bind port, if the agent listens on the advertised IP address.
- * - Otherwise {@linkcode DEFAULT_PORT}, because the address may belong to a host that forwards traffic to the agent.
+ * If `text` has no port and the agent listens on the advertised IP address, the bind port is used. Any other IP address
+ * may belong to a NAT gateway, whose public port need not match the bind port. In that case, the port defaults to
+ * {@linkcode DEFAULT_PORT}.
  *
  * @param bind the address of the gossip sockets.
  * @throws {Error} the same errors as {@linkcode resolveHostPort}.
@@ -151,7 +152,7 @@ export async function chooseAdvertised(
  * reasons:
  *
  * - A labeled address may be a floating IP.
- * - Versions before 1.8.0 preferred unlabeled addresses, and an upgrade should not change a member's address.
+ * - Before version 1.8.0, this project preferred unlabeled addresses. An upgrade should not change a member's address.
  *
  * @param chosen the result of {@linkcode chooseAdvertised}.
  * @param earlier reads the previous address from the snapshot.

@@ -71,7 +71,7 @@ export function decodeConfig(json: string): ConfigLayer {
 }
 
 /**
- * Like {@linkcode decodeConfig}, but returns unknown keys and invalid values instead of throwing an error.
+ * Like {@linkcode decodeConfig}, but returns the errors for unknown keys and invalid values instead of throwing them.
  * @throws {Error} if the text does not begin with a JSON object or null.
  */
 export function findConfigFaults(json: string): DecodedConfig {
@@ -221,7 +221,7 @@ class KeySet {
   }
 
   /**
-   * Removes a key from {@linkcode left}. Falls back to a case-insensitive match if there is no exact one.
+   * Looks up a key and marks it as decoded. An exact match takes precedence over a case-insensitive match.
    * @param key must be lowercase.
    * @returns the key's value; undefined if the key is absent or its value is null.
    */

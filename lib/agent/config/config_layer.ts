@@ -31,7 +31,7 @@ export type ConfigValues = {
   readonly [Field in OptionField]: ValueTypes[(typeof AGENT_OPTIONS)[Field]["type"]];
 };
 
-/** The options from one source, such as a configuration file. Their values are not validated yet. */
+/** The unvalidated options from one source, such as a configuration file. */
 export type ConfigLayer = Partial<ConfigValues>;
 
 export const OPTION_ENTRIES = Object.entries(AGENT_OPTIONS) as readonly [OptionField, AgentOption][];

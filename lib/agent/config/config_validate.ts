@@ -45,7 +45,8 @@ export function readSettings(commandLine: CommandLine, platform: Platform, notic
 }
 
 /**
- * Converts the merged options to settings, validating some of them and reading any secret files.
+ * Builds the {@linkcode AgentSettings} from the merged defaults, config files and flags. Also reads any secret files
+ * and performs the first stage of validation.
  * @param notice receives warnings.
  * @throws {ConfigError} if an option is invalid.
  */
@@ -120,8 +121,8 @@ function requireClusterName(name: string): string {
 /**
  * Checks that the snapshot doesn't share its path with the history file, tags file or keyring file.
  *
- * Sharing a path with the tags file or keyring file only causes a warning, because earlier releases allowed this. The
- * snapshot never overwrites those two files.
+ * Sharing a path with the tags file or keyring file only causes a warning, because earlier releases allowed this.
+ * Existing tags and keys are safe: the agent refuses to write a snapshot over a file that contains other data.
  * @throws {ConfigError} if `history_path` and `snapshot_path` refer to the same file.
  */
 function checkSnapshotPath(

@@ -57,8 +57,8 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
     isFault: !isSame && PROTECTING_KEYS.includes(key.replace(/\..*/s, "").toLowerCase()),
   }));
   for (const place of lines.empty) {
-    // An empty security option often comes from an unset template variable. HashiCorp's agent accepts the empty value,
-    // so this is only a warning.
+    // An empty security option is probably a mistake, such as an unset template variable. However, HashiCorp's agent
+    // accepts the empty value, so report a warning rather than an error.
     if (!PROTECTING_KEYS.includes(place.key.toLowerCase())) continue;
     dropped.push({ ...place, text: "is empty, so it has no effect. Set it, or remove it", isFault: false });
   }

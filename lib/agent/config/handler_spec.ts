@@ -284,8 +284,8 @@ function parseObject(spec: JsonObject): EventHandler {
 }
 
 /**
- * Parses one entry in a handler's `events` array. First tries to read the entry as a comma-separated list of filters.
- * If that fails, treats the commas as part of a single event name.
+ * Parses one entry in a handler's `events` array. An entry can list several filters, as in `member-join,user:deploy`.
+ * If the entry is not a valid list, it is parsed as a single filter. For example, `user:a,b` matches the event `a,b`.
  */
 function filtersOf(value: unknown): EventFilter[] {
   const text = String(value);

@@ -7,7 +7,7 @@ import { ConfigError } from "../../support/config_error.ts";
 const RULE = /^(?! )([^=]*[^= ])=(?! )(.*)(?<! )$/s;
 
 /**
- * Parses the option's entries, preserving their order.
+ * Parses the entries of the `reconnect_timeout_by_tag` option, preserving their order.
  * @throws {ConfigError} `Invalid reconnect_timeout_by_tag: 'role' is not TAG=VALUE, such as 'role=pod'`.
  */
 export function parseTagTimeouts(entries: ReadonlyMap<string, string>): TagTimeout[] {

@@ -36,8 +36,9 @@ const JOIN_MS = 5_000;
 /** Maximum number of addresses to query. */
 const ADDRESSES_MAX = 32;
 /**
- * Maximum number of guesses at an unknown agent's name. If an agent doesn't report its name, the diagnosis tries the
- * name of every live member. This step is skipped if the cluster has more live members than this limit.
+ * Maximum number of pings to send when checking whether an unidentified agent is a member. An agent only answers pings
+ * addressed to its own name, so the check needs one ping for each live member's name. The check is skipped in clusters
+ * with more live members than this.
  */
 const GUESSES_MAX = 32;
 

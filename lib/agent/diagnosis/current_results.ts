@@ -8,8 +8,9 @@ const UNDERWAY_MS = 3_000;
 /**
  * Returns a copy of the report without outdated link tests and pings.
  *
- * Old pings are kept in one case: when they came from a member that was already marked as failed. That member can
- * probably send packets but not receive them. It soon stops pinging, so the old ping is the only evidence.
+ * An old ping is kept if its sender was already marked as failed when the ping arrived. Such a ping suggests that the
+ * sender can send packets but not receive them. There may never be a newer ping: the sender gets no acks, so it soon
+ * marks its peers as failed and stops pinging them.
  * @param names the members covered by this diagnosis. Tests of other members are removed.
  * @param elapsedMs the time since the diagnosis started.
  * @param graceMs how far back to look for successful tests from before the diagnosis.

@@ -8,7 +8,7 @@
  *         Otherwise, all agents retest their failed links and test the members with the most failures.
  *         Agents that have not reported are asked again.
  * 3.6 s   This agent requests the results of the second round.
- * 4.8 s   By now, a report request that timed out has been retried twice.
+ * 4.8 s   This agent gives up on any agent that has let three report requests time out.
  * 8.8 s   This agent stops waiting for other agents.
  * 9.0 s   If this agent's own tests are still running, the diagnosis ends with the reports received so far.
  * ```
@@ -151,7 +151,10 @@ export class FactCollector {
     ]);
   }
 
-  /** Runs one round of tests. Always takes at least `#testMs`, so that the local agent can finish its self-tests. */
+  /**
+   * Runs one round of link tests. The round always lasts at least `#testMs`, which gives the local agent time to finish
+   * checking its own configuration, disk and service ports.
+   */
   async #runRound(helpers: readonly Assignment[], endsAfterMs: number): Promise<RoundResult> {
     const { clock } = this.#ports;
     const onReport = (report: AgentReport) => {

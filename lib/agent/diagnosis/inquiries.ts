@@ -51,7 +51,10 @@ interface AskedAgent extends AgentParts {
   lastDiagnosis: Diagnosis | undefined;
 }
 
-/** Answers user requests. The implementations are loaded on demand, because most agents never need them. */
+/**
+ * Answers user requests for a diagnosis, the cluster's history or the service list. The code for each request is loaded
+ * on demand, because most agents never need it.
+ */
 export class Inquiries {
   /** Performs a dry run of agent startup. Set by the code that loaded the configuration. */
   tryStart = (): Promise<NextStart | undefined> => Promise.resolve(undefined);

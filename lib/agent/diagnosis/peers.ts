@@ -37,8 +37,8 @@ export class Peers {
   }
 
   /**
-   * Extra milliseconds to add to timeouts on a slow network. Otherwise, every TCP request would time out, and TCP would
-   * appear to be blocked.
+   * Extra milliseconds to add to timeouts on a slow network. Without this allowance, every TCP request on such a
+   * network would time out, and TCP would appear to be blocked.
    */
   get slackMs(): number {
     const roundTripMs = Math.min(this.#history.typicalRoundTripMs, ROUND_TRIP_MS_MAX);

@@ -48,8 +48,8 @@ export function encodeReport(report: AgentReport): Uint8Array {
 /**
  * Selects the health checks to report. Failing and flapping checks come first.
  *
- * Recently recovered checks are included too. Otherwise, `serf doctor` could conclude that a deployed version is
- * healthy even though it was failing moments ago.
+ * Recently recovered checks are included too, because `serf doctor` uses the checks to judge whether a deployment broke
+ * a service. A service that was failing moments ago should not count as healthy.
  */
 function toldChecks(checks: readonly ServiceCheck[], nowMs: number): ServiceCheck[] {
   const counted = checks.filter(({ isExcused, isStarting }) => !isExcused || isStarting);

@@ -10,7 +10,10 @@ import type { Serf } from "../../serf/serf.ts";
 import { sleep } from "../../support/timing.ts";
 import type { Peers } from "./peers.ts";
 
-/** Maximum number of members to test per {@linkcode REPEAT_MS}. Matches the 32 that `serf doctor -all` asks for. */
+/**
+ * Maximum number of members to test per {@linkcode REPEAT_MS}. This is enough for `serf doctor -all`, which asks each
+ * agent to test up to 32 members.
+ */
 const MEMBERS_MAX = 32;
 /**
  * Minimum interval between tests of the same member. More frequent requests are ignored. A normal diagnosis stays

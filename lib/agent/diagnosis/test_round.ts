@@ -67,8 +67,8 @@ export class TestRound {
     const sentMs = clock.nowMs();
     if (await this.#ask(assignment, links) === undefined) return;
     const answeredMs = clock.nowMs();
-    // Schedule the next request so that it arrives just as the other agent finishes its tests. Subtract two round trips
-    // to allow for network latency.
+    // Schedule the next request so that it arrives just as the other agent finishes its tests. A TCP request takes two
+    // round trips, so send it that much earlier than `answeredMs + testMs`.
     const dueMs = Math.max(sentMs, answeredMs - 2 * roundTripMs) + testMs;
     await sleep(clock, Math.max(0, dueMs - answeredMs));
     for (;;) {

@@ -1,6 +1,7 @@
 /**
  * Finds services that advertise a port with no listening socket. This can happen when a service moves to another port
- * but its tag is not updated. No connections are opened.
+ * but its tag is not updated. This module reads the operating system's socket tables instead of connecting to the
+ * ports.
  */
 import { type Address, parseIp, sameIp } from "../../base/address.ts";
 import { attempt } from "../../base/attempt.ts";

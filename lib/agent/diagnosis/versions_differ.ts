@@ -83,8 +83,8 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
     members: group.members.filter((member) => counted.has(member)),
   }))
     .filter(({ version, members }) => version !== undefined && members.length > 0);
-  // Find the most recently deployed version. Prefer regular deployments to catch-ups, in which a host installs a
-  // version that it missed. A recent catch-up on a new host may have installed an old version.
+  // Find the most recently deployed version. Skip catch-ups if possible, because a new host that recently caught up on
+  // a missed deployment may have installed an old version.
   const newest = groups.find(({ way }) => way !== "catch-up") ?? groups[0];
   const others = groups.filter(({ version }) => version !== newest?.version);
   if (newest === undefined || others.length === 0) return [];
@@ -98,7 +98,7 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   const finishText = finish === undefined
     ? "To finish, repeat the roll-out with -skip-current."
     : advise`To finish, run \`${finish}\`.`;
-  // Don't suggest a rollback if the only outdated hosts joined after the rollout. New hosts install the last version
+  // Don't suggest a rollback if all the outdated hosts joined after the rollout. New hosts install the last version
   // deployed with `-retain`, which is not always the newest version.
   const isNewHost = lastRelease?.isSelection === false &&
     others.every(({ way, ageMs }) => way === "catch-up" && ageMs < newest.ageMs);

@@ -235,8 +235,9 @@ export class AgentHistory {
   }
 
   /**
-   * Returns the history entries for a period. Entries about all members are normally included, because they help detect
-   * network partitions. If the reply would be too large, the entries are filtered by `member`.
+   * Returns the history entries for a period. Even if the request asks about a single `member`, the reply includes
+   * entries about other members, because they help detect network partitions. Those extra entries are dropped if the
+   * reply would be too large.
    */
   partOf({ beginAgeMs, endAgeMs, member }: HistoryPeriod): HistoryPart {
     const writtenAtMs = this.#clock.wallMs();
@@ -252,8 +253,8 @@ export class AgentHistory {
     };
     const whole = limitPart({ ...part, entries });
     if (member === "" || !whole.isCut) return whole;
-    // Keep each `started` entry and the preceding entry too. Together, they show when this agent was down and not
-    // recording anything.
+    // Besides the entries about `member`, keep the `started` entries and the entry just before each one. Each such pair
+    // shows when this agent was down and not recording anything.
     const isNeeded = (entry: Entry, i: number) =>
       isWanted(entry) || entry.kind === "started" || entries[i + 1]?.kind === "started";
     return limitPart({ ...part, entries: entries.filter(isNeeded) });

@@ -50,8 +50,8 @@ export async function findClusterHistory(
   const others = members.filter(({ name, status }) => name !== self && status === MemberStatus.alive)
     .map(({ name }) => name);
   shuffle(others, random);
-  // If the user asked about a specific member, always query that member. No other member records its pauses, handler
-  // failures and restarts.
+  // If the user asked about a specific member, always query that member. A member's pauses, handler failures and
+  // restarts are recorded only in its own history.
   const asked = others.sort((a, b) => Number(b === member) - Number(a === member)).slice(0, WITNESSES_MAX);
   const wider = { beginAgeMs: beginAgeMs + MARGIN_MS, endAgeMs: Math.max(0, endAgeMs - MARGIN_MS), member };
   const ownPart = own.partOf(wider);

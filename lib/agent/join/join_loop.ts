@@ -67,14 +67,14 @@ export interface JoiningMember {
    */
   readonly retryAtMs?: number;
   /**
-   * Called when an attempt begins. The promises never reject.
-   * @param listed the result of joining the plan's `addresses` and `command`.
+   * Called when a join attempt begins. Both arguments are promises that never reject.
+   * @param listed the result of contacting the configured addresses, including any returned by `JoinPlan.command`.
    * @param all the combined result, including the fallback addresses from `whenAlone`.
    */
   onAttempt(listed: Promise<JoinResult>, all: Promise<JoinResult>): void;
   /**
    * Resolves to true if this member is responsible for searching for new members. When several members use the same DNS
-   * names and join command, only one needs to search.
+   * names and `join_command`, only one needs to search.
    */
   isInCharge?(): Promise<boolean>;
   /** Called when a search finds new members at these addresses. */
@@ -86,12 +86,13 @@ export interface JoiningMember {
  * members at their old addresses.
  *
  * The loop has two modes:
- * - Without peers, the loop tries every address in the plan. The delay grows from 1 s to `pauseMaxMs`.
+ * - Without peers, the loop tries every address in its {@linkcode JoinPlan}. The delay grows from 1 s to `pauseMaxMs`.
  * - With peers, the loop searches for new members, and skips the addresses of live members. A search uses the DNS
- *   names, the join command and any IP addresses that never answered. The delay grows from 5 s to 1 min.
+ *   names, the output of `join_command` and any IP addresses that never answered. The delay grows from 5 s to 1 min.
  *
- * Each DNS name, the join command and the IP address list are handled independently. A slow source doesn't delay the
- * other sources or the backoff timer. A source is queried again only after its previous join has finished.
+ * Each source of addresses (a DNS name, `join_command` or the IP address list) is handled independently. A slow source
+ * doesn't delay the other sources or the backoff timer. A source is queried again only after its previous join has
+ * finished.
  */
 export class JoinLoop {
   readonly #member: JoiningMember;
@@ -192,7 +193,8 @@ export class JoinLoop {
   async #attemptAlone(isRetry: boolean): Promise<void> {
     const pauseMs = this.#pause(this.#plan.pauseMaxMs);
     const number = ++this.#attempts;
-    // Check `isAlone` below to see whether the join worked. An address that answered may be this member's own.
+    // An answer doesn't prove that the join found a peer, because this member may have contacted itself. The code below
+    // checks `isAlone` instead.
     const { failures } = await this.#attempt(this.#plan.whenAlone(this.#hasHadOthers));
     // Several attempts can be waiting on the same slow lookup or command, and then fail together. Log only the latest.
     if (isRetry || number !== this.#attempts || failures.length === 0) return;
@@ -248,7 +250,7 @@ export class JoinLoop {
   }
 
   /**
-   * Runs several joins in parallel and combines the results. There is one join per DNS name, one for the join command,
+   * Runs several joins in parallel and combines the results. There is one join per DNS name, one for `join_command`,
    * and one for all the IP addresses. Reuses any join that is already in progress. Never rejects.
    */
   async #joinEach(
@@ -278,8 +280,8 @@ export class JoinLoop {
     contacts: readonly Contact[],
     join: (contacts: readonly Contact[]) => Promise<JoinResult>,
   ): Promise<JoinResult> {
-    // Update `#unanswered` even if the join fails. An address that was skipped because it belongs to a known member no
-    // longer needs to be retried.
+    // Even a failed join may have skipped some addresses because they belong to known members. Catch the error, so that
+    // those addresses are still removed from `#unanswered`.
     const result = await join(contacts).catch((error) => {
       if (error instanceof JoinError) return failedJoin(error);
       throw error;

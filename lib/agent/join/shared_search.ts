@@ -22,12 +22,12 @@ type JoinList = Pick<AgentConfig, "retryJoin" | "joinCommand" | "keepJoining">;
 /**
  * Decides whether this agent searches for new members itself, or delegates the search to a "deputy".
  *
- * A deputy is a live member with the same join settings, whose name sorts before this agent's name. For example, `c`
- * delegates to `b`, and `b` delegates to `a`, so only `a` searches.
+ * A deputy must be alive, use the same join settings, and have a name that sorts before this agent's name. For example,
+ * `c` delegates to `b`, and `b` delegates to `a`, so only `a` searches.
  *
  * A deputy can fail or be reconfigured, so the choice is repeated before every search. Candidates are tried in order:
  * 1. The previous deputy.
- * 2. The member just before this agent, sorted by name.
+ * 2. The member whose name sorts immediately before this agent's name.
  * 3. A few random members.
  */
 export class SharedSearch {

@@ -15,8 +15,8 @@ const INTERVALS_MAX = 6;
 const NAME_CHARS_MAX = 65_536;
 
 /**
- * A frequently updated metric reads the clock only once every 16 values, to save CPU time. As a result, up to 15 values
- * may be counted in the wrong interval. Must be a power of 2.
+ * The number of values that a frequently updated metric records between clock reads. This number must be a power of 2.
+ * Reading the clock less often saves CPU time, but up to 15 values may be counted in the wrong interval.
  */
 const CLOCK_STRIDE = 16;
 
@@ -118,7 +118,7 @@ export class MemoryMetrics {
 
   /** Adds a value to a counter or a sample. @param name the full name; spaces become `_`. */
   add(kind: CollectedKind, name: string, value: number): void {
-    // Starting a new interval may remove this metric's entry, so do that before looking the entry up.
+    // This call must come before the lookup, because starting a new interval may remove the metric's entry.
     this.#startIntervalIfDue(this.#clock.wallMs());
     const key = withoutSpaces(name);
     const known = this.#added[kind];
@@ -231,7 +231,7 @@ function withoutSpaces(name: string): string {
 
 /**
  * Formats a local time as Go does: `2026-11-23 03:54:50.25 +0000 UTC`. JavaScript does not provide time zone
- * abbreviations, so other zones repeat the offset instead: `+0100 +0100`.
+ * abbreviations, so for zones other than UTC, the offset takes the place of the abbreviation: `+0100 +0100`.
  */
 function goTime(wallMs: number): string {
   const time = localTimeText(wallMs).replace("T", " ").replace(/\.?0+$/, "");

@@ -61,10 +61,10 @@ class DatagramTarget implements MetricTarget {
   }
 
   /**
-   * Resolves the hostname and opens a new socket. Keeps the old socket if the server has a single, unchanged address.
+   * Resolves the hostname and opens a new socket, unless the server has only one address and that address is unchanged.
    *
-   * If the server has several addresses, the old socket may have failed over to one that silently drops datagrams.
-   * Opening a new socket switches back to the preferred address.
+   * If the server has several addresses, the socket is always replaced. The old socket may have failed over to an
+   * address that silently drops datagrams, and a new socket starts with the preferred address again.
    */
   async connect(): Promise<void> {
     this.#resolvedMs = this.#platform.clock.nowMs();
