@@ -52,8 +52,8 @@ export interface ProfileOptions {
   /**
    * How long a dead node is kept in the node table. Expired nodes are removed once per probe round.
    *
-   * Despite the option's name, no gossip is sent to dead nodes. A dead node can still be picked as a gossip target, but
-   * the packet is discarded (see gossiper.ts).
+   * Despite the option's name, no gossip is sent to dead nodes. Gossip addressed to a dead node is discarded but
+   * counted as sent, which lets the broadcast queue drain during a network partition (see gossiper.ts).
    * @default {30000}
    */
   gossipToTheDeadMs: number;
@@ -122,8 +122,8 @@ export interface MemberlistOptions extends ProfileOptions {
    */
   leftMemoryMs: number;
   /**
-   * If true, a suspected node is pinged again before being declared dead, and an ack extends its deadline. Disable only
-   * for experiments.
+   * If true, a suspected node is pinged again before being declared dead. If the node answers, it gets more time to
+   * refute the suspicion. Disable only for experiments.
    * @default {true}
    */
   finalPings: boolean;

@@ -2,7 +2,7 @@
  * Evaluates service health for `serf status`, `serf services`, `serf doctor` and the dashboard (see checks.md). The
  * overall status cannot be green if:
  * - a service instance is failing, or
- * - a host's latest deployment of a retained event failed.
+ * - a host's latest attempt to install a retained version (one deployed with `-retain`) failed.
  */
 import { compareBytewise } from "../base/go_text.ts";
 import { groupBy } from "../base/group_by.ts";

@@ -1,6 +1,6 @@
 /**
- * Caps the total memory that the RPC server uses to buffer replies, records and incomplete requests. Each connection
- * has its own limits, but many connections together could still use too much.
+ * Caps the total memory that the RPC server uses to buffer incomplete requests and outgoing data, such as replies,
+ * events and log lines. Each connection has its own limits, but many connections together could still use too much.
  *
  * The server enforces two limits by disconnecting clients until enough memory is freed:
  * - The soft limit affects only clients that use a lot of memory and have been stalled for a second.

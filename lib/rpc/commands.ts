@@ -30,8 +30,8 @@ import {
 import { OPTION_FIELDS } from "../deploy/model/options.ts";
 
 /**
- * Formats a deployment's payload and user name for the audit log, hashing the payload if necessary. The server passes
- * this function in, so that clients can import this module without loading the hashing code.
+ * Formats a deployment's payload and user name for the audit log. A long or unprintable payload is shown as a hash. The
+ * server passes this function in, so that clients can import this module without loading the hashing code.
  */
 type Describe = (request: AuditedRequest) => string;
 
@@ -265,8 +265,8 @@ export const RPC_COMMANDS = {
     ...json(async () => (await import("../deploy/model/inventory.ts")).RUN_LOG),
   },
   /**
-   * Deletes this host's record of a deployment. Used by `serf app`. Returns false if the handler specified by `Command`
-   * never ran for the deployment.
+   * Deletes this host's record of a deployment. Used by `serf app`. `Command` must identify a handler that ran the
+   * deployment on this host. If it does not, the record is kept and the result is false.
    */
   "deployed-forget": {
     role: "admin",

@@ -132,7 +132,8 @@ export class EventHub {
   }
 
   /**
-   * Sends a query to one stream. A client with two streams receives the query twice, with different IDs.
+   * Sends a query to one stream. This method is called once per matching stream, so a client with two matching streams
+   * receives the query twice, with different IDs.
    * @returns false if the query was dropped because the client reads too slowly.
    */
   #offerQuery(stream: EventStream, query: QueryEvent): boolean {

@@ -16,10 +16,10 @@ export type { TokenHost };
  * Like {@linkcode RpcClient.connect}, but reads the token from disk. No token is sent if the token file is unreadable
  * or belongs to a different agent.
  *
- * While the agent is down, another program could listen on the same address. Two rules prevent a valid token from
- * leaking to that program:
- * - The client reads the token before connecting.
+ * While the agent is down, another program could listen on the same address and receive the token. However, a token is
+ * only valid until its agent exits. Two rules ensure that such a program can only receive an expired token:
  * - The agent writes a token only while listening on the address.
+ * - The client reads the token before connecting. If another program answers, the agent must have stopped.
  */
 export async function connectWithFoundToken(
   platform: DialPlatform,

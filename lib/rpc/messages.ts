@@ -152,8 +152,8 @@ export const QUERY = record({
    */
   progress: ["Progress", optional(flag)],
   /**
-   * True if the query goes to exactly one member and expects a response. If no response arrives, the `done` record
-   * reports the reason (if known) in its `lost` field.
+   * True if the query goes to exactly one member, and a missing response counts as a failure. The reason for the
+   * failure, if known, is reported in the `lost` field of the `done` record that ends the query's results.
    */
   isRequest: ["Request", optional(flag)],
   /** True if the client is sending a burst of queries and pacing them itself. Not supported by HashiCorp's agents. */

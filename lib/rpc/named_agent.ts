@@ -48,8 +48,8 @@ export function agentOfCluster(cluster: string, host: TokenHost): LocalAgent {
 /**
  * Returns the RPC address that the cluster's agent published on this host.
  *
- * Older agents do not publish an address, and neither do agents that are not running as a service. To reach these
- * agents, the default cluster falls back to the default address.
+ * Older agents do not publish an address, and neither do agents that are not running as a service. To support these
+ * agents, this function falls back to the default address when `cluster` is the default cluster.
  */
 function addressOf(cluster: string, host: TokenHost): string | undefined {
   const published = isClusterName(cluster) ? publishedAddress(cluster, host) : undefined;

@@ -6,7 +6,7 @@
  *                                   +--> the connection's send queue --> client
  * offer(record) --> record queue ---+
  * ```
- * Each reply or record is written in one piece, so their bytes never interleave.
+ * Replies and records are always written whole, so their bytes never interleave.
  *
  * The outbox becomes full when the send queue exceeds {@linkcode SEND_QUEUE_BYTES_MAX}, and stays full until that queue
  * is empty. Meanwhile, the session stops handling requests, and records wait in the record queue. If the record queue

@@ -36,8 +36,8 @@ export function refuseAddress(
 }
 
 /**
- * Refuses a member that runs on another host but advertises a loopback address. This prevents DNS from publishing an
- * address at which the member cannot be reached.
+ * Refuses a member that runs on another host but advertises a loopback address. If the member were accepted, the
+ * agent's DNS server would give clients an address at which they cannot reach the member.
  *
  * Clusters connected through tunnels may use loopback addresses on purpose. The check is therefore skipped if this node
  * also advertises a loopback address.

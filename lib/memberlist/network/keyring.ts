@@ -72,7 +72,8 @@ export class Keyring {
   /**
    * Appends a copy of `key` to the keyring. Does nothing if the key is already installed.
    *
-   * @throws {KeyringError} when the key size is invalid. Call {@linkcode supportAes192} before adding a 24-byte key.
+   * @throws {KeyringError} when the key size is invalid, or when the key is 24 bytes long and {@linkcode supportAes192}
+   *   has not been called.
    */
   install(key: Uint8Array): void {
     if (!isKeyLength(key.length)) throw new KeyringError(KEY_SIZE_TEXT);

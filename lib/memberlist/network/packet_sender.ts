@@ -27,8 +27,8 @@ import { type NodeState, NodeStatus } from "../state/node_state.ts";
 /** The first memberlist protocol version that supports checksums. */
 const CRC_VERSION = 5;
 /**
- * Packets smaller than this are not compressed. Compression would save at most 120 bytes, and often nothing. It would
- * also account for a third of the CPU time spent on each packet.
+ * Packets smaller than this are not worth compressing. Compression would consume a third of the CPU time spent on each
+ * packet, but would save at most 120 bytes, and often nothing.
  */
 const COMPRESSION_BYTES_MIN = 400;
 /**
@@ -171,7 +171,8 @@ export class PacketSender implements BroadcastSink {
 
   /**
    * Adds broadcasts to the packet. Membership broadcasts usually go first, but Serf's messages periodically get
-   * priority. Otherwise, Serf's messages would be delayed by minutes after this node joins a 1,000-member cluster.
+   * priority so that they are not starved. For example, joining a 1,000-member cluster queues enough membership
+   * broadcasts to fill every packet for minutes.
    */
   #fill(to: Address, leftBytes: number, isMember = true): void {
     const { queue, delegate } = this.#engine;

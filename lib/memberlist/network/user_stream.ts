@@ -20,10 +20,10 @@ const writer = new MsgpackWriter();
 /**
  * Wraps a Serf message for sending over TCP. The result can be reused for any number of recipients.
  *
- * @param message the Serf message, starting with its type byte. The bytes are copied. This implementation accepts
- *   messages of up to 64 KiB.
- * @param mayCompress whether compression is allowed. Pass false for event batches, because compressing a batch for each
- *   recipient would take about a fifth of the sender's CPU time.
+ * @param message the Serf message, starting with its type byte. The bytes are copied. The size is not checked here, but
+ *   recipients that run this implementation reject messages over 64 KiB.
+ * @param mayCompress whether compression is allowed. Pass false for event batches. Unlike broadcasts, they are encoded
+ *   separately for each recipient, so compressing them would take about a fifth of the sender's CPU time.
  */
 export function encodeUserFrame(
   frames: StreamFrames,

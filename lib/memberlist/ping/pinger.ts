@@ -2,16 +2,16 @@
  * Checks whether a particular node is running at an address. Unlike a probe, the check does not affect the node's
  * status or the health score.
  *
- * Each ping names the expected node, and other nodes ignore the ping. This makes the check safe even if the address now
- * belongs to another cluster (protocol.md C.16).
+ * Each ping names the expected node, and other nodes ignore the ping. If the address now belongs to a node in another
+ * cluster, that node is therefore not mistaken for the expected one (protocol.md C.16).
  *
  * To tolerate packet loss, a check can send several pings, and succeeds on the first ack. For example, with a probe
  * timeout of 500 ms:
  *
  * - 0 ms: send a UDP ping and a TCP ping.
  * - 250 ms: send a second UDP ping. Also send indirect pings, unless the peer closed the TCP connection.
- * - 500 ms: give up if `effort` is `brief`, or if the TCP connection was closed or refused. Otherwise, send a third UDP
- *   ping.
+ * - 500 ms: give up if the caller asked for a brief check, or if the TCP connection was closed or refused. Otherwise,
+ *   send a third UDP ping.
  * - 750 ms: send a fourth UDP ping.
  * - 1000 ms: give up.
  *
@@ -28,10 +28,10 @@ import { isLate } from "./lateness.ts";
 import { pingOverTcp, type PingTarget } from "./stream_ping.ts";
 
 /**
- * The maximum number of UDP pings for each `effort` level:
+ * The maximum number of UDP pings for each value of {@linkcode PingOptions.effort}:
  * - `datagram` sends one UDP ping and waits one probe interval for the ack.
- * - `stream` uses only TCP, like a push/pull.
- * - `brief` and `full` combine UDP, TCP and indirect pings.
+ * - `stream` sends no UDP pings, only a TCP ping.
+ * - `brief` sends up to two UDP pings, and `full` sends up to four. Both also use TCP and indirect pings.
  */
 const DATAGRAMS = { datagram: 1, stream: 0, brief: 2, full: 4 } as const;
 

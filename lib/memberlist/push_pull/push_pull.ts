@@ -44,8 +44,9 @@ const REPLY_BURST_MS = 5;
 const SMALL_REPLY_BYTES = 64 * 1024;
 
 /**
- * A peer that knows this many nodes or fewer is assumed to have just started. A new peer knows only itself and a few
- * nodes from gossip, so it is always sent the full node table.
+ * A peer that knows this many nodes or fewer is assumed to have just started. Replies normally omit live peers while
+ * the local node table is outdated. A peer that has just started gets the full table anyway, because it knows only
+ * itself and a few nodes from gossip.
  */
 const STARTING_NODES_MAX = 3;
 
@@ -78,8 +79,8 @@ export class PushPull {
   /** True if the periodic push/pull was postponed due to overload. It is never postponed twice in a row. */
   #isPostponed = false;
   /**
-   * A cache of large replies, used when encoding is taking too much time. There is one entry for each combination of
-   * `join`, `isBrief` and `isSure`. Each entry also records which encryption key was used.
+   * A cache of large replies, used when encoding is taking too much time. There is one entry for each kind of reply
+   * (see {@linkcode StateKind}). Each entry also records which encryption key was used.
    */
   readonly #lastReplies = new Map<string, { bytes: Uint8Array; key: Uint8Array | undefined }>();
   readonly #replyTime: TimeShare;
@@ -315,7 +316,7 @@ export class PushPull {
     const { incarnation } = local;
     yield* this.#merge(remote, join, from);
     // If the peer had wrong information about this node, send the peer an `alive` message directly. The merge already
-    // queued one for gossip, but gossip skips peers that this node considers dead.
+    // queued one for gossip, but this node may still consider the peer dead, and dead peers receive no gossip.
     const hasRefuted = local.incarnation > incarnation && local.status === NodeStatus.alive;
     if (hasRefuted) this.#parts.sender.sendAlone(from, this.#membership.self.encodeAlive());
     yield* this.review.onReply(remote);

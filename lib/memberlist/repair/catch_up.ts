@@ -13,8 +13,8 @@
  * members from adding nodes that no longer exist.
  *
  * A peer's reply may be missing a node that is in the local table. What happens depends on the node's local status:
- * - Alive: mark the node as suspect. The node may have died, because peers forget dead nodes after 30 s. Skip nodes
- *   that joined in the last 30 s, because the news may not have reached the peer yet.
+ * - Alive: mark the node as suspect. Peers forget dead nodes after 30 s, so the node may be missing because it died.
+ *   Skip nodes that joined in the last 30 s, because the news may not have reached the peer yet.
  * - Dead: keep asking other members, up to the limit of ten push/pulls. A member that has been running longer may know
  *   that the node actually left gracefully.
  */
@@ -158,8 +158,9 @@ export class CatchUp implements TableReview {
   }
 
   /**
-   * True if the node recently joined or rejoined the cluster. A peer may not have heard of a new node yet, so the
-   * node's absence from a reply does not mean that it died. A node that died so recently would still be listed.
+   * True if the node joined or rejoined within the last `gossipToTheDeadMs`. If such a node is missing from a peer's
+   * reply, the peer has simply not heard of it yet. Even if the node had died right after joining, the peer would not
+   * have removed it from the node table this soon.
    *
    * News of a join can be delayed by a pause or partition. Any join reported during an outage is therefore backdated to
    * the start of the outage.

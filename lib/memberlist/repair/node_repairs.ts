@@ -86,7 +86,10 @@ export class NodeRepairs {
     });
   }
 
-  /** Pings a suspected node over TCP. As with regular probes, a TCP ack counts as proof that the node is alive. */
+  /**
+   * Called after each UDP ping to a suspected node that has not answered yet. Follows up with a TCP ping. As with
+   * regular probes, a TCP ack counts as proof that the node is alive.
+   */
   #onSuspectPinged(about: NodeState): void {
     const { options, table } = this.#parts.engine;
     const suspicion = about.suspicion!;

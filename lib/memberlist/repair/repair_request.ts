@@ -10,8 +10,9 @@ export interface Remedy {
   readonly ping?: PingOptions;
   readonly pushPull?: "plain" | "join";
   /**
-   * If true, the push/pull starts after a random delay that grows with cluster size. The delay gives gossip time to
-   * resolve the problem. Only the first few members need a push/pull, and the rest learn the result through gossip.
+   * If true, the push/pull starts after a random delay that grows with cluster size. Use this when many members are
+   * likely to need the same missing update at once. The members with the shortest delays fetch the update and gossip
+   * it, so the rest can skip their push/pulls.
    */
   readonly isSpread?: boolean;
 }
@@ -49,8 +50,8 @@ const TABLE = {
    */
   missedLeave: { ping: { effort: "brief" } },
   /**
-   * An unknown node pinged this member, so this member pings back. The return ping is anonymous, to avoid an endless
-   * loop of pings between the two nodes.
+   * An unknown node pinged this member, so this member pings back. It leaves its own name out of the ping, so that the
+   * two nodes don't keep pinging each other back forever.
    */
   stranger:    { ping: { effort: "datagram", isAnonymous: true }, pushPull: "plain", isSpread: true },
   /** After two clusters merge, the other cluster's recent events are only available through a push/pull. */

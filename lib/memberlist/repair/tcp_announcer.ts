@@ -3,8 +3,8 @@
  * spread by UDP gossip. Without gossip, peers could wait minutes for a periodic push/pull.
  *
  * After each change of incarnation number, this node runs one push/pull with every member that answers probes only over
- * TCP. These push/pulls stop as soon as any UDP ack arrives, because gossip is evidently working. As a result, ordinary
- * packet loss causes little extra traffic.
+ * TCP. Ordinary packet loss can briefly make UDP look blocked. To limit the extra traffic in that case, the push/pulls
+ * stop as soon as any UDP ack arrives.
  */
 import type { MemberlistEngine } from "../engine.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
@@ -12,7 +12,8 @@ import type { RepairScheduler } from "./scheduler.ts";
 
 /**
  * The maximum number of incarnations to announce while no peer is connecting to this node. If inbound connections are
- * blocked, peers will keep suspecting this node. Without a limit, the node would refute those suspicions forever.
+ * blocked, peers will keep suspecting this node. The node refutes each suspicion with a new incarnation, so without a
+ * limit, the announcements would never end.
  *
  * The limit is 2 because a rejoin takes two announcements. The first says that the node is alive, and the second
  * refutes the old report of its failure.

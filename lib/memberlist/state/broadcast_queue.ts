@@ -15,10 +15,11 @@ export interface BroadcastSink {
 }
 
 /**
- * Determines how soon a message is first gossiped (see gossiper.ts).
- * - `own`: created by this member.
- * - `relayed`: received from another member.
- * - `routine`: a join announcement received from another member.
+ * Determines how soon a message is first gossiped (see gossiper.ts). From most to least urgent:
+ * - `own`: a message created by this member. It is normally sent immediately.
+ * - `relayed`: another member's message, other than a join announcement. It is normally sent immediately too, but waits
+ *   for the next regular gossip round if this process is overloaded.
+ * - `routine`: another member's join announcement. It waits for the next regular gossip round if one is scheduled.
  */
 export type Urgency = "own" | "relayed" | "routine";
 
@@ -148,8 +149,8 @@ export class BroadcastQueue {
   /**
    * Fills a packet, preferring the messages with the lowest transmit count.
    *
-   * The messages are written in reverse order (newest first), because HashiCorp's agents read packets from back to
-   * front.
+   * The selected messages are then written from newest to oldest. HashiCorp's agents read packets from back to front,
+   * so they see the oldest message first.
    * @param isCounted true if the packet counts towards the transmit limit.
    * @param to the recipient. See {@linkcode withhold}.
    */

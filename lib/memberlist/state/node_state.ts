@@ -13,8 +13,9 @@ export const META_BYTES_MAX = 512;
 /**
  * Incarnation numbers at or above this value are assumed to be forged.
  *
- * A node whose incarnation reaches the maximum (2^32 - 1) can no longer refute suspicions or change its tags. To let
- * the node recover by restarting, members forget a forged incarnation soon after the node dies or leaves.
+ * A forged message can push a node's incarnation to the maximum (2^32 - 1) or close to it. Once the number cannot be
+ * incremented, the node can no longer refute suspicions or change its tags. Members therefore forget any incarnation in
+ * the upper half of the range soon after the node dies or leaves, so that the node can recover by restarting.
  */
 export const INCARNATION_FORGED = 2 ** 31;
 /** The maximum length of a node name in UTF-8 bytes. This ensures that every membership message fits in a packet. */

@@ -80,7 +80,8 @@ export class Suspicion implements AckSink {
   }
 
   /**
-   * The earliest possible deadline for a suspected node that answers a ping. The first ack extends the deadline, no
+   * The earliest time at which the suspected node could be declared dead if it answers a ping. Answering earns a
+   * one-time extension equal to the minimum timeout. The node thus gets at least twice the minimum timeout in total, no
    * matter how many members confirm the suspicion.
    */
   get answeredDeadlineMs(): number {

@@ -1,13 +1,17 @@
 /**
- * Hashes and encrypts file chunks. Each operation uses the cheaper of two APIs:
- * - `node:crypto` blocks the main thread for up to 2 ms per chunk.
- * - WebCrypto runs on another thread, but has to copy its input.
+ * Hashes and encrypts file chunks, using two APIs:
+ * - `node:crypto` handles hashing and encrypts small chunks. It blocks the main thread for up to 2 ms per chunk.
+ * - WebCrypto encrypts large chunks, except on Deno 2.4, where `node:crypto` is faster. WebCrypto runs on another
+ *   thread, but has to copy its input.
  */
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto";
 import { attempt } from "../../base/attempt.ts";
 import type { FileCrypto } from "./file_ports.ts";
 
-/** Longer messages go to WebCrypto. The cipher of `node:crypto` needs half of its time in Deno 2.4, but three times as much in 2.9. */
+/**
+ * Messages larger than this are encrypted with WebCrypto. Compared with WebCrypto, `node:crypto` takes half as long on
+ * Deno 2.4, but three times as long on Deno 2.9.
+ */
 const NODE_BYTES_MAX = Deno.version.deno.startsWith("2.4.") ? Infinity : 8 * 1024;
 /**
  * V8 lets 64 MiB of unused buffers gather before it collects them. A collection of the young generation takes less than a

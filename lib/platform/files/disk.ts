@@ -4,7 +4,7 @@
  * lib/platform/node/node_disk.ts.
  */
 
-/** What the system knows about a file. On Windows, some values are null. */
+/** File metadata. On Windows, some values are null. */
 export interface FileInfo {
   readonly isFile: boolean;
   readonly isDirectory: boolean;

@@ -1,7 +1,9 @@
 /**
  * Detects when two agents store their deployment files in the same directory. Each agent writes a small marker file
- * there, called a _note_, and checks for notes from other agents. A note contains the directory path as its author sees
- * it, plus some agent-specific text.
+ * there, called a _note_, and checks for notes from other agents.
+ *
+ * Agents can reach the same directory by different paths, for example through a bind mount, so each agent records the
+ * path that it uses. The note also records which file set each of the agent's deployments used.
  */
 import { crc32 } from "node:zlib";
 import { attempt } from "../../base/attempt.ts";

@@ -3,7 +3,7 @@
  * lib/platform/node provides adapters for Node.js.
  */
 
-/** An address as the runtime writes it. An IPv4 address can have the form `::ffff:10.0.0.5`. */
+/** A socket address in the runtime's format. An IPv4 address may appear as `::ffff:10.0.0.5`. */
 export interface SocketAddress {
   readonly hostname: string;
   readonly port: number;

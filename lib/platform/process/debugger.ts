@@ -1,13 +1,14 @@
 /**
- * Closes Deno's debugger port, which would let any local user run code inside the agent.
+ * Closes Deno's debugger port. If the port stayed open, any local user could run code inside the agent.
  *
  * Since Deno 2.9.2, SIGUSR1 makes `deno run` open a debugger on 127.0.0.1:9229. This behavior cannot be disabled. The
- * port opens shortly after the signal listeners have run.
+ * port opens only after the signal listeners have run, so a listener cannot close it directly. Instead, this module
+ * polls for an open port after each signal.
  */
 
-/** The time between two checks. The port is open for about this long. */
+/** The polling interval, which is also roughly how long the debugger port stays open. */
 const CHECK_MS = 2;
-/** The number of checks after a signal. */
+/** How many times to poll the debugger port after a signal. */
 const CHECKS = 500;
 
 let checksLeft = 0;

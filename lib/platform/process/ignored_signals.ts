@@ -6,7 +6,7 @@
  * previously ignored signal would then kill the process. This module calls `sigaction` to restore `SIG_IGN`. Unlike a
  * no-op listener, `SIG_IGN` is inherited by child processes.
  *
- * The call bypasses c_library.ts, which is Linux-only and slower to load.
+ * This module loads `sigaction` itself instead of using c_library.ts, which is Linux-only and slower to load.
  */
 import { attempt } from "../../base/attempt.ts";
 import { C_LIBRARIES, MACOS_C_LIBRARY } from "./c_library_paths.ts";
