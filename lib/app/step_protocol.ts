@@ -1,8 +1,10 @@
 /**
  * Defines the socket protocol that an event handler uses to run a `serf app` step (`prepare`, `switch` or `logs`).
  *
- * 1. The step sends the control byte {@linkcode SEND}. The handler replies with the request, as one line of JSON.
- * 2. If the step needs the archive, it sends {@linkcode SEND} again. The handler replies with the archive.
+ * 1. The step asks for its parameters by sending the control byte {@linkcode SEND}. The handler sends them as one line
+ *    of JSON (the _request_).
+ * 2. If the step needs the archive that contains the application's code, it sends {@linkcode SEND} again. The handler
+ *    then sends the archive.
  * 3. If the step succeeds, its systemd unit sends the control byte {@linkcode SUCCESS}.
  *
  * All other output from the step is shown to the user. If the connection closes early, the step assumes that the

@@ -9,7 +9,7 @@
  * versions/7/run/NAME      a script for each line of the Procfile
  * versions/7/run/.env      a script that enters the app directory and exports the variables from .env
  * versions/7/env           the original .env file, for `serf app env`
- * versions/7/label         the payload of this version's last deployment
+ * versions/7/label         the name that this version was last deployed under, such as `v2`
  * versions/7/record.json   a file that is written once the build succeeds
  * ```
  * Version directories are numbered because their paths appear in logs. Naming them by hash would be unsafe, since a

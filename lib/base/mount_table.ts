@@ -1,6 +1,6 @@
 /**
- * Parses the Linux mount table to detect bind mounts. There is no other way to detect them when the source and target
- * are on the same file system. See proc_pid_mountinfo(5).
+ * Parses the Linux mount table to detect bind mounts. If a directory is bind-mounted elsewhere on the same file system,
+ * only this table reveals the mount. See proc_pid_mountinfo(5).
  */
 
 export const MOUNT_TABLE_PATH = "/proc/self/mountinfo";

@@ -1,6 +1,7 @@
 /**
- * Types and helpers for services. An instance of a service is called a _copy_. Health checks publish services as tags.
- * For example, the tag `web=5001` describes copy `5001` of the `web` service. See checks.md.
+ * Types and helpers for services. An instance of a service is called a _copy_. While a copy passes its health check,
+ * the agent advertises it in a tag. For example, the tag `web=5001` means that a copy of the `web` service is available
+ * on port 5001. See checks.md.
  */
 import { groupBy } from "./group_by.ts";
 

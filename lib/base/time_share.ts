@@ -1,8 +1,8 @@
 /**
  * Throttles a task so that it runs for only a given fraction (`share`) of the time.
  *
- * Work that takes `t` ms uses up the budget for `t / share` ms. For example, a share of 0.1 allows 10 ms of work every
- * 100 ms. To allow short bursts, the task may exceed its budget by `burstMs` of work before it has to wait.
+ * For example, a share of 0.1 allows 10 ms of work every 100 ms. In general, the task may do `t` ms of work every
+ * `t / share` ms. To allow short bursts, it may do an extra `burstMs` of work before it has to wait.
  *
  * Time spent suspended or waiting for a CPU does not count as work.
  */

@@ -1,4 +1,7 @@
-/** Saves the latest health check results and the list of drained services to a file next to the snapshot. */
+/**
+ * Saves the latest health check results and the list of drained services to disk, so that they survive an agent
+ * restart.
+ */
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";

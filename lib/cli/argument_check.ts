@@ -1,6 +1,6 @@
 /**
- * Detects likely mistakes in command-line arguments. For example, in `agent -join A B -encrypt KEY`, flag parsing stops
- * at `B`, so `-encrypt` is ignored.
+ * Detects likely mistakes in command-line arguments. For example, if `$NAME` is empty in
+ * `serf agent -node $NAME -encrypt=KEY`, then `-encrypt=KEY` is read as the node name.
  *
  * If a mistake disables a security flag, the command fails. Other mistakes cause only a warning, so that existing
  * scripts and service files keep working. Messages never quote an argument that might be a secret.

@@ -1,6 +1,6 @@
 /**
- * Lists all commands without importing their code, so that the CLI starts quickly. The modules in the `sets` folder
- * load each command on demand.
+ * Lists all commands without importing their code, so that the CLI starts quickly. The code is loaded separately by the
+ * modules in lib/cli/sets, each of which covers one group of commands.
  */
 import { assert } from "../base/assert.ts";
 import type { ClientPlatform, Platform } from "../platform/platform.ts";

@@ -1,6 +1,6 @@
 /**
- * Runs an agent from startup to shutdown for `serf agent`. See interfaces.md 2.4 for the error messages and 2.6 for the
- * output.
+ * Implements `serf agent`: starts an agent and runs it until it shuts down. See interfaces.md 2.4 for the error
+ * messages and 2.6 for the output.
  */
 import { Agent } from "../agent/agent.ts";
 import type { AgentConfig, CommandLine } from "../agent/config/agent_config.ts";

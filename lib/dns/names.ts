@@ -10,9 +10,11 @@
  * _KEY._tcp          one SRV record for each port in the tag's value
  * ```
  *
- * Any other name that ends in `.service` is translated to the names above by {@linkcode readingsOf}.
+ * Other names that end in `.service` are not stored. {@linkcode readingsOf} determines which stored name to look up
+ * instead, such as `_web._tcp` for `_web._tcp.service`.
  *
- * Special characters are never replaced, because two different values could then end up with the same DNS name.
+ * Special characters in member names and tags are kept as they are. Replacing them with hyphens, for example, would
+ * give `a/b` and `a-b` the same DNS name.
  */
 import { isV4Mapped } from "../base/address.ts";
 import { encodeText } from "../base/byte_text.ts";

@@ -1,6 +1,6 @@
 /**
- * Detects when one agent deliberately rejects another, for example because of a wrong key or label. The evidence comes
- * from the agents' reports and error replies.
+ * Detects when one agent deliberately rejects another, for example because their encryption keys or their `label`
+ * config options differ. The evidence comes from the agents' reports and error replies.
  */
 import { joinHostPort, parseIp } from "../base/address.ts";
 import type { RefusalReason } from "../base/member_observer.ts";

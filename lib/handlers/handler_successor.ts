@@ -1,8 +1,8 @@
 /**
  * Decides which handler should process an event that was queued before a config reload or a restart.
  *
- * Handlers have no IDs, so this code sometimes has to guess which new handler replaced an old one. It never guesses if
- * choosing the wrong handler could skip a signature check.
+ * Handlers have no IDs, so this code sometimes has to guess which new handler replaced an old one. When a wrong guess
+ * could bypass a signature check, no guess is made.
  */
 import { type EventHandler, hasTags } from "./event_handler.ts";
 import type { TaggedNode } from "./script_input.ts";

@@ -1,6 +1,7 @@
 /**
- * Encodes and decodes the records in `SNAPSHOT.events`, which let the agent resume after a restart. The records hold
- * the user events that are queued for handlers, and track which events were already received. See interfaces.md 5.
+ * Encodes and decodes the records that let the agent resume after a restart. The records are stored in the
+ * `<snapshot path>.events` file. They hold the user events that are queued for handlers, and track which events were
+ * already received. See interfaces.md 5.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";

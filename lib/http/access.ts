@@ -5,7 +5,7 @@
  * | attack                                                 | defense                                              |
  * | ------------------------------------------------------ | ---------------------------------------------------- |
  * | a page on another site sends a request                 | the `Origin` header must name this server            |
- * | a site points its domain at 127.0.0.1                  | `Host` must be an IP address or a name of the server |
+ * | a site points its domain at 127.0.0.1                  | `Host` must be an IP address or an allowed hostname  |
  * | a link or an image on a page points to this server     | GET changes nothing; POST needs a JSON body          |
  * | another user of the machine or network sends a request | a token is required, if configured                   |
  */

@@ -33,7 +33,10 @@ export interface LinkListener {
   onReconnected(client: RpcClient): void;
   /** Called when the connection drops. */
   onLost(reason: Error): void;
-  /** Called when there is a new connection error. `text` is the error message to report for failed requests. */
+  /**
+   * Called when a connection error differs from the previous error. `text` is the error message to report for failed
+   * requests.
+   */
   onFault(text: string): void;
 }
 

@@ -59,7 +59,7 @@ export class AgentQueries {
   ): void {
     if (type === "asked") results.onAsked(names);
     if (type === "ack") results.onAck(from);
-    // Ignore responses that have no sender. HashiCorp's agents can send one after the query has finished.
+    // Ignore responses that have no sender. HashiCorp's agents can send such responses after the query has finished.
     if (type === "response" && from !== "") results.onResponse(from, new Uint8Array(payload));
     if (type !== "done") return;
     for (const [member, why] of params.isRequest ? [] : lost ?? []) {

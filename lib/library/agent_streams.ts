@@ -15,7 +15,10 @@ export interface RecordListener {
 }
 
 export class AgentStreams {
-  /** The subscriptions, keyed by filter (such as `query:load`). The map only grows when the application subscribes. */
+  /**
+   * The subscriptions, keyed by filter (such as `query:load`). No size limit is needed, because only the application
+   * can add subscriptions.
+   */
   readonly #wanted = new Map<string, RecordListener>();
   /** The current connection's active streams, keyed by filter. */
   readonly #open = new Map<string, Promise<Seq | undefined>>();

@@ -23,9 +23,9 @@ const LINES_PER_SECOND = 1;
 export interface Asker {
   respond(reply: Uint8Array): void | Promise<void>;
   /**
-   * Declines to answer.
-   * @param reason the error message to send back for a request. Queries ignore this parameter. If `respond` failed,
-   *   pass "", because Serf already knows the reason.
+   * Finishes without sending an answer, either because there is none or because `respond` failed.
+   * @param reason the error message for a sender that called `request()`. Ignored if the sender called `query()`. If
+   *   `respond` failed, pass "", because Serf already knows the reason.
    */
   decline(reason: string): void;
 }

@@ -2,20 +2,21 @@
  * Flow control for outgoing calls (queries and requests). Only a limited number of calls can be in flight at a time. A
  * call is in flight until its recipients acknowledge it. The code uses the word "fresh" for in-flight calls.
  *
- * When a member or the network is overloaded, acks arrive late, so new calls start more slowly. A slow handler does not
- * delay acks, because they are sent before the handler runs.
+ * When a member or the network is overloaded, acks arrive late, so fewer calls start per second. A slow handler does
+ * not delay acks, because they are sent before the handler runs.
  */
 import { BURST_MEMBERS_MAX, type QueryParams } from "../serf/queries/query_sender.ts";
 import type { Load, Ticket } from "./call_queue.ts";
 
 /**
- * How long a call is assumed to be in flight when acks are disabled. With this value, at most 100 small queries are
- * sent per second, which gossip can handle.
+ * How long a call is assumed to be in flight when acks are disabled. Up to 8 small queries can be in flight at a time,
+ * so 80 ms allows 100 queries per second, which gossip can handle.
  */
 const FRESH_MS = 80;
 /**
- * The maximum time to wait for acks, since a failed member will never send one. The timeout is long so that overloaded
- * members can recover. With a shorter timeout, new calls would start while old calls were still being retransmitted.
+ * The maximum time to wait for acks. A limit is needed because a failed member never sends an ack. The timeout is long
+ * so that overloaded members can recover. With a shorter timeout, new calls would start while old calls were still
+ * being retransmitted.
  */
 const ACKS_MS = 4_000;
 /** The maximum wait for acks in a large cluster, where lost acks are not retransmitted. */

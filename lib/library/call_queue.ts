@@ -36,8 +36,8 @@ export interface Ticket {
   /** Reports that the call has finished or will never start. */
   end(): void;
   /**
-   * Cancels the call. Packets that were already sent may still be in flight, so other calls may have to wait up to
-   * `freshMs` milliseconds longer.
+   * Cancels the call. Packets that were already sent cannot be recalled, so an in-flight call still counts toward the
+   * queue's weight limit for up to `freshMs` milliseconds.
    */
   cancel(): void;
   /**

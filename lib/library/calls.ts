@@ -62,7 +62,7 @@ export class Calls {
   readonly queue: CallQueue;
   readonly #clock: Clock;
   readonly #send: SendCall;
-  /** All queued and running calls. The map only grows when the application makes a call. */
+  /** All queued and running calls. No size limit is needed, because only the application can add calls. */
   readonly #open = new Map<Results, Call>();
   #closed: Error | undefined = undefined;
 

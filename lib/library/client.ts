@@ -1,4 +1,4 @@
-/** A client that connects to a running agent and offers the same methods as a member. */
+/** A client that connects to a running agent and offers the same methods as the library's `Member` class. */
 import { NO_BYTES } from "../base/bytes.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { EventRecord, RpcClient } from "../rpc/rpc_client.ts";

@@ -78,13 +78,13 @@ export interface MemberInfo {
  * An event that contains the current member list. Every stream starts with this event. The event is sent again, with
  * `afterGap` set to true, whenever other events may have been lost:
  *
- * - Another member's messages did not arrive in time.
+ * - Events from another member did not arrive in time.
  * - Your program read events too slowly.
  * - The client reconnected.
  * - The process paused for so long that other members may have declared it failed.
  *
  * If the member uses a snapshot, `afterGap` can also be true in the first event. In that case, the previous run of your
- * program may have exited before reading all its messages.
+ * program may have exited before reading all the events that it received.
  *
  * @example
  * ```ts
@@ -92,7 +92,7 @@ export interface MemberInfo {
  *
  * const cache = new Map<string, string>();
  * function onMembers({ afterGap }: MembersEvent) {
- *   if (afterGap) cache.clear(); // A message that says what to delete can be lost.
+ *   if (afterGap) cache.clear(); // A cache invalidation event may have been lost.
  * }
  * ```
  */
@@ -174,7 +174,7 @@ export type ClusterEvent = MembersEvent | MemberChange | UserMessage;
  * ```ts
  * import type { Question } from "serf-agent";
  *
- * const answer = ({ text }: Question) => `You have asked for ${text}`;
+ * const answer = ({ text }: Question) => `You asked for ${text}`;
  * ```
  */
 export interface Question {
@@ -281,7 +281,7 @@ export interface Cluster {
    * Sends a query to all members and yields their answers. The iteration ends when every member has answered or the
    * timeout expires. In a cluster with HashiCorp agents, the query may last for the full timeout.
    *
-   * If you send many queries at the same time, some of them wait in a queue. The same applies to requests.
+   * If you send many queries at the same time, some of them wait in a queue. Calls to `request()` can also be queued.
    * @param payload the query body. The name, payload and filters together are limited to about 850 bytes.
    */
   query(name: string, payload?: string | Uint8Array, options?: QueryOptions): AsyncIterableIterator<Answer>;

@@ -99,12 +99,14 @@ class EventStream implements AsyncIterableIterator<ClusterEvent, undefined> {
 /** The open event streams of a member or client. */
 export class EventStreams {
   readonly counts = { messagesReceived: 0, gaps: 0 };
-  // The open streams. The set only grows when a stream is opened for the application.
+  // The open streams. No size limit is needed, because streams are opened only for the application.
   readonly #streams = new Set<EventStream>();
   readonly #list: (signal?: AbortSignal) => Promise<readonly MemberInfo[]>;
   /** A stream opened in advance, to be returned by the next {@linkcode open} call. */
   #early: EventStream | undefined = undefined;
-  /** True if something was dropped because no stream was open. Only user messages and lost-event warnings count. */
+  /**
+   * True if the application missed a user message or a {@linkcode signalGap} notification because no stream was open.
+   */
   #hasDropped = false;
 
   /** @param list a function that returns the current member list. */

@@ -19,7 +19,8 @@ let platform: Promise<LibraryPlatform> | undefined;
 export function hostPlatform(): Promise<LibraryPlatform> {
   platform ??= load().then((loaded) => {
     // Log exceptions from timer and socket callbacks. Otherwise, a packet that triggers a library bug could crash the
-    // application. The timers are shared by all members and clients, so use the default logger.
+    // application. Use the default logger, because this error handler is shared by all members and clients, and cannot
+    // tell whose logger to use.
     const lines = new LogLimiter(loaded.clock, createLogger(), FAULT_LINES_BURST, FAULT_LINES_PER_SECOND);
     loaded.onFault((error) => lines.log(LogLevel.error, `library: internal error: ${faultText(error)}`));
     return { ...loaded, tokenHost: TOKEN_HOST };

@@ -127,8 +127,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
   /**
    * Resolves once the member has closed. Closing waits up to 5 seconds for the snapshot to be written.
    *
-   * The result is normally undefined. If a name conflict forced the member to shut down, the result is an error. All
-   * {@linkcode events} iterators throw the same error.
+   * The result is normally undefined. If a name conflict forced the member to shut down, the result is an error, which
+   * every {@linkcode events} iterator then also throws.
    */
   readonly closed: Promise<Error | undefined>;
   readonly #serf: Serf;
@@ -386,8 +386,8 @@ export class Member implements ExtendedCluster, RetainingCluster {
     const send = () => this.#serf.query(name, payload, params, results);
     if ([...params.filterTags.values()].every(isLiteral)) return send();
     let running: RunningQuery | undefined;
-    // Reject oversized tag filters before sending the query. Otherwise, HashiCorp's agents would run a query that this
-    // member considers invalid.
+    // Reject oversized tag filters before sending the query. HashiCorp's agents do not enforce this size limit, so they
+    // would otherwise run a query that this member considers invalid.
     this.#expressions.check(params.filterTags).then(() => {
       if (!results.isOver) running = send();
     }).catch(results.onError);

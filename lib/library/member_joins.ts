@@ -75,7 +75,7 @@ export class MemberJoins {
       contact: (contacts, replay, choice) => this.#contact(contacts, replay, choice),
       onAttempt: (_, all) => void all.then(({ failures }) => this.#reportRejections(failures)),
     };
-    // Only use the addresses from the snapshot until the first peer is found. After that, the addresses are stale.
+    // Stop using the addresses from the snapshot once the first peer is found, because they are stale from then on.
     const whenAlone = (isReturn: boolean) => isReturn ? [] : this.#someRemembered();
     const plan = { addresses, whenAlone, pauseMaxMs: PAUSE_MS_MAX, replay: false, keepJoining };
     this.#loop = new JoinLoop(member, plan, platform.clock, logger);

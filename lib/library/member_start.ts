@@ -137,8 +137,8 @@ async function advertised(
 }
 
 /**
- * Returns the first interface with a private IPv4 address. This is a good guess, because operating systems list
- * physical interfaces first.
+ * Guesses which interface has the default route. Picks the first one with a private IPv4 address, because operating
+ * systems list physical interfaces first.
  */
 function firstPrivate(interfaces: ReturnType<LibraryPlatform["interfaces"]>): string | undefined {
   return interfaces.find(({ host }) => {

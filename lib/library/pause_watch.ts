@@ -2,7 +2,7 @@
 import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 
-/** How often to check for an event loop pause. A measured pause can be too long by up to one interval. */
+/** How often to check for an event loop pause. A pause's length may be overestimated by up to one interval. */
 const TICK_MS = 500;
 
 export class PauseWatch {

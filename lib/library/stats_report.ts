@@ -58,7 +58,7 @@ export function isAlone(name: string, list: readonly Pick<MemberInfo, "name" | "
  * Explains why this member has no peers. If several explanations apply, the strongest evidence wins:
  * 1. A join was rejected.
  * 2. The peers failed or left.
- * 3. Packets arrived with the wrong key or label. This is weak evidence, because it may have happened long ago.
+ * 3. Packets arrived with the wrong key or label. This is weak evidence, because the packets may have arrived long ago.
  */
 function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): Alone {
   const { joinFault = "", hasMetOtherKey, hasMetOtherLabel } = hints;

@@ -29,18 +29,18 @@ export interface MemberlistDelegate {
     /** True if Serf has queued messages. This is on a hot path, so it must be fast. */
     readonly waiting: boolean;
   };
-  /** Encodes and merges the "user state": the data that Serf adds to a push/pull. */
+  /** Encodes and merges the state that Serf adds to a push/pull. The memberlist protocol calls this "user state". */
   readonly states: {
     /** True if periodic push/pulls may omit the user events that members can fetch separately. */
     readonly mayBeBrief?: boolean;
     /**
-     * Encodes this member's user state.
+     * Encodes this member's Serf state for a push/pull.
      * @param isBrief true to omit the user events that members can fetch separately.
      * @returns an array that is valid until the next call.
      */
     encode(isBrief: boolean): Uint8Array;
     /**
-     * Merges another member's user state.
+     * Merges another member's Serf state.
      *
      * @param state valid until the last step of the merge.
      * @param join true if the push/pull is part of a join.

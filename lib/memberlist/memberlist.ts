@@ -256,8 +256,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Sends a Serf message over TCP.
-   * @param message the message, including its type byte (8). The bytes are copied. This implementation rejects incoming
-   *   messages larger than 64 KiB.
+   * @param message the message, including its type byte (8). The bytes are copied. Peers that run this implementation
+   *   of Serf reject messages larger than 64 KiB.
    * @param done called once, when the peer closes the stream or the send fails. Never called if the memberlist is not
    *   running or the transport closes first.
    */
@@ -280,8 +280,8 @@ export class Memberlist implements TransportSink {
 
   /**
    * Uses TCP to gossip a Serf message that is too long for a packet.
-   * @param message the message without its type byte (8). The bytes are copied. This implementation rejects incoming
-   *   messages larger than 64 KiB.
+   * @param message the message without its type byte (8). The bytes are copied. Peers that run this implementation of
+   *   Serf reject messages larger than 64 KiB.
    * @param startsHere true if the local node created the message, and false if it came from another member.
    */
   gossipLong(message: Uint8Array, startsHere: boolean): void {

@@ -1,6 +1,6 @@
 /**
- * Implements `serf app env`, which prints an application's environment variables. Only root on the same host can run
- * the command. Root can already read the variables, so no secrets are leaked.
+ * Implements `serf app env`, which prints an application's environment variables. The command must be run as root on
+ * the application's host. Root can already read the variables, so no secrets are leaked.
  */
 import { parseAppName } from "../../app/app.ts";
 import { agentUnitsOf } from "../../app/install.ts";

@@ -9,10 +9,10 @@
  *
  * Each format has its own prefix, so that older versions reject secrets that they would mishandle. Otherwise:
  * - Version 1.3.0 would ignore `-access=group` and leave access unrestricted.
- * - Version 1.4.0 would join a named cluster using the default `serf` service.
+ * - Version 1.4.0 would ignore the cluster name, and set up the systemd unit `serf` instead of `serf@NAME`.
  *
- * `serf3` is also used for the default cluster if the port is not 7946. NAME is then `default`. Note that version 1.5.0
- * ignores PORT for the default cluster.
+ * `serf3` is also used for the default cluster if the port is not 7946. NAME is then `default`. In this case, the
+ * prefix does not help: version 1.5.0 accepts the secret but ignores PORT.
  */
 import { DEFAULT_CLUSTER, isClusterName } from "../../access/clusters.ts";
 import type { Invitation } from "../../agent/invitation.ts";

@@ -1,11 +1,12 @@
 /**
- * Lists the commands that must start fastest, because shell scripts often call them in loops.
+ * Lists the commands that must start fastest, because shell scripts often call them in loops. The build puts these
+ * commands in their own small bundle, `brief.js`.
  *
  * When editing this file:
  * - Keep the list short. Each extra module slows down all of these commands.
  * - Use static imports. V8 parses lazily loaded code twice.
- * - Don't add commands that use `RpcClient.ask`, `openInput`, or any `files` method that creates something. Those
- *   functions load modules that are left out of this bundle. See scripts/build/executable/bundle.ts.
+ * - Don't add commands that use `RpcClient.ask`, `openInput`, `platform.files.create` or `platform.files.ownDirectory`.
+ *   Those functions load modules that are left out of `brief.js`. See scripts/build/executable/bundle.ts.
  */
 import type { ClientPlatform } from "../../platform/platform.ts";
 import type { CommandSet } from "../command_table.ts";

@@ -1,6 +1,6 @@
 /**
- * Implements `-retry-join` for the agent's initial join. Logs the attempts, and applies `retry_interval` and
- * `retry_max_attempts`. See interfaces.md 2.13.
+ * Implements `-retry-join`, which makes a newly started agent keep trying to join the cluster. Logs the attempts, and
+ * applies `retry_interval` and `retry_max_attempts`. See interfaces.md 2.13.
  */
 import type { Agent } from "../../agent/agent.ts";
 import type { JoinResult } from "../../agent/contact.ts";

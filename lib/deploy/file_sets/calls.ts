@@ -1,6 +1,6 @@
 /**
  * Defines the requests that members use to ask each other about deployment files. Agents older than version 1.5.0 do
- * not support these requests, and reply with default values.
+ * not recognize these requests, so they send an empty reply.
  */
 import { FLAG, listOf, NUMBER, objectOf, type Of, storedAs, TEXT } from "../../base/schema.ts";
 import { FILE_SET } from "../../transfer/file_set.ts";

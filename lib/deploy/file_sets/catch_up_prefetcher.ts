@@ -1,6 +1,6 @@
 /**
- * Downloads files in advance for a host that is catching up on a missed deployment. The deployment only starts once the
- * files are ready, so a slow download does not block other deployments.
+ * Downloads files in advance for a host that is catching up on a missed deployment. A deployment in progress can block
+ * other deployments, so the host finishes the potentially slow download before it starts deploying.
  */
 import type { Clock } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";

@@ -1,8 +1,8 @@
 /**
  * Backs up the list of files that each deployment used. The backup is stored alongside the files.
  *
- * The original list is in `SNAPSHOT.extra`, and can be lost if the disk is full or corrupted. Without a backup, the
- * agent would then delete files that are still needed.
+ * The original list is in the agent's `<snapshot path>.extra` file, and can be lost if the disk is full or corrupted.
+ * Without a backup, the agent would then delete files that are still needed.
  */
 import { attempt } from "../../base/attempt.ts";
 import { listOf, NUMBER, objectOf, readStored, TEXT } from "../../base/schema.ts";

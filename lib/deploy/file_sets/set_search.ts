@@ -1,5 +1,6 @@
 /**
- * Asks other members which deployment files they have. In a large cluster, it asks only as many members as necessary.
+ * Searches the cluster for a deployment's files. Most searches ask a few members first, and ask more only if the
+ * replies are inconclusive.
  */
 import { shuffle } from "../../base/sampling.ts";
 import { type FileSet, isValidSet } from "../../transfer/file_set.ts";

@@ -1,5 +1,6 @@
 /**
- * Records which files belong to each retained value (the version that new and returning hosts install).
+ * Records which files belong to each retained value. A retained value is an event payload, such as `v2`, that the
+ * cluster keeps so that new and returning hosts can deploy it.
  *
  * This mapping needs its own storage, because the retained value format has no field for files. The deployment records
  * cannot be used either, because old records are eventually discarded.

@@ -1,4 +1,7 @@
-/** Handles requests to record a release or rollback on this member. The records are used to plan later rollouts. */
+/**
+ * Handles requests that tell this member about a release or rollback, and records the information locally. The records
+ * are used to plan later rollouts.
+ */
 import { isTextWithin } from "../../base/byte_text.ts";
 import { NAME_BYTES_MAX } from "../model/entry.ts";
 import {

@@ -1,6 +1,7 @@
 /**
- * Performs the steps of a deployment on this host: prepare, drain the services, run the handlers, restart, and wait for
- * the health checks. Used for rollouts, and for catching up on a missed deployment.
+ * Performs the steps of a deployment on this host: prepare, drain the services, run the handlers, wait for any agent
+ * restart or host reboot that a handler requested, and wait for the health checks. Used for rollouts, and for catching
+ * up on a missed deployment.
  */
 import { formatGoDuration } from "../../base/go_duration.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";

@@ -1,6 +1,6 @@
 /**
- * Asks each member for its past deployments of a given event. The rollback logic in lib/deploy/rollback bases its
- * decisions on this history.
+ * Asks each member which versions it has deployed under a given name (the NAME in `serf rollout NAME VERSION`). The
+ * rollback logic in lib/deploy/rollback bases its decisions on this history.
  */
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";

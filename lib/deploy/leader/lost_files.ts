@@ -1,6 +1,6 @@
 /**
- * Uses other members' records to work out which files a past deployment used, if a host has lost this information.
- * Otherwise, rolling back to that deployment would give the handler an empty directory.
+ * Recovers a host's lost record of which files a past deployment used, by consulting other members' records. Without
+ * this information, rolling back to that deployment would give the handler an empty directory.
  */
 import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";

@@ -1,6 +1,10 @@
 /**
  * Chooses a rollout's next step, based only on what the coordinating agent has observed. This module enforces the four
- * safety rules that deploy.md calls "Spare", "Proof", "Evidence" and "Turns".
+ * safety rules in deploy.md:
+ * - Spare: interrupt a service only if it is healthy on enough other hosts.
+ * - Proof: update one batch of a service's hosts at a time, until the new version has stayed healthy long enough.
+ * - Evidence: if a host's health cannot be determined, report it as unknown.
+ * - Turns: run conflicting rollouts one at a time.
  */
 import { listNames } from "../../base/human_text.ts";
 import { drainClaim, REBOOT_CLAIM } from "../leases/lease.ts";

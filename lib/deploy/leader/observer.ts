@@ -1,4 +1,7 @@
-/** Measures how long a host has been confirmed healthy during a rollout, and how long it has gone unconfirmed. */
+/**
+ * Keeps two totals for a host during a rollout: the time that its health checks were known to be passing (`seenMs`),
+ * and the rest of the time spent watching it (`hiddenMs`).
+ */
 import type { Clock } from "../../base/ports.ts";
 import type { Observation } from "./evidence.ts";
 

@@ -1,10 +1,10 @@
 /**
- * Saves and restores a rollout's state, so that the rollout can continue if it restarts the coordinating agent.
+ * Saves and restores a rollout's state, so that the rollout can continue even if it restarts the coordinating agent.
  *
  * The rollout might downgrade that agent to Serf 1.4.0, which discards saved rollouts that contain unknown fields. The
  * state is therefore saved in two places:
  * - The deployment records contain only the fields that 1.4.0 supports.
- * - `SNAPSHOT.extra` contains the full state.
+ * - The `<snapshot path>.extra` file contains the full state.
  */
 import { attempt } from "../../base/attempt.ts";
 import {
@@ -83,7 +83,7 @@ export function readRollout({ extras }: LeaderContext, text: string): SavedRollo
   const legacy = readStored(SAVED_ROLLOUT, attempt(() => JSON.parse(text)));
   const whole = extras.get(KEY, SAVED_ROLLOUT);
   // The whole form counts only if it is about the same run. Version 1.4.0 can have saved another one since, and does
-  // not change `SNAPSHOT.extra`.
+  // not change the `.extra` file.
   if (legacy === undefined || whole?.plan.id !== legacy.plan.id || whole.atMs !== legacy.atMs) {
     return legacy;
   }

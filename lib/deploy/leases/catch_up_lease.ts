@@ -1,6 +1,9 @@
 /**
- * Makes hosts take turns when they retry a missed deployment. Each attempt takes the host out of DNS, so simultaneous
- * retries could leave a service with no hosts at all.
+ * Makes hosts take turns when they catch up on a missed deployment. Catching up takes a host out of DNS, so
+ * simultaneous attempts could leave a service with no hosts at all.
+ *
+ * Hosts take turns only after a failed attempt or a long wait for files, because they are then likely to start
+ * together.
  */
 import { versionIn } from "../model/entry.ts";
 import type { RunRequest } from "../model/run_request.ts";

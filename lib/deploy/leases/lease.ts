@@ -8,10 +8,11 @@
  * Normally, the leader releases a lease when:
  * - The rollout finishes, unless an automatic rollback takes over (`Rollout.#end`).
  * - A batch finishes, or the rollout yields to another rollout (`RolloutController`).
- * - The rollout was stopped, and is only waiting for the last hosts to finish (`RolloutController`).
+ * - The rollout is stopping, and is just waiting for the last hosts to finish (`RolloutController`).
  * - Any member refuses to grant the lease.
  *
- * A host that is catching up releases its own lease (catch_up_lease.ts).
+ * Leases are also used outside rollouts: a host that missed a deployment may hold one while it installs the missed
+ * version (catch_up_lease.ts).
  *
  * A lease that is not renewed within {@linkcode LEASE_MS} becomes stale, but stays in effect. When a stale lease blocks
  * another rollout, the member contacts the leader that holds the lease (granted_leases.ts):

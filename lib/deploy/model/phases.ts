@@ -10,16 +10,19 @@
  * skipped                                    rechecking ----------------------> failed <-----+
  * ```
  *
+ * In `rechecking`, the run has already failed, and the health checks run once to see whether the services still work.
+ *
  * The diagram is simplified. The `PHASES` table also covers these cases:
  * - A run without files skips `fetching`. A run fails in `fetching` if its files are unavailable.
  * - If a handler has a `prepare` command, a `preparing` phase comes before `draining`. This phase can also fail.
  * - Most runs need no restart, and skip `restarting`.
- * - A run triggered by an ordinary event skips `draining` and `checking`.
+ * - A run triggered directly by `serf event`, without a rollout, skips `draining` and `checking`.
  * - A run that the host refuses goes directly from `starting` to `failed`.
  *
  * The agent that coordinates a rollout tracks four more phases for each host:
  * - `pending`: before the run starts.
- * - `returning` and `observing`: after the host reports `ok`.
+ * - `returning`: the host reported `ok`, but the agent has not yet seen its services come back.
+ * - `observing`: the services are back, and must stay healthy for the `-observe` period.
  * - `unknown`: the host never reported a result.
  */
 import { type Of, oneOf } from "../../base/schema.ts";

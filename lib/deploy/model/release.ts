@@ -3,10 +3,12 @@
  * rules.
  *
  * - A _run_ is a deployment on one host.
+ * - A _retained value_ is an event payload, such as `v2`, that the cluster keeps for new and returning hosts to deploy.
+ * - A _revision_ is a deployment's position in the sequence of all deployments with the same event name.
  * - A host's _good version_ is the last version that the host deployed successfully and did not roll back. If the
  *   cluster has a newer retained value, that value is the good version instead.
- * - A _release_ is a rollout or event that changes a host's good version, for example from v1 to v2. The first
- *   deployment to add files to a retained payload is also a release. Releases are ordered by revision.
+ * - A _release_ is a rollout or event that changes a host's good version, for example from v1 to v2. If v2 was retained
+ *   without any files, the first rollout of v2 that includes files is also a release. Releases are ordered by revision.
  * - A _repair_ is any other rollout or event, such as deploying v2 a second time.
  *
  * Members record whether each deployment was a release or a repair.

@@ -2,8 +2,9 @@
  * This folder contains the types, schemas and messages shared by clients and the rest of the deployment code. Its
  * modules hold no state and never contact other members. Start with this file, run_request.ts and phases.ts.
  *
- * All deployments with the same event name form a single sequence, whether they are rollouts, retained values or
- * coalescing events. A _revision_ is a position in that sequence.
+ * All deployments with the same event name form a single sequence. A _revision_ is a position in that sequence. The
+ * sequence covers both rollouts and user events, including events that the cluster retains for new hosts.
+ * Events sent with `-coalesce=false` are the exception: they are not part of the sequence.
  */
 import { NUMBER, objectOf, storedAs } from "../../base/schema.ts";
 import { hashText } from "../../base/seeded_random.ts";

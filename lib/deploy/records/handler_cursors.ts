@@ -1,5 +1,5 @@
 /**
- * Tracks the newest deployment that each handler has started. This position is called the handler's _cursor_.
+ * Tracks each handler's _cursor_, which points to the newest deployment that the handler has started.
  *
  * Handlers have no names, so they are identified by hashes of their command and tags. An edited handler therefore looks
  * new, and could run the same deployment again. To prevent this, a new handler inherits the cursor of the handler that

@@ -1,6 +1,6 @@
 /**
  * Records the rollouts that this agent is coordinating, so that interrupted rollouts can be detected after a restart.
- * The list is stored in `SNAPSHOT.extra`. The limit on concurrent rollouts keeps the list small.
+ * The list is stored in the `<snapshot path>.extra` file. The limit on concurrent rollouts keeps the list small.
  */
 import { FLAG, NUMBER, objectOf, type Of, TEXT } from "../../base/schema.ts";
 import type { ExtraFile } from "../../support/extra_file.ts";

@@ -1,7 +1,7 @@
 /**
  * Converts deployment records to and from older formats, so that the agent can be upgraded or downgraded.
  *
- * - Serf 1.3.0 stores its deployment records, called _notes_, in `SNAPSHOT.events`.
+ * - Serf 1.3.0 stores its deployment records, called _notes_, in the `<snapshot path>.events` file.
  * - Serf 1.2.0 only stores the last delivered event for each event name.
  */
 import { isObject } from "../../base/go_json.ts";

@@ -1,8 +1,9 @@
 /**
- * Stores the release history for each event name in `SNAPSHOT.extra`. The history records how each release ended and
- * whether it was rolled back on this host.
+ * Keeps a release history for each event name. The history records how each release ended and whether it was rolled
+ * back on this host. It is saved in the `<snapshot path>.extra` file.
  *
- * Every member keeps the list of releases, because a bad release could take down all the hosts that installed it.
+ * Every member keeps the list of releases, so that the list is still available if a bad release takes down all the
+ * hosts that installed it.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { FLAG, listOf, NUMBER, objectOf, type Of, toStored } from "../../base/schema.ts";

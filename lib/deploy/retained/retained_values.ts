@@ -1,6 +1,7 @@
 /**
  * The code in this folder manages _retained values_. The cluster keeps one payload per event name, so that new and
- * returning hosts can catch up. Every member stores all the values, even if it only uses Serf as a library.
+ * returning hosts can catch up. Every member stores all the values, whether it is an agent or an application that
+ * embeds Serf as a library.
  *
  * This file updates and saves the values, retained_table.ts merges them, and retained_sync.ts exchanges them with other
  * members. See deploy.md.

@@ -1,7 +1,7 @@
 /**
- * Determines which files `serf rollout NAME VERSION` would install. Without the `-file` flag, that command uses the
- * version's newest files. `serf doctor` needs this information to avoid suggesting a command that installs the wrong
- * files.
+ * Determines which files `serf rollout NAME VERSION` would install. The same VERSION, such as `v2`, may have been
+ * deployed several times with different files. Without the `-file` flag, the command reuses the most recent files.
+ * `serf doctor` needs to know which files those are, to avoid suggesting a command that installs the wrong files.
  */
 import type { Clock } from "../../base/ports.ts";
 import { waitAtMost } from "../../support/timing.ts";

@@ -1,6 +1,6 @@
 /**
- * Describes a failed deployment or health check on one host. Produces the problem code, message and details that
- * `serf doctor` reports.
+ * Describes a failed deployment or health check on one host. Produces the `code`, message and details for the problem
+ * that `serf doctor` reports.
  */
 import type { FindingCode } from "../finding.ts";
 import { flapText, isFlapping, STEADY_MS } from "../../report/service_checks.ts";

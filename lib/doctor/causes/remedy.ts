@@ -1,4 +1,7 @@
-/** Recommends a fix for a failure, based on the available evidence. The advice may include one alternative. */
+/**
+ * Recommends a fix for a failure, based on the available evidence. The advice may also suggest a second fix, such as
+ * rolling back if the first fix does not help.
+ */
 import { advise } from "../advice.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
 import type { ReportIndex } from "../report_index.ts";

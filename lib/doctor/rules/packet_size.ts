@@ -1,4 +1,6 @@
-/** Finds links that deliver small UDP packets but drop large ones, because of an incorrect MTU or a saturated link. */
+/**
+ * Finds network links that deliver small UDP packets but drop large ones, because of an incorrect MTU or congestion.
+ */
 import type { Conclusion } from "../conclusion.ts";
 import { losesUdp, type ReportIndex, type TestedLink } from "../report_index.ts";
 import { advise } from "../advice.ts";

@@ -7,10 +7,12 @@
  * ```
  * connection               probe          result
  * answered                 not needed     alive
- * refused                  failed         dead (with `Refused` set), once a final connection attempt also fails
+ * refused                  failed         dead, once a final connection attempt also fails
  * failed in another way    failed         suspect
  * refused or failed        acknowledged   alive
  * ```
+ * If the result is "dead", this member gossips a `dead` message with the `Refused` field set.
+ *
  * The peer is marked as suspect instead of dead if any of the following happened after the stream closed:
  * - This member received no packets at all. The local network may be down.
  * - The peer announced a higher incarnation, which means that it restarted.
@@ -19,7 +21,8 @@
  * When a proxy fails, both members lose the stream. Each member pings the other to show that it is still running.
  *
  * A simpler design without idle streams was rejected. It would treat a refused connection as a failed probe, and probe
- * suspected nodes immediately. That speeds up detection by only one second with 10 members, and not at all with 1,000.
+ * suspected nodes immediately. Compared with regular probing, that design would save only one second with 10 members,
+ * and no time at all with 1,000.
  */
 import { TransportError } from "../../base/errors.ts";
 import { LogLevel } from "../../base/ports.ts";
@@ -43,8 +46,8 @@ const CHECKS_MAX = 32;
 /** How long to wait after losing a stream before probing the peer. */
 const PROBE_DELAY_MS = 1_500;
 /**
- * How long to ignore a peer's pings after losing the stream to that peer. These pings do not prove that the peer is
- * alive, because they may have been sent just before it exited.
+ * How long to ignore a peer's pings after losing the stream to that peer. Pings that arrive during this period do not
+ * prove that the peer is alive, because they may have been sent just before it exited.
  */
 const IN_FLIGHT_MS = 500;
 /**

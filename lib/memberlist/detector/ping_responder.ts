@@ -83,8 +83,8 @@ export class PingResponder {
     const node = table.get(request.node);
     const isLive = node !== undefined && !isGone(node) && node.address.equals(target);
     encodePing(writer.reset(), { ...pingFrom(local, ownSeqNo, request.node), at: String(target) });
-    // Piggyback broadcasts only if the target is a live member. Any other address might belong to an agent in a
-    // different cluster. That agent would ignore the ping but still process the broadcasts.
+    // Piggyback broadcasts only if the target address belongs to a live member. Any other address might belong to an
+    // agent in a different cluster. That agent would ignore the ping but still process the broadcasts.
     if (isLive) this.#sender.sendDirect(target, writer.view());
     else this.#sender.sendAlone(target, writer.view());
   }

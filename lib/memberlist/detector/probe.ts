@@ -163,7 +163,7 @@ export class Probe implements AckSink {
     this.#ackedSeqNo = this.#seqNo;
     const isPause = tookMs > this.#times!.deadlineMs;
     // Record the round-trip time only if the ack came directly from the target. In the indirect stage, another member
-    // may have relayed the ack. Relayed acks have an empty payload.
+    // may have relayed the ack. Relayed acks never have a payload, so an ack with a payload must be direct.
     const isFromTarget = this.#stage === "direct" || payload.length > 0;
     if (isFromTarget && !isPause) {
       this.roundTripMs = tookMs;

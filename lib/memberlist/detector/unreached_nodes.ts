@@ -29,8 +29,9 @@ export class UnreachedNodes {
   }
 
   /**
-   * Marks a node as unreachable after an unanswered ping. If the node is known to be alive, the ping is retried once.
-   * Without the retry, a single lost packet could make the node look unreachable for minutes, until its next probe.
+   * Marks a node as unreachable after an unanswered ping. If the node did answer an indirect or TCP ping (`isAlive`),
+   * this method then retries the direct ping once, and clears the mark if the retry succeeds. Without the retry, a
+   * single lost packet could make the node look unreachable for minutes, until its next probe.
    */
   onPingLost(node: NodeState, isAlive: boolean): void {
     const isNew = !this.#names.has(node.name);

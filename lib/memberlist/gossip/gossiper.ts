@@ -17,7 +17,7 @@ const EARLY_GAP_MS = 10;
 const EARLY_PER_SECOND = 20;
 const EARLY_BURST = 10;
 /**
- * The number of messages that cost one rate limiter token. For example, a gossip round whose fullest packet contains 10
+ * The number of messages per rate limiter token. For example, a gossip round whose fullest packet contains 10
  * messages costs two tokens. The minimum cost is one token.
  */
 const MESSAGES_PER_ROUND = 5;
@@ -35,9 +35,9 @@ const MESSAGES_PER_ROUND = 5;
  * Each packet counts toward the transmit limit, so early rounds send a message sooner but not more often. A few
  * transmissions are always saved for the next tick or two, because all packets of the early round could be lost.
  *
- * Early rounds help even under heavy load. They were disabled in a test with ten members and 200 messages per second,
- * and 2% of messages failed to reach every member. The drawback of early rounds is less batching: at a few messages per
- * second, more packets are sent.
+ * Early rounds help even under heavy load. When they were disabled in a test with ten members and 200 messages per
+ * second, 2% of messages failed to reach every member. The drawback of early rounds is less batching: at a few messages
+ * per second, more packets are sent.
  *
  * A message does not trigger an early round in these cases:
  * - The rate limit for early rounds has been reached.

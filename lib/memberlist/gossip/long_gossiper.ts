@@ -32,8 +32,8 @@ interface Link {
  * 2. Within one gossip interval, each recipient relays the message to random members, up to the transmit limit. This
  *    covers members that the original sender cannot reach.
  *
- * Messages are sent to each member one at a time. This keeps the messages in order, and stops an unresponsive member
- * from tying up more than one connection.
+ * At most one message per member is in flight at a time. This keeps the messages in order, and stops an unresponsive
+ * member from tying up more than one connection.
  */
 export class LongGossiper {
   readonly #engine: MemberlistEngine;

@@ -105,7 +105,7 @@ export class AddressClaims {
         return;
       }
     }
-    // If several messages list the wrong address for the local node, check only the first one.
+    // Handle one address claim about the local node at a time, and ignore any others that arrive in the meantime.
     if (node === local && pending !== undefined) return;
     const claim = copyOf(alive, port);
     if (pending !== undefined) pending.newest = claim;
@@ -171,9 +171,11 @@ export class AddressClaims {
   /**
    * Gossips an `alive` message that announces a node's new address. Two precautions are needed for HashiCorp's agents:
    * - The message gets its own queue key, so that it does not replace a queued message about the old address.
-   *   HashiCorp's agents still need that older message.
-   * - Nothing is sent to the old address. An agent there would start a name conflict vote for every message, and two
-   *   concurrent votes can make the agent exit (protocol.md D.10).
+   *   HashiCorp's agents reject the new address until they have forgotten the node, so they still need updates about
+   *   the old address.
+   * - Nothing is sent to the old address. If two agents share the name, one of them is still running there. That agent
+   *   would start a name conflict vote for every message, and two concurrent votes can make the agent exit
+   *   (protocol.md D.10).
    */
   #gossip(claim: Claim, knownAddress: Address): void {
     const { queue } = this.#parts.engine;

@@ -141,8 +141,8 @@ export class LocalMember {
 
   /**
    * Broadcasts this node's current address to replace an outdated record that peers still have.
-   * @param incarnation the incarnation of the outdated record. Peers accept the broadcast only if its incarnation is
-   *   higher.
+   * @param incarnation the incarnation of the outdated record. This node raises its own incarnation above this number,
+   *   so that peers accept the broadcast.
    */
   overrule(incarnation: number): void {
     const { local } = this.#engine;

@@ -51,8 +51,9 @@ export class Membership {
   readonly #knownStates: TokenBucket;
   /**
    * Called when another member reports that a node's process exited.
-   * - If the listener returns true, it must verify the report. It then calls {@linkcode onProcessEnded} if the process
-   *   really exited, or {@linkcode onDead} if not.
+   * - If the listener returns true, it must verify the report. If it confirms the exit, it calls
+   *   {@linkcode onProcessEnded}. Otherwise, it calls {@linkcode onDead} to treat the report as an ordinary `dead`
+   *   message, which the node can refute.
    * - If the listener returns false, the node is marked as suspect, with a short timeout.
    */
   onProcessEndReported: ((accusation: Readonly<Accusation>) => boolean) | undefined = undefined;

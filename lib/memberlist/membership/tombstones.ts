@@ -26,9 +26,9 @@ export class Tombstones {
 
   /**
    * Adds a tombstone for a node that this member declared dead.
-   * @param hasEnded true if the node's process is known to have exited. If false, the node may just be unreachable, and
-   *   may return without raising its incarnation. That way, nodes do not all have to announce a new incarnation when a
-   *   long network partition heals.
+   * @param hasEnded true if the node's process is known to have exited. If false, the node might just be unreachable,
+   *   so it is allowed to rejoin without raising its incarnation. That way, nodes do not all have to announce a new
+   *   incarnation when a long network partition heals.
    */
   onDead(name: string, incarnation: number, hasEnded: boolean): void {
     this.#add(name, hasEnded ? incarnation : incarnation - 1);

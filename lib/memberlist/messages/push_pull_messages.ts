@@ -84,7 +84,7 @@ export interface PushPullNode {
   state: number;
   /**
    * The node's protocol versions, or an empty array. Bytes 0 to 2 are the minimum, maximum and current memberlist
-   * version. Bytes 3 to 5 are the same for Serf. Any extra bytes are ignored.
+   * version. Bytes 3 to 5 are the minimum, maximum and current Serf version. Any extra bytes are ignored.
    */
   vsn: Uint8Array;
 }
