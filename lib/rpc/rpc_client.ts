@@ -151,7 +151,7 @@ export class RpcClient {
   /**
    * Makes the agent join a cluster.
    * @param replay true to also receive the user events that were sent before the join.
-   * @returns the number of contacted addresses.
+   * @returns the number of addresses contacted.
    * @throws {RpcError} if no address could be contacted.
    */
   join(addresses: readonly string[], replay: boolean): Promise<number> {
@@ -163,7 +163,10 @@ export class RpcClient {
     return this.#call("leave", undefined);
   }
 
-  /** Changes a failed node's status to left. @param prune true to also remove the node from the member list. */
+  /**
+   * Changes a node's status from `failed` to `left`.
+   * @param prune true to also remove the node from the member list.
+   */
   forceLeave(node: string, prune: boolean): Promise<void> {
     return this.#call("force-leave", { node, prune });
   }
@@ -199,7 +202,10 @@ export class RpcClient {
     return (await this.ask("retained", undefined)).values;
   }
 
-  /** Sends an event with coalescing enabled. The cluster retains the event so that offline hosts can catch up. */
+  /**
+   * Sends an event that the cluster retains, so that offline hosts can catch up later. The event always has its
+   * `coalesce` flag set.
+   */
   async retain(name: string, payload: Uint8Array | null, user = ""): Promise<void> {
     await this.#call("retain", { name, payload, user });
   }

@@ -33,7 +33,10 @@ export interface RpcCounters {
   resultsDropped: number;
 }
 
-/** Writes the RPC server's log messages (interfaces.md 7), and rate-limits the ones that clients can trigger. */
+/**
+ * Writes the RPC server's log messages, and rate-limits the ones that clients can trigger. See the "Log lines" section
+ * (interfaces.md 7).
+ */
 export class RpcLog {
   readonly #logger: Logger;
   readonly #accepts: LogLimiter;

@@ -3,12 +3,12 @@
  *
  * ```
  * state             event                                       next state
- * new               handshake, no tokens are configured         ready
- * new               handshake, tokens are configured            unauthenticated
- * new               any other command, invalid request          closing
+ * new               handshake, if no tokens are configured      ready
+ * new               handshake, if tokens are configured         unauthenticated
+ * new               any other command or an invalid request     closing
  * unauthenticated   auth with a configured token                ready
  * unauthenticated   invalid request                             closing
- * ready             unknown command, invalid request            closing
+ * ready             unknown command or invalid request          closing
  * ready             leave, after the reply is sent              closed
  * ready             reload that revokes the client's token      closing
  * closing           all queued data is sent                     closed
@@ -65,8 +65,8 @@ export interface SessionAttachment {
   /** True if the client has work in progress. A full server evicts idle clients first. */
   readonly isBusy: boolean;
   /**
-   * The number of bytes buffered for this client. These bytes count toward the server's memory limit. While the value
-   * is nonzero, the session expects more large requests and does not free the receive buffer.
+   * The number of bytes buffered for this client's file upload. These bytes count toward the server's memory limit.
+   * While the value is nonzero, the session keeps its receive buffer allocated for the next piece of the upload.
    */
   readonly bufferedBytes: number;
   /** Called when the session closes. */

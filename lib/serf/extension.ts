@@ -13,7 +13,7 @@ import { ExtensionLevel, extensionLevelOf } from "./members/tags.ts";
 const TYPE = Uint8Array.of(SerfMessageType.extension);
 const DIGEST_BYTES = 4;
 
-/** True if the member supports extension requests. Other members log an error if they receive such a request. */
+/** True if the member supports extension requests. A member without this support logs an error if it receives one. */
 export function hasExtension({ meta }: Pick<MemberRecord, "meta">): boolean {
   return extensionLevelOf(meta) >= ExtensionLevel.services;
 }

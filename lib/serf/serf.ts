@@ -311,7 +311,7 @@ export class Serf {
     else this.#parts.eventLog.sender.handOver(done);
   }
 
-  /** Gives the agent and the library access to the event log, for example to find out about missed user events. */
+  /** Exposes the event log. For example, callers can use it to find out about missed user events. */
   get events(): EventReports {
     return this.#parts.eventLog;
   }

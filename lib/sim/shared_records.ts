@@ -1,6 +1,6 @@
 /**
  * Deduplicates the member records in a simulated cluster. A cluster of 1,000 members holds a million records, most of
- * them duplicates. The core never mutates a record, so identical records can safely be shared.
+ * them duplicates. Records are never mutated, so identical ones can safely be shared.
  */
 import type { RecordMap } from "../base/ports.ts";
 

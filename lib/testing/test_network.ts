@@ -27,7 +27,7 @@ interface Seat {
  * advances when the test calls {@linkcode run} or {@linkcode until}, and simulating ten seconds takes only a few
  * milliseconds. Runs with the same seed are identical.
  *
- * @example A program that counts the live members, during a partition
+ * @example Counting live members during a network partition
  * ```ts
  * import assert from "node:assert/strict";
  * import type { Cluster } from "serf-agent";
@@ -48,7 +48,8 @@ interface Seat {
  * network.heal();
  * await network.until(async () => await countLive(b) === 3);
  *
- * // A promise that needs other members also needs virtual time. Without `until`, it hangs, and a hint is printed.
+ * // `leave` waits for other members, so wrap it in `until`, which advances virtual time.
+ * // A plain `await b.leave()` would hang and print a hint.
  * await network.until(b.leave());
  * ```
  */

@@ -1,6 +1,6 @@
 /**
  * The code in this folder stores _file sets_ (groups of files that are sent together) and transfers them between
- * members. It knows nothing about rollouts.
+ * members. It is independent of the deployment code.
  *
  * - upload.ts splits files into pieces, and piece_store.ts stores each piece under its SHA-256 hash.
  * - download.ts fetches missing pieces from peers, and piece_server.ts serves them.

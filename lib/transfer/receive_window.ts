@@ -6,7 +6,10 @@
  * Throughput can still double with each round trip until the link is saturated.
  */
 
-/** The failure detector waits 500 ms for an answer. Packets come in bursts, so the queue can be twice as long for a moment. */
+/**
+ * The target for how long data waits in router queues. A burst of packets can briefly double the wait to 300 ms, which
+ * is still below the failure detector's 500 ms timeout.
+ */
 const QUEUE_MS = 150;
 /** A longer round trip counts as this one. */
 const ROUND_TRIP_MS_MAX = 1_000;

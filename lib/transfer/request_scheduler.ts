@@ -2,8 +2,8 @@
  * Plans the next request of a download: which peer to ask, and for which pieces. Each request lists several pieces, and
  * the peer picks one to send (see piece_picker.ts). This avoids tracking which peer has which piece.
  *
- * The first request to a peer is a _probe_, which tests the connection. A firewall can stall a connection for several
- * seconds. Probes do not request any pieces, so a stalled probe cannot hold up a piece.
+ * The first request to a peer is a _probe_, which tests the connection without asking for any pieces. That way, no
+ * piece is held up if a firewall stalls the connection for several seconds.
  */
 import type { Random } from "../base/ports.ts";
 import { shuffle } from "../base/sampling.ts";

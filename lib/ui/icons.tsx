@@ -3,7 +3,7 @@
  * apart.
  */
 
-/** The shapes of the icons, as lines in a square of 12 units. */
+/** The SVG path for each icon, drawn on a 12x12 grid. */
 const SHAPES = {
   alive: "M6 2.5a3.5 3.5 0 1 0 0 7a3.5 3.5 0 1 0 0-7z",
   failed: "M2.8 2.8l6.4 6.4M9.2 2.8l-6.4 6.4",

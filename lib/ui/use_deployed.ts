@@ -1,6 +1,7 @@
 /**
  * A hook that polls for deployed versions and rollouts. Polling is needed because the event stream does not include
- * this data. Each poll causes the agent to contact every member.
+ * this data. Polls are expensive because the agent has to contact every member, so larger clusters are polled less
+ * often.
  */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deployed } from "../deploy/model/inventory.ts";

@@ -10,7 +10,10 @@ import type { Peers } from "./peers.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { RECENT_BYTES, type Spreader } from "./spreader.ts";
 
-/** The maximum total size of unconfirmed events. Above this limit, callers that send new events have to wait. */
+/**
+ * The maximum total size of the events whose backup no other member has confirmed yet. Above this limit, callers that
+ * send new events have to wait.
+ */
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
 /** The maximum number of pushes (TCP requests that carry events) in flight. */
 const RUNNING_MAX = 16;
@@ -70,7 +73,8 @@ export class Courier {
   readonly #running = new Set<string>();
   #keeper: string | undefined = undefined;
   #isStuck = false;
-  // The total bytes of events added, sent and confirmed so far. Like Parcel.end, these totals serve as offsets.
+  // These three counters track how many bytes have been added, sent and confirmed since startup. Compare a counter with
+  // Parcel.end to tell whether an event has reached that stage.
   #added = 0;
   #sent = 0;
   #confirmed = 0;

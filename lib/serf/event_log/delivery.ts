@@ -32,8 +32,9 @@ export const COPIES_MAX = 8192;
 
 export class Delivery {
   /**
-   * Identifies, by content, the events that were delivered from a push/pull. If the same event arrives again through
-   * the sender's log, the duplicate is dropped and the entry is removed. At most COPIES_MAX entries.
+   * The events that arrived in a push/pull and were delivered, keyed by content. If the same event arrives again
+   * through the sender's log, the duplicate is dropped and the entry is removed. The map holds at most COPIES_MAX
+   * entries.
    */
   readonly copies = new Map<string, true>();
   /** Called when an event is taken from its log, just before it is delivered. */

@@ -5,13 +5,14 @@
  * ```
  * snapshot                   position file                  result
  * shows that the node left   in any state                   start over (1)
- * in any other state         intact                         resume
+ * shows no leave             intact                         resume
  * contains events            missing or outdated            resume (2)
  * contains no events         missing or from another node   start over
  * copied from a disk image   from another node              start over
  * ```
- * The files also determine the cutoff for old events (see floor.ts). In case (1), the cutoff is no earlier than the
- * saved Lamport time. In case (2), the cutoff consists of the startup time and the snapshot's Lamport time.
+ * The files also determine the cutoff for old events, which is tracked in both real time and Lamport time (see
+ * floor.ts). In case (1), the cutoff is no earlier than the saved Lamport time. In case (2), an event counts as old if
+ * it was sent before startup and its Lamport time is no later than the snapshot's.
  */
 import { setNewest } from "../../base/newest_entries.ts";
 import { LogLevel, type Storage } from "../../base/ports.ts";
@@ -66,8 +67,8 @@ export function continueEarlierRun(
 }
 
 /**
- * True if the position file matches the snapshot. If the snapshot is new, the node name is checked too, because the
- * file may have come from another host's disk image.
+ * True if the position file matches the snapshot. If the snapshot shows no previous run on this host, the position file
+ * may have been copied from another host as part of a disk image. In that case, the node name must match too.
  */
 function belongsTo(
   lines: readonly PositionLine[],
@@ -113,8 +114,8 @@ function restoreLogs(
       const last = { atMs: Math.min(nowMs, atMs - offsetMs), lTime: BigInt(lTime) };
       const log = Object.assign(store.open(id, last), { last, mergePoint });
       log.restore(done, reportedOf.get(id) ?? 0, nowMs);
-      // Restore the number of the first accepted event. Events with lower numbers still need to be checked, because
-      // they may have been sent before this node joined.
+      // Restore the sequence number at which this node started accepting events. Earlier events may have been sent
+      // before this node joined, so they must still be checked against the join time.
       log.first = Math.min(log.first, (firstOf.get(id) ?? done[0]) || Infinity);
       store.update(log, nowMs);
     }

@@ -33,7 +33,7 @@ export class EventIntake {
   readonly #parts: LogParts;
   /** The last log in which this node skipped events. Cleared once this node asks the log's sender for a push/pull. */
   #skipped: SenderLog | undefined = undefined;
-  /** True if this node skipped events and does not yet know the latest timestamp that they could have had. */
+  /** True if this node skipped events and is still waiting for an upper bound on their timestamps. */
   #lacksStamp = false;
 
   constructor(engine: SerfEngine, parts: LogParts) {
@@ -144,8 +144,8 @@ export class EventIntake {
   /**
    * Requests a push/pull from the log's sender, to recover events that were skipped during a cluster merge. Push/pulls
    * carry only recent events, so waiting for the next scheduled push/pull could lose some.
-   * @param substitute another member to ask if the sender is not in the member list yet. That member may have skipped
-   *   the same events, so this node still asks the sender later.
+   * @param substitute a fallback member, used when the sender is not in the member list yet. The fallback may have
+   *   skipped the same events, so this node still asks the sender later.
    */
   #askForCopies(log: SenderLog, substitute: string | undefined): void {
     const { floor, peers } = this.#parts;

@@ -3,7 +3,7 @@
  * See protocol.md D.14.
  *
  * ```
- * event_sender --> gossip, or spreader; courier
+ * event_sender --> gossip or spreader (plus a backup through courier)
  *                         |
  * fetcher, fetch_server <-+-> event_intake --> log_store (sender_log) --> delivery, gap_reports
  *                               |                                           |
@@ -147,8 +147,8 @@ export class EventLog {
   }
 
   /**
-   * Returns a new revision, which is a sort key for events with the same name. The new revision sorts after every
-   * coalescing event that this node has seen with that name.
+   * Returns a new revision, which is a sort key for events with the same name. For example, if `name` is "deploy", the
+   * revision sorts after every coalescing "deploy" event that this node has seen.
    */
   nextRevision(name: string): EventNumber {
     const { clock, localName, random } = this.#engine;

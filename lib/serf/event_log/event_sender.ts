@@ -9,7 +9,11 @@ import type { EventIntake } from "./event_intake.ts";
 import { createLogId } from "./log_id.ts";
 import type { LogParts } from "./log_parts.ts";
 
-/** The gossip queue length that triggers burst mode. In burst mode, members are told to fetch new events. */
+/**
+ * The gossip queue length that triggers burst mode. In burst mode, this node stops gossiping new events and tells
+ * members to fetch them instead. Gossip continues only if some members run an older Serf version that cannot fetch
+ * events.
+ */
 const QUEUE_DEPTH_MAX = 16;
 /** Burst mode ends when no event has been sent for this long. */
 const BURST_GAP_MS = 50;

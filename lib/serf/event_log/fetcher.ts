@@ -22,7 +22,10 @@ const PAUSE_INTERVALS_MAX = 8;
  * events are reported as missed well before this timeout.
  */
 const IN_VAIN_MS = 20_000;
-/** The maximum number of fetches in flight. A fetch from an unreachable member holds its slot until the TCP timeout. */
+/**
+ * The maximum number of fetches in flight. A request to an unreachable member counts toward this limit until the TCP
+ * connection times out.
+ */
 const RUNNING_MAX = 16;
 /** The size at which a reply counts as full, meaning that the member probably has more events to send. */
 const FULL_BYTES = 32 * 1024;

@@ -22,13 +22,16 @@ const SLACK_MS = 60 * 60 * 1_000;
 /** The time allowed for the members of two clusters to compare their logs after first contact. */
 const MERGE_MS = 30_000;
 
-/** The other side of a push/pull. */
+/** The peer on the other side of a push/pull. */
 export interface Partner {
-  /** The latest Lamport time that the partner has seen. */
+  /** The latest Lamport time that the peer has seen. */
   readonly lTime: LamportTime;
-  /** The ID of the partner's cluster. The value is 0 if the ID is not known yet, and undefined for older agents. */
+  /**
+   * The peer's cluster ID. The value is 0 if the ID is not known yet, or undefined if the peer runs an older Serf
+   * version.
+   */
   readonly cluster: number | undefined;
-  /** True if this node was already in the partner's member list. */
+  /** True if this node was already in the peer's member list. */
   readonly listsThisNode: boolean;
   readonly hasEvents: boolean;
   readonly join: JoinKind;
@@ -39,7 +42,7 @@ export interface Partner {
  * - `skips`: a join that skips earlier events
  * - `replays`: a join with `-replay`
  * - `returns`: this node is rejoining its own cluster
- * - `none`: not a join by this node, for example because the other node connected
+ * - `none`: this node is not joining (for example, the peer initiated the push/pull)
  */
 export type JoinKind = "skips" | "replays" | "returns" | "none";
 
@@ -127,7 +130,7 @@ export class Floor implements FloorState {
 
   /**
    * Updates the cutoff for old events after a push/pull. The first push/pull sets the cutoff, no matter which side
-   * connected. Later push/pulls move the cutoff only during a join without `-replay`.
+   * initiated it. Later push/pulls move the cutoff only during a join without `-replay`.
    */
   onPushPull(partner: Partner): void {
     this.replays ||= partner.join === "replays";
@@ -140,8 +143,8 @@ export class Floor implements FloorState {
    * clock may have been behind. For example, suppose the join was recorded at Lamport time 5. If an event sent before
    * the join has time 8, the join time becomes 8.
    *
-   * Pass only the send time of an actual event. The age in a `Head` is unreliable after a restart, because it is then
-   * based on the wall clock.
+   * The send time must come from an event that this node received. Do not compute it from a peer's summary of a log
+   * (`Head.ageMs`), because after a restart that value depends on the wall clock and is unreliable.
    */
   onDated({ atMs, lTime }: Moment): void {
     const { clock, eventClock } = this.#engine;
@@ -182,9 +185,9 @@ export class Floor implements FloorState {
     // before restarting is never a newcomer.
     const hasEvents = this.#anchored().some(({ events }) => events[0] && events[0].atMs <= merge.atMs);
     const isNewcomer = !hasEvents && this.#joinedMs > -Infinity;
-    // A newcomer skips the other cluster's recent events, but only if there are no older agents. Older agents do not
-    // report when an event was sent. The node would therefore also skip new events sent during the few seconds that it
-    // takes to detect a merge.
+    // A newcomer skips the other cluster's recent events, unless a member runs an older Serf version. Older versions do
+    // not report when an event was sent. Without that information, skipping old events would also drop new ones sent
+    // during the few seconds that it takes to detect a merge.
     if (isNewcomer && table.isAllModern) this.#skipRing(merge.lTime);
     this.#move(cluster, merge);
     return true;
@@ -236,8 +239,8 @@ export class Floor implements FloorState {
     this.#began = { atMs, wallMs: clock.wallMs() - (nowMs - atMs) };
     this.#joinedMs = nowMs;
     this.replays ||= join !== "skips" && options.replayOnReturn;
-    // Skip the events that the partner already has. As an exception, a cluster's founder accepts all events from an
-    // older agent, because older agents do not report when an event was sent.
+    // Skip the events that the peer already has. As an exception, a cluster's founder accepts them all if the peer runs
+    // an older Serf version, because older versions do not report when an event was sent.
     if (!(isFounder && cluster === undefined && hasEvents)) this.#skipRing(lTime);
     // Let other members fetch the latest events that this node sent before joining. The limit is `eventBuffer` events.
     for (const log of this.#anchored().filter(({ id }) => isWrittenBy(id, localName))) {

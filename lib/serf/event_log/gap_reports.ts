@@ -17,7 +17,7 @@ import type { Floor } from "./floor.ts";
 const SENDERS_MAX = 256;
 /**
  * The threshold for detecting that the process was paused. If the timer fires at least this late, the node assumes a
- * pause. The node then allows the same amount of extra time to fetch missing events.
+ * pause and allows another PAUSE_MS to fetch missing events.
  */
 const PAUSE_MS = 500;
 /** The rate limit for log messages. */

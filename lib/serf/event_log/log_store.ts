@@ -25,8 +25,8 @@ const LISTED_MS = 72 * HOUR_MS;
 /** The memory limit for all stored events. */
 const BYTES_MAX = 16 * 1024 * 1024;
 /**
- * The maximum number of logs. When the store is full, the least recently active logs are evicted. There is deliberately
- * no age limit, because a wrong clock could then erase the record of delivered events.
+ * The maximum number of logs. When the store is full, the least recently active logs are evicted. Logs never expire by
+ * age, so that an incorrect clock cannot erase the record of delivered events.
  */
 export const LOGS_MAX = 16_384;
 /** The fraction of the capacity to free when a limit is exceeded. Freeing in bulk makes evictions less frequent. */
@@ -92,7 +92,7 @@ export class LogStore {
 
   /**
    * Returns a log, creating it if necessary. Call {@linkcode update} after every change to the log.
-   * @param last when the log's last known event was sent.
+   * @param last the send time of the last known event in the log.
    */
   open(id: number, last: Moment): SenderLog {
     const known = this.#logs.get(id);

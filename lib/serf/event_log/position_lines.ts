@@ -1,6 +1,7 @@
 /**
  * Defines and parses the format of the position file, which records the delivered user events. A version line is
- * followed by one line of JSON per change. An incomplete line is ignored. See interfaces.md 5.
+ * followed by one line of JSON per change. An incomplete line is ignored. See the section "The snapshot file"
+ * (interfaces.md 5).
  */
 import { NUMBER_MAX } from "../events/event_messages.ts";
 

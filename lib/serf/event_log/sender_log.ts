@@ -41,12 +41,12 @@ export interface Gap {
  * ```
  */
 export class SenderLog {
+  /** The highest sequence number known to exist in this log, even if that event has not arrived yet. */
+  head = 0;
   /**
    * The sequence number of the last event sent before two clusters merged. A member that reads this log for the first
    * time starts with the next event.
    */
-  head = 0;
-  /** The number of the last event before a cluster merge. Members that are new to this log start after it. */
   mergePoint = 0;
   /** The lowest event number that this node has accepted. All later events must be delivered too. */
   first = Infinity;
@@ -74,7 +74,7 @@ export class SenderLog {
   #baseMoment: Moment;
   #slab: Slab | undefined = undefined;
 
-  /** @param last when the newest known event ({@linkcode head}) was sent. */
+  /** @param last the send time of the newest known event ({@linkcode head}). */
   constructor(readonly id: number, public last: Moment) {
     this.#baseMoment = last;
   }
@@ -130,7 +130,7 @@ export class SenderLog {
 
   /**
    * Records that events up to `number` exist, and marks the newly discovered ones as missing.
-   * @param sent when the event with that number was sent.
+   * @param sent the send time of event `number`.
    */
   raise(number: number, sent: Moment, nowMs: number): void {
     if (number <= this.head) return;
@@ -249,7 +249,8 @@ export class SenderLog {
     if (gap === undefined) return false;
     const isInside = gap.from < number && number < gap.to;
     if (isInside && !(this.#hasRoomForGap() && this.gaps.includes(gap))) return false;
-    // A gap at the end of the log was not delaying any events. The new event may have to wait, so restart the timeout.
+    // If this gap is at the end of the log, no events have been waiting behind it so far. The new event may be the
+    // first to wait, so restart the gap's timeout.
     if (gap.to === this.head && !gap.isReported) gap.dueMs = nowMs + GAP_WAIT_MS;
     const index = this.gaps.indexOf(gap);
     if (isInside) this.gaps.splice(index + 1, 0, { ...gap, from: number + 1 });

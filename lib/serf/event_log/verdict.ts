@@ -38,7 +38,9 @@ export interface FloorState extends Moment {
 /** An event with a sequence number. It was sent at `atMs`, or up to `slackMs` earlier. */
 export interface Numbered extends Moment {
   readonly way: "log";
-  /** The uncertainty in the send time. Infinity if the send time is unknown, such as for a gossiped event. */
+  /**
+   * The uncertainty in the send time, or Infinity if that time is unknown. For example, gossip carries no send time.
+   */
   readonly slackMs: number;
   /**
    * Where the event falls in its log:
@@ -110,7 +112,8 @@ function judgeUnnumbered({ way, lTime, isInRing, isInLog, hasId }: Unnumbered, f
   if (floor.ringTime !== undefined && !isAfter(lTime, floor.ringTime)) return "beforeFloor";
   if (way === "ring" && !floor.isSet) return "noMembership";
   if (isAfter(lTime, floor.lTime)) return isInLog ? "comesFromLog" : "afterFloor";
-  // A low Lamport time does not prove that the event is old, because a new host's clock starts low. If possible, fetch
-  // the event from the sender's log instead, unless this node asked for a replay.
+  // The event's Lamport time is low, but that does not prove that the event is old: a new host's clock starts low.
+  // Prefer to wait for the copy in the sender's log, which includes the send time. Deliver the event now only if that
+  // copy cannot be fetched or this node asked for a replay.
   return isInLog && hasId && !floor.replays ? "comesFromLog" : "replayed";
 }

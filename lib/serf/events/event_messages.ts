@@ -28,7 +28,10 @@ export interface EventNumber {
   readonly log: number;
   /** The sequence number within the log, starting at 1. */
   readonly number: number;
-  /** A timestamp that decides which of several events with the same name is the newest. 0 if `coalesce` is false. */
+  /**
+   * A timestamp that decides which of several events with the same name is the newest. The value is 0 if `coalesce` is
+   * false.
+   */
   readonly stamp: number;
 }
 

@@ -1,4 +1,4 @@
-/** Serf's message types. The first byte of every message is its type. See protocol.md D. */
+/** Serf's message types. The first byte of every message is its type. See the "Serf" section (protocol.md D). */
 
 /**
  * The type byte of each Serf message. `conflictResponse`, `keyRequest` and `keyResponse` appear only inside query and

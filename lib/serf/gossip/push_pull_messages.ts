@@ -4,7 +4,8 @@
  * 02 {EventLTime, Events [nil | {Events: [{ID?, N?, Name, Payload}], LTime}], FailedMembers?, LTime, LeftMembers,
  *     Log? [name, summary], QueryLTime, StatusLTimes {name: u64}}
  * ```
- * The codec is hand-written for speed, because the message contains an entry for every member. See protocol.md D.
+ * The codec is hand-written for speed, because the message contains an entry for every member. For the format, see
+ * protocol.md D.8.
  */
 import { WireError } from "../../base/errors.ts";
 import { NO_BYTES } from "../../base/bytes.ts";
@@ -19,9 +20,9 @@ import { SerfMessageType } from "./message_type.ts";
 /** Maximum number of members in a push/pull. */
 const NAMES_MAX = 1_048_576;
 /**
- * Maximum number of user events accepted in a push/pull, to limit decoding time. The same limit applies to event
- * groups. A legitimate peer sends at most 32,768 events, because its buffer holds 2 MiB and each event takes at least
- * 64 bytes (event_buffer.ts).
+ * Maximum number of user events accepted in a push/pull, to limit decoding time. Events are grouped by Lamport time,
+ * and the same limit applies to the number of groups. A legitimate peer sends at most 32,768 events, because its buffer
+ * holds 2 MiB and each event takes at least 64 bytes (event_buffer.ts).
  */
 const EVENTS_MAX = 131_072;
 /** Number of names to decode before yielding, which is about 0.1 ms of work. */

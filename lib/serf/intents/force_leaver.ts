@@ -8,8 +8,8 @@ import { MemberStatus } from "../members/member.ts";
 /**
  * Broadcasts a leave message on behalf of the named member. If no other member is alive, nothing is sent and the call
  * succeeds.
- * @param prune true to also erase the member. To avoid erasing a running member, any member listed as alive is pinged
- *   first.
+ * @param prune true to also erase the member. If the member is listed as alive, it is pinged first to make sure that it
+ *   is no longer running.
  * @param done receives an error if the member answered the ping or the broadcast timed out. Called once, but never
  *   after shutdown.
  */

@@ -66,8 +66,8 @@ export class Intents {
     const member = table.get(node);
     if (member === undefined) return this.#remember(lTime, node);
     if (node === localName && state === "alive") {
-      // This node is not leaving, so refute the leave unless this node has already sent a newer join. A join with the
-      // same Lamport time is not enough, because members keep whichever message arrived first.
+      // The message wrongly says that this node is leaving. Refute it, unless a newer join was already sent. A join
+      // with the same Lamport time is not enough, because members keep whichever message arrived first.
       if (!memberClock.isLater(member.statusTime, lTime)) this.#refute();
       return false;
     }
@@ -116,8 +116,9 @@ export class Intents {
   /**
    * Sends a new join message if a peer seems to think that this node is leaving.
    *
-   * HashiCorp's agents do not say in a push/pull which members are leaving. This node therefore assumes that a Lamport
-   * time later than its last join belongs to a leave message.
+   * HashiCorp's agents do not say in a push/pull which members are leaving, so this node has to infer that from the
+   * Lamport time. For example, if this node last joined at time 5 and the peer reports time 7, the peer presumably saw
+   * a leave message.
    * @param lTime the Lamport time that the peer reported for this node.
    */
   onOwnStatusTime(lTime: LamportTime): void {
@@ -169,8 +170,8 @@ export class Intents {
   }
 
   /**
-   * Tells the cluster that the local node is not leaving. This overrides a force-leave, or a leave from before a
-   * restart. Otherwise, a later crash of this node would be reported as a graceful leave.
+   * Tells the cluster that the local node is not leaving. The message overrides a force-leave, or a leave from before a
+   * restart. Without this message, a later crash of this node would be reported as a graceful leave.
    */
   #refute(): void {
     this.#limiter.log(LogLevel.debug, "serf: Refuting an older leave intent");

@@ -127,8 +127,8 @@ export class KeyQueries {
         if (message !== "") this.#limiter.log(LogLevel.warn, `serf: ${message}`);
         return answer;
       }
-      // The response is too large, so retry with an upper estimate of how many keys will fit. With thousands of keys,
-      // removing one key at a time would block the agent.
+      // The response is too large, so shorten the list proportionally and retry. For example, if the response is twice
+      // the limit, list half as many keys. With thousands of keys, trying every length in turn would block the agent.
       count = Math.max(0, Math.min(count - 1, Math.floor(count * bytesMax / bytes)));
     }
   }

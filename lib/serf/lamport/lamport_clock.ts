@@ -50,8 +50,8 @@ export class LamportClock {
   }
 
   /**
-   * Advances the clock past a message's Lamport time. The clock can jump by as much as {@linkcode DISTANCE_MAX}. If
-   * large jumps were rejected, the clock could fall behind and peers would drop this node's messages as too old.
+   * Advances the clock past a message's Lamport time. Large jumps, up to {@linkcode DISTANCE_MAX}, are deliberately
+   * allowed. Rejecting them could leave the clock so far behind that peers would drop this node's messages as too old.
    * @returns false if `time` is from before the clock wrapped around to 0. The caller must then drop the message.
    */
   witness(time: LamportTime): boolean {

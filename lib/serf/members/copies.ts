@@ -1,6 +1,7 @@
 /**
  * Encodes and decodes the service instances ("copies") that a member advertises in its metadata. See protocol.md D.9.
- * The extension level byte is followed by a flat array with three values per instance:
+ * The data comes after the member's tags and a one-byte version number (`ExtensionLevel` in tags.ts). It starts with a
+ * flat array that has three values per instance:
  * ```
  * service   the service name, or an index into the member's tags
  * value     a string, or nil to use the value of the tag that `service` refers to
@@ -8,7 +9,8 @@
  * ```
  * An optional second array holds the deployment status:
  * - the indexes of the instances that are being deployed
- * - the names of retained (saved) deployments whose last run failed on this member
+ * - the names of deployments whose last run failed on this member (limited to deployments that the cluster retains so
+ *   that offline hosts can catch up)
  *
  * The second array is omitted when empty, and versions before 1.5.0 ignore it.
  */

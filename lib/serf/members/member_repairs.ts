@@ -18,9 +18,9 @@ import type { MemberRecord } from "./member_table.ts";
  */
 const PINGED_PER_INTERVAL_MAX = 10;
 /**
- * If an agent from another cluster seems to have taken over a failed member's address, only 1 in 10 pings is sent. This
- * avoids flooding that agent's log. Some pings are still needed, because the "agent" may just be a proxy that closes
- * connections.
+ * Reduces pings to 1 in 10 for a failed member whose address accepts connections but closes them without answering. An
+ * agent from another cluster may have taken over the address, and frequent pings would flood its log. Pings do not stop
+ * entirely, because the address could also belong to a proxy, and the member behind it may come back.
  */
 const REPLACED_ONE_IN = 10;
 /** Delay before the first check on a leaving member. This is long enough for a normal leave message to be gossiped. */
@@ -153,7 +153,8 @@ export class MemberRepairs {
 
   /**
    * Checks on a random member whose status is `leaving`:
-   * - If the member is running, a push/pull lets it refute the leave, so that a later crash is not reported as a leave.
+   * - If the member is still running, the leave message may be false. A push/pull lets the member refute the message,
+   *   so that a later crash is not reported as a leave.
    * - If the member has exited, it is marked as suspect, which speeds up the transition to `left`.
    */
   #repairLeaving(): void {

@@ -70,8 +70,8 @@ export class MemberRecord implements ListedMember {
   }
 
   /**
-   * The member's service instances and failed deployments, decoded on every access. Only retained deployments are
-   * listed, and only if the last run failed. A retained deployment is one that is saved for hosts that missed it.
+   * The member's service instances, and the deployments whose last run failed on the member. A deployment is listed
+   * only if the cluster retains it so that offline hosts can catch up. The value is decoded on every access.
    */
   get news(): ServiceNews | undefined {
     return readNews(this.meta);

@@ -39,7 +39,7 @@ const VOTE_PAUSE_MS = 30_000;
  *
  * This node keeps running without a majority in two cases:
  * - No member responds. Shutting down would let an attacker stop this node by forging a conflict.
- * - The other node is no longer running. This agent probably just restarted at a new address.
+ * - The other node is no longer running. It was probably this same node, before a restart changed its address.
  */
 export class NameConflicts {
   readonly #engine: SerfEngine;

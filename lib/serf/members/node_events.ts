@@ -72,8 +72,8 @@ export class NodeEvents {
   }
 
   /**
-   * Makes room for a new member by erasing one that recently failed or left. If an attacker is flooding the table, the
-   * newest entries are the most likely to be fake.
+   * Frees a slot in the member table by erasing a member that failed or left. The most recent such entries are erased
+   * first, because they are the most likely to be fake if an attacker is flooding the table.
    */
   #eraseGone(): void {
     const { failed, left } = this.#engine.table;

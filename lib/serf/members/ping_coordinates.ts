@@ -102,7 +102,8 @@ export class PingCoordinates {
   /** Updates the coordinates when a node answers a ping. @param payload the ack payload, which may be empty. */
   onPing(node: string, rttMs: number, payload: Uint8Array): void {
     if (payload.length === 0) return;
-    // Ignore nodes that are not members. A node with a stored coordinate must be a member, so it needs no lookup.
+    // Ignore nodes that are not members. Only members have a stored coordinate, so the membership check is skipped for
+    // a node that has one.
     if (!this.#client.knows(node) && !this.#isMember(node)) return;
     const version = payload[0]!;
     if (version !== COORDINATE_PAYLOAD_VERSION) {

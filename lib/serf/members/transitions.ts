@@ -63,8 +63,9 @@ export function applyNews(
 ): boolean {
   const { memberClock, table } = engine;
   if (lTime !== undefined && !memberClock.isLater(lTime, member.statusTime)) {
-    // Ignore stale updates. The exception is a reported failure whose Lamport time equals the stored time. The times
-    // are equal if the member left, rejoined and then failed, but the reporting peer missed the rejoin message.
+    // Ignore stale updates, but accept a reported failure whose Lamport time equals the stored time. For example, a
+    // member leaves at time 5, then rejoins and crashes. A peer that missed the join message still has time 5 for that
+    // member, so it reports the failure with time 5.
     if (news !== "listedFailed" || lTime !== member.statusTime) return false;
   }
   const [lastIntent = member.lastIntent] = TRANSITIONS[news];

@@ -22,7 +22,8 @@ const writer = new MsgpackWriter(1024);
  * 1. Resend the query until the member confirms receipt.
  * 2. Send `_serf_ping` queries with the same ID. Each ping makes the member resend a response that may have been lost.
  *
- * Phase 2 uses pings because the member may forget the ID. Resending the query could then run the handler twice.
+ * The member detects duplicate queries by ID, but may eventually forget an ID. Resending the query in phase 2 could
+ * therefore run the handler twice. A ping is safe because it never runs the handler.
  *
  * Delivery stops when the query ends, or when the member responds, declines, fails or leaves.
  */

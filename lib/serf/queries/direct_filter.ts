@@ -7,7 +7,10 @@ import type { Clock } from "../../base/ports.ts";
 
 /** Maximum number of queries to remember (about 2 MB of memory). */
 const REMEMBERED_MAX = 16_384;
-/** Safety margin for network jitter, because a retry can spend longer in transit than the first attempt. */
+/**
+ * Safety margin added to `#sinceMs` when a query is evicted. A retry can spend longer in transit than the first
+ * attempt, which makes the query look newer than it is.
+ */
 const TRAVEL_MS_MAX = 1_000;
 
 /**

@@ -26,8 +26,8 @@ export class QueryBuffer {
   }
 
   /**
-   * Ignores queries up to and including `lTime`, which were already handled before the restart. Advance the Lamport
-   * clock past `lTime` before calling this method.
+   * Ignores queries with Lamport times up to and including `lTime`. This keeps a restarted node from handling the same
+   * queries again. Advance the Lamport clock past `lTime` before calling this method.
    */
   ignoreUntil(lTime: LamportTime): void {
     this.#ring.ignoreUntil(lTime);

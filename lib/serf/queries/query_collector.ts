@@ -163,8 +163,8 @@ export class QueryCollector {
   }
 
   /**
-   * Passes an incoming reply to the query's {@linkcode QuerySink}. A reply is an ack, a response, or a notice that the
-   * node will not respond.
+   * Passes an incoming reply to the query's {@linkcode QuerySink}. A reply is an ack, a response, or a message saying
+   * that the node will not respond.
    */
   onResponse(response: QueryResponseMessage): void {
     const { lTime, id, from, flags, payload } = response;

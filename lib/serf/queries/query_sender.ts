@@ -63,9 +63,9 @@ const ID_BOUND = 2 ** 31;
  */
 const DIRECT_MEMBERS_MAX = 8;
 /**
- * Maximum cluster size for sending `isBurst` queries directly instead of by gossip. In clusters this small, members
- * respond without a random delay. Direct delivery takes one packet per member, which costs no more than receiving the
- * responses.
+ * Maximum cluster size for sending `isBurst` queries directly instead of by gossip. Up to this size, the sender can
+ * handle a response from every member at the same time (see response_delay.ts). Sending one packet to every member
+ * costs no more than receiving those responses.
  */
 export const BURST_MEMBERS_MAX = 64;
 /**

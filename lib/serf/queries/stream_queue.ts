@@ -6,8 +6,8 @@ import { TokenBucket } from "../../base/token_bucket.ts";
 import type { SerfEngine } from "../engine.ts";
 
 /**
- * Maximum number of open connections, in total and per member. Both limits are well below the roughly 100 concurrent
- * connections that an embedded Serf node accepts.
+ * Maximum number of open connections, in total and per member. The receiver may be an application that uses Serf as a
+ * library. Such applications accept only about 100 concurrent connections, so both limits stay well below that number.
  */
 const OPEN_MAX = 24;
 const OPEN_PER_MEMBER_MAX = 4;

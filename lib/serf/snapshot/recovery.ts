@@ -37,8 +37,8 @@ export class Recovery {
   }
 
   /**
-   * Restores the Lamport clocks from the snapshot and starts recording changes. Call this during startup, after
-   * incrementing the clocks but before starting memberlist.
+   * Restores the Lamport clocks from the snapshot and starts recording changes. Call this during startup, after the
+   * clocks are initialized to 1 but before memberlist starts.
    */
   restore(): void {
     const { memberClock, eventClock, queryClock, queryBuffer } = this.#engine;

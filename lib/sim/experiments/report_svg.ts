@@ -1,6 +1,6 @@
 /**
- * Renders simulation results as an SVG chart that works on light and dark backgrounds. The chart shows how quickly user
- * events spread and how quickly crashes were detected.
+ * Renders simulation results as an SVG chart that works on light and dark backgrounds. The chart shows how long the
+ * cluster took to spread user events and to detect crashes.
  */
 import { describeScenario, time } from "./report_text.ts";
 import { type Box, lineAt, percentAxis, px, svgPage, textAt, timeAxis } from "./svg_axes.ts";
