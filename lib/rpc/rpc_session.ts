@@ -102,7 +102,7 @@ export class RpcSession implements BudgetedClient, EvictableClient {
   #command: ServedCommand | undefined;
   /** Resolves when the current request completes. Undefined if no request is in progress. */
   #pending: Promise<void> | undefined;
-  /** True while request handling is paused until the client reads all queued data. */
+  /** True if the client must read all queued output before its next request is handled. */
   #isWaitingForOutbox = false;
   /** True if the current request must wait until all earlier `event` requests have been answered. */
   #isHeaderDeferred = false;

@@ -27,8 +27,8 @@ const SEARCH_PAUSE_MS_MAX = 60_000;
  */
 const ADDRESS_SEARCH_MS = 15 * 60_000;
 /**
- * Maximum number of indirect addresses to recheck in each search for new members. An indirect address, such as a load
- * balancer or public IP, reaches this cluster but is not advertised. These addresses are rechecked round-robin.
+ * Some addresses lead to this cluster even though no member advertises them, such as a load balancer's address. Each
+ * search for new members rechecks at most this many of these indirect addresses, in round-robin order.
  */
 const REPEATS_MAX = 3;
 /** Maximum number of addresses stored in `#answered`. */

@@ -1,5 +1,5 @@
 /**
- * Defines the shared dependencies of the modules in this folder, which carry out deployments on this host.
+ * The modules in this folder carry out deployments on this host. This file defines their shared dependencies.
  *
  * A single deployment on a host is called a _run_. A run is triggered by a rollout, by an event, or by the host
  * catching up on a missed version.

@@ -1,4 +1,4 @@
-/** Schemas for reporting the cluster's deployed and retained versions to clients. See deploy.md. */
+/** Schemas for the replies that tell clients which application versions are deployed or retained. See deploy.md. */
 import { FAILURE, OUTPUT, OUTPUT_LINES } from "../../base/guest_view.ts";
 import { described, FLAG, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
 import { RESULT } from "./phases.ts";

@@ -1,4 +1,4 @@
-/** Types for a client connection that carries one short request, optionally over TLS. */
+/** A client connection that carries one short request, optionally over TLS. */
 
 export interface ClientStream {
   /** Returns the next bytes, which are valid until the next read; null at the end. @throws {Error} if TLS has failed. */

@@ -41,7 +41,7 @@ export interface BufferedEvent {
   name: string;
   /** The event's payload. null is equivalent to an empty payload. */
   payload: Uint8Array | null;
-  /** A {@linkcode Numbered} value, which tells the receiver whether the event can be fetched from an event log. */
+  /** The event's status in the peer's event log. See {@linkcode Numbered} for the possible values. */
   numbered?: number;
   /** The event's position in its sender's log. Version 1.2.0 does not send this field. */
   id?: EventNumber | undefined;

@@ -23,8 +23,8 @@ const SEPARATOR = ", ";
 /** Length of a suffix like ` (1000 times)`. */
 const COUNT_CHARS = 13;
 /**
- * Rate limit for grouped log lines, in units of 256 characters (a 1,000-character line counts as 4). The burst size is
- * large enough to log 10,000 joins and 10,000 failures.
+ * Token bucket settings for log lines that list several members. A line costs one token per 256 characters. The burst
+ * size is large enough to log 10,000 joins and 10,000 failures.
  */
 const GROUP_BURST = 6_000;
 const GROUP_PER_SECOND = 2;
