@@ -18,6 +18,9 @@ if [ ! -e "$root/.complete" ]; then
   touch "$root/.complete"
 fi
 
+# Unlike Debian's installer, debootstrap creates no hosts file. Without it, Caddy would ask DNS to resolve localhost.
+[ -e "$root/etc/hosts" ] || printf '127.0.0.1 localhost\n::1 localhost\n' >"$root/etc/hosts"
+
 missing=()
 for package in "$@"; do
   chroot "$root" dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
