@@ -67,7 +67,8 @@ export class EventIntake {
     this.#parts.spreader.onGossiped(log);
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
     if (hasRoom || !table.isAllModern) broadcasts.passOn("event", message);
-    else this.#parts.spreader.announce(log, "other");
+    // This node may be the only link between two sites, so announcing to a few random members is not enough.
+    else this.#parts.spreader.announce(log, "sender");
     return undefined;
   }
 

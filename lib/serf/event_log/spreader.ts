@@ -50,7 +50,7 @@ export class Spreader {
   #own: SenderLog | undefined = undefined;
   /** The logs of the last two members that sent events to this node, most recent first. */
   #recent: (SenderLog | undefined)[] = [];
-  /** True if the next announcement includes an event that originated here or was fetched from its original sender. */
+  /** True if the next announcement includes an event that originated here or came straight from its sender. */
   #isFirstHand = false;
   /**
    * When to stop relaying each log's events. This node relays events temporarily if their sender cannot reach every
@@ -80,7 +80,7 @@ export class Spreader {
   /** Call this when new events arrive directly from a log's sender. */
   onReceived(log: SenderLog): void {
     const mayMissMembers = !this.isDirect || this.#engine.clock.nowMs() < (this.#relayUntilMs.get(log) ?? 0);
-    if (mayMissMembers) this.announce(log, "other");
+    if (mayMissMembers) this.announce(log, "sender");
     if (this.isDirect && this.#recent[0] !== log) this.#recent = [log, this.#recent[0]];
   }
 
