@@ -118,8 +118,9 @@ export function unfinishedChange(
       const release = releaseOf(run, releases);
       const isUndone = run.intent === "rollback" || run.isTakenBack && index < lastGood;
       if (release === undefined || index <= lastBase || isUndone || isBase(run)) return [];
-      // If the host has gone on from a successful release, that was not a canary that is still being tried.
-      if (release.hasSucceeded && index < lastGood) return [];
+      // A successful release stops being a canary once the host moves on, unless a rollback brings the release back.
+      const hasMovedOn = index < lastGood && !isSameIdentity(identityOf(runs[lastGood]!), identityOf(run));
+      if (release.hasSucceeded && hasMovedOn) return [];
       // A host that has never had the base may simply be behind.
       const isBehind = lastBase < 0 && baseRelease !== undefined &&
         isNewer(baseRelease.revision, release.revision);
