@@ -10,7 +10,8 @@ export const [REBOOT_HANDLER, REBOOT, SIGN, UPGRADE_HANDLER, UPGRADE, ...OTHERS]
   await readDocument("docs/maintenance.md"),
 )
   .filter(({ text }) => text.startsWith("# on "));
-const ROLLOUT = "serf rollout -observe=0";
+/** Uses the shortest observation period that docs/discovery.md allows for two hosts behind HAProxy. */
+const ROLLOUT = "serf rollout -observe=2s";
 const DEPLOY = `${ROLLOUT} -retain -file=/root/app.tar.gz shop`;
 const NEED_REBOOT = "touch /run/reboot-required";
 const AGENT = "systemctl show -P InvocationID serf";
