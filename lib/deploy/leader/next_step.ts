@@ -24,6 +24,8 @@ export interface Shortage {
   readonly host: string;
   readonly service: string;
   readonly needed: number;
+  /** The leader's name, if it offers this service but is failing, and cannot be repaired first because it restarts. */
+  readonly failingLeader: string | undefined;
 }
 
 /** What the leader does next. */
@@ -153,7 +155,7 @@ function choose(fleet: FleetEvidence): HostChoice {
       spare.get(each)!.size - Number(spare.get(each)!.has(name)) < minimumOf(each, fleet)
     );
     if (service !== undefined) {
-      shortage ??= { host: name, service, needed: minimumOf(service, fleet) };
+      shortage ??= shortageOf(name, service, fleet);
       continue;
     }
     hosts.push(target);
@@ -215,6 +217,18 @@ function spareHosts(fleet: FleetEvidence, proven: ReadonlySet<string>): Map<stri
     }
   }
   return spare;
+}
+
+function shortageOf(host: string, service: string, fleet: FleetEvidence): Shortage {
+  const leader = fleet.targets.find(({ endsLeader, phase }) => endsLeader && phase === "pending");
+  const isCause = leader !== undefined && leader.failure !== "" && leader.checks.includes(service) &&
+    !leader.serves.includes(service);
+  return {
+    host,
+    service,
+    needed: minimumOf(service, fleet),
+    failingLeader: isCause ? leader.name : undefined,
+  };
 }
 
 /** True if all other hosts of the service have failed in this roll-out, so that waiting for one is of no use. */

@@ -48,7 +48,7 @@ export class WaitDeadline {
   }
 
   /** Like {@linkcode forTurn}, for the wait until a service can spare a host. */
-  forSpare({ host, service, needed }: Shortage): string {
+  forSpare({ host, service, needed, failingLeader }: Shortage): string {
     const others = needed === 1 ? "another host" : `${needed} other hosts`;
     const atMs = this.#clock.nowMs();
     // These waits add up, because two roll-outs without a spare host can pass the turn to each other for ever.
@@ -60,6 +60,9 @@ export class WaitDeadline {
       SPARE_HOST,
       `${others} to serve ${service} before ${host} goes`,
       SPARE_REMEDY,
+      failingLeader === undefined
+        ? ""
+        : `. To repair ${failingLeader} first, run the command on another host: the leading agent restarts last`,
     );
   }
 
@@ -72,11 +75,11 @@ export class WaitDeadline {
     this.text = "";
   }
 
-  #wait(cause: number, what: string, remedy: string): string {
+  #wait(cause: number, what: string, remedy: string, hint = ""): string {
     const limit = `-wait=${formatGoDuration(this.#waitMs)}`;
     if (cause !== this.#cause) this.#endMs = this.#clock.nowMs() + this.#waitMs;
     this.#cause = cause;
-    this.text = `Waiting for ${what}. ${remedy}, and ${limit} ends the wait`;
-    return this.#clock.nowMs() < this.#endMs ? "" : `Gave up after ${limit} for ${what}. ${remedy}`;
+    this.text = `Waiting for ${what}. ${remedy}, and ${limit} ends the wait${hint}`;
+    return this.#clock.nowMs() < this.#endMs ? "" : `Gave up after ${limit} for ${what}. ${remedy}${hint}`;
   }
 }

@@ -2,6 +2,7 @@
 import { Dice } from "./dice.ts";
 import { applicationFaults, healNetwork, hostFaults, networkFaults } from "./faults.ts";
 import { Incidents } from "./incidents.ts";
+import { needsAnotherLeader } from "./judge/another_leader.ts";
 import { type Breach, handlerOf, sendersOf, Verdicts } from "./judge/facts.ts";
 import { judge } from "./judge/judge.ts";
 import { RestRules } from "./judge/rest_rules.ts";
@@ -237,10 +238,11 @@ export class RandomRun {
     const version = this.#operator.newVersion(true);
     world.release(version, { runMs: 100, startMs: 100, handler: "needsNoRestart" });
     const observe = this.#dice.pick(["0s", "0s", "3s"]);
-    const command = await world.run(
-      this.#dice.pick(this.#live),
-      `rollout -retain -observe=${observe} deploy ${version}`,
-    );
+    const line = `rollout -retain -observe=${observe} deploy ${version}`;
+    const first = await world.run(this.#dice.pick(this.#live), line);
+    const command = needsAnotherLeader(first)
+      ? await world.run(this.#live.find((host) => host !== first.host)!, line)
+      : first;
     await world.pass(3_000);
     await this.#rest.judgeGoodVersion(command);
     if (command.exitCode === 0) await judgeRecovery(world, this.#live[0]!, this.#verdicts);

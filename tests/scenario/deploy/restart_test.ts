@@ -40,6 +40,23 @@ for (const restarts of ["agent", "host"]) {
   });
 }
 
+Deno.test("If a rollout waits for its own failing leader, it suggests another host, and that works", async () => {
+  const eventHandlers = [{ ...HANDLER, restarts: "agent" }];
+  const [fleet, viewer, h1, h2] = await startLed(
+    2,
+    (all) => all.map((host) => host.configure({ eventHandlers })),
+  );
+  for (const host of [h1, h2]) {
+    const atEnd = () => host.after(3_000, () => host.restart("agent", 300, viewer));
+    host.behave = (payload) => ({ ms: 100, outcome: payload === "bad" ? "breaks" : "works", atEnd });
+  }
+  await fleet.rollOut(viewer, "bad", { filterNodes: ["h1"] });
+  const rollout = await fleet.plan(h1, "v2", { wait: "10s" });
+  deepEqual(await fleet.finish(rollout), []);
+  match(JSON.stringify(rollout.view().end), /To repair h1 first, run the command on another host/);
+  deepEqual(await fleet.rollOut(viewer, "v2"), ["h1 ok", "h2 ok"]);
+});
+
 Deno.test("A restart of the agent is no reboot, and the host serves again after the time limit", async () => {
   const [fleet, leader, h1] = await startRestarting("host", "agent");
   deepEqual(await fleet.rollOut(leader, "v1", { restartTimeout: "1m" }), [
