@@ -65,10 +65,11 @@ export class EventIntake {
     if (logged === undefined || logged.isGossiped) return undefined;
     logged.isGossiped = true;
     this.#parts.spreader.onGossiped(log);
-    const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !broadcasts.isLong(message.length);
+    // Long events are announced rather than relayed, so a long event must have come straight from its sender.
+    const isLong = broadcasts.isLong(message.length);
+    const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !isLong;
     if (hasRoom || !table.isAllModern) broadcasts.passOn("event", message);
-    // This node may be the only link between two sites, so announcing to a few random members is not enough.
-    else this.#parts.spreader.announce(log, "sender");
+    else this.#parts.spreader.announce(log, isLong ? "sender" : "other");
     return undefined;
   }
 

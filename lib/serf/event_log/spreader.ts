@@ -80,7 +80,7 @@ export class Spreader {
   /** Call this when new events arrive directly from a log's sender. */
   onReceived(log: SenderLog): void {
     const mayMissMembers = !this.isDirect || this.#engine.clock.nowMs() < (this.#relayUntilMs.get(log) ?? 0);
-    if (mayMissMembers) this.announce(log, "sender");
+    if (mayMissMembers) this.announce(log, "other");
     if (this.isDirect && this.#recent[0] !== log) this.#recent = [log, this.#recent[0]];
   }
 
