@@ -106,6 +106,26 @@ Deno.test("FalsePositiveChecker excuses a member that has moved only if it canno
   doesNotThrow(reportAfterMove(() => {}, ["firewall"]));
 });
 
+Deno.test("FalsePositiveChecker accepts a late report of a move only if the observer restarted during the move", () => {
+  const report = ({ hasMoved = true, restartAfterMs = 2_000, reportAfterMs = 2_000 }) => () => {
+    const { world: { cluster, falsePositives }, nodes: [a, b] } = agreedWorld();
+    const { name, ip, port } = a.life.serf.member(b.name)!;
+    falsePositives.beginFaults(["move"]);
+    falsePositives.onRestart(b);
+    cluster.runFor(restartAfterMs);
+    falsePositives.onRestart(a);
+    cluster.runFor(reportAfterMs);
+    falsePositives.onEvent(a, {
+      type: "member-failed",
+      members: [{ name, ip, port: hasMoved ? port + 1 : port }],
+    });
+  };
+  doesNotThrow(report({}));
+  for (const change of [{ hasMoved: false }, { restartAfterMs: 4_000 }, { reportAfterMs: 4_000 }]) {
+    throws(report(change), /although it runs/);
+  }
+});
+
 Deno.test("CampaignWorld accepts that a pruned member is not listed, until it is listed again", () => {
   const { world, agreement, nodes: [a, b] } = agreedWorld();
   world.pruned.add(b.name);

@@ -82,8 +82,10 @@ export class FalsePositiveChecker {
     for (const { name, ip, port } of event.members) {
       const subject = this.#cluster.nodes.find((node) => node.name === name);
       const isStaying = subject?.running === true && subject.life.serf.state === "alive";
+      const reported = Address.fromBytes(ip, port);
       const isExcused = isStaying && this.#watched === "settled" &&
-        (this.#hasJustRestarted(subject) || this.#isLostElsewhere(subject, Address.fromBytes(ip, port)));
+        (this.#hasJustRestarted(subject) || this.#isLostElsewhere(subject, reported) ||
+          this.#missedMove(observer, subject, reported));
       if (!isStaying || isExcused) {
         this.confirmed++;
         continue;
@@ -95,6 +97,19 @@ export class FalsePositiveChecker {
 
   #hasJustRestarted(member: SimNode<SerfLife>): boolean {
     return this.#cluster.world.clock.nowMs() - (this.#restartsMs.get(member) ?? -Infinity) < RESTART_MS;
+  }
+
+  /**
+   * True if the report is about the member's old address, and is late because the observer restarted during the move.
+   * The report is correct: the process at that address did crash.
+   */
+  #missedMove(
+    observer: SimNode<SerfLife>,
+    member: SimNode<SerfLife>,
+    reported: Address | undefined,
+  ): boolean {
+    if (reported?.equals(member.address) !== false || !this.#hasJustRestarted(observer)) return false;
+    return this.#restartsMs.get(observer)! - (this.#restartsMs.get(member) ?? -Infinity) < RESTART_MS;
   }
 
   /**
