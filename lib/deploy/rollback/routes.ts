@@ -261,11 +261,12 @@ function judgeValue(
 ): Routes["value"] {
   if (value === undefined) return "other";
   const hasValue = (version: VersionIdentity | undefined) => version && isCompatible(version, value);
-  // An earlier rollback can have marked it, and have ended before it replaced the value.
+  // The value can be bad even if it is older than the mark: hosts may have to leave a later run of the same version. An
+  // earlier rollback may also have marked that version, and ended before it replaced the value.
   const wasMarked = !hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) &&
     hosts.some(({ history, leaving }) =>
       history.runs.some((run) =>
-        run.isTakenBack && (isAgreed || leaving.has(run)) && hasValue(identityOf(run)) &&
+        (leaving.has(run) || run.isTakenBack && isAgreed) && hasValue(identityOf(run)) &&
         !(run.revision && isNewer(value.revision, run.revision))
       )
     );

@@ -98,3 +98,21 @@ releaseScenario(
     await fleet.endsOn({ w1: "v2", w2: "v2", w3: "v2" }, "v2");
   },
 );
+
+releaseScenario(
+  "A rollback replaces the retained version that only a rebuilt host has installed",
+  webHosts(2),
+  async (fleet, _w1, w2) => {
+    await fleet.retain("v1");
+    await fleet.rollOut("v2");
+    const repeat = await fleet.beginCanary("v2");
+    const queued = fleet.begin("v1");
+    await fleet.world.pass(3_000);
+    await fleet.rollBack();
+    for (const command of [repeat, queued]) await fleet.finish(command);
+    w2.rebuild();
+    await fleet.start(w2);
+    equal((await fleet.rollBack()).exitCode, 0);
+    await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+  },
+);

@@ -132,6 +132,8 @@ a b | v1 R app=1 env=old; v2 R K app=2; v2 R K env=new; break v1; rb v1; v3 R K 
 a | v1 app=1 env=old; v2 K env=new; break v1; rb; v3 K app=3 | v1(1,old), nothing retained, exit 1
 a b | v1 R app=1 env=old; v2 K env=new @a; v3 K app=3 @a fail=a; rb @a; v4 R K app=4 | v2(1,new) v1(1,old), retained v1, exit 1
 a b | v1 R app=1 env=old; v2 K env=new @a; v3 R A app=3 env=new fail=a; v4 R K app=4 | v2(1,new) v1(1,old), retained v1, exit 1
+a b | v1 R; v2; v1; rb | v2 v2, retained v2, exit 0
+a b | v1 R; v2; v1 @a; lose a; rb | v2 v2, retained v2, exit 0
 `.trim().split("\n");
 
 /** Longer than a host needs to begin a catch-up. */

@@ -77,7 +77,7 @@ const DECISIONS = [
   ["hosts that differ, beside other targets", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30", hasOtherTargets: true }, "v3 since 30: a v2, b v1, value taken-back"],
   ["a bad value", { hosts: { a: "v1@10 v2@20" }, value: "v2@21" }, "v2 since 20: a v1, value taken-back"],
   ["a good value", { hosts: { a: "v1@10 v2@20" }, value: "v1@11" }, "v2 since 20: a v1, value main"],
-  ["a value from before the release of its version", { hosts: { a: "v1@10 v2@20 v1@30" }, value: "v1@11" }, "v1 since 30: a v2"],
+  ["a value from before the release of its version", { hosts: { a: "v1@10 v2@20 v1@30" }, value: "v1@11" }, "v1 since 30: a v2, value taken-back"],
   ["a value that an earlier rollback has marked", { hosts: { a: "v1@10 v2@21:marked" }, known: "v3@30", value: "v2@21" }, "v3 since 30: a v1, value taken-back"],
   ["a value that another host goes to", { hosts: { a: "v1@10 v2@20:marked v3@30", b: THREE }, value: "v2@20" }, "v3 since 30: a v1, b v2"],
   ["a value that an unmarked host keeps, with a named version", { hosts: { a: "v3@10 v4@20 v3@30:marked", b: "v3@10" }, value: "v3@10", word: "v4" }, "v3 since 20: a v4"],
