@@ -175,7 +175,8 @@ Deno.test("The ring keeps the output of a handler in little more memory than its
     const before = heapBytes();
     for (let run = 0; run < 512; run++) log.log(0, "output: ", (run + 1000 + "\\n").repeat(200));
     console.log(String((heapBytes() - before) / 512));`;
-  const args = ["eval", "--v8-flags=--expose-gc", program];
+  // Work on V8's background threads would make the heap size vary from run to run.
+  const args = ["eval", "--v8-flags=--expose-gc,--single-threaded", program];
   const { stdout } = await new Deno.Command(Deno.execPath(), { args }).output();
   const bytesPerLine = Number(new TextDecoder().decode(stdout));
   ok(bytesPerLine > 1_000 && bytesPerLine < 3_000, `${bytesPerLine}`);
