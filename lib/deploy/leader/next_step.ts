@@ -133,8 +133,23 @@ interface HostChoice {
   readonly shortage?: Shortage | undefined;
 }
 
-/** The hosts that may start now, by the rules 1 and 2. */
+/** Chooses the hosts to start now. */
 function choose(fleet: FleetEvidence): HostChoice {
+  const pending = fleet.targets.filter((target) =>
+    target.phase === "pending" && skipOf(target, fleet.settings) === undefined
+  );
+  const choice = chooseFrom(candidatesOf(pending, fleet), fleet);
+  if (choice.hosts.length > 0 || choice.shortage === undefined) return choice;
+  // A host whose handler was still running normally goes last. But if that run has since broken the host, it must be
+  // restored now, because the other hosts are waiting for it to serve.
+  const broken = pending.filter(({ wasRunning, endsLeader, isBusy, failure }) =>
+    wasRunning && !endsLeader && !isBusy && failure !== ""
+  );
+  return { ...choice, hosts: chooseFrom(broken, fleet).hosts };
+}
+
+/** Returns the candidates that rules 1 and 2 allow to start now. */
+function chooseFrom(candidates: readonly Target[], fleet: FleetEvidence): HostChoice {
   // A host with an unknown result may still be at work, so it still counts towards the batch.
   const inBatch = fleet.targets.filter((target) =>
     isAtWork(target.phase) || target.phase === "unknown" && !isExcused(target)
@@ -144,7 +159,7 @@ function choose(fleet: FleetEvidence): HostChoice {
   const tried = hostsOnTrial(fleet, proven);
   const hosts: Target[] = [];
   let shortage: Shortage | undefined;
-  for (const target of candidatesOf(fleet)) {
+  for (const target of candidates) {
     const { name, serves, checks } = target;
     if (inBatch.length + hosts.length >= fleet.batch) break;
     // While a whole batch of a service waits for its proof, only a failing host that does not serve it may start.
@@ -169,10 +184,7 @@ function choose(fleet: FleetEvidence): HostChoice {
  * Failing hosts come first. Hosts on which a handler still runs wait for all others, and a leader that restarts itself
  * goes last of all.
  */
-function candidatesOf({ targets, settings }: FleetEvidence): Target[] {
-  const pending = targets.filter((target) =>
-    target.phase === "pending" && skipOf(target, settings) === undefined
-  );
+function candidatesOf(pending: readonly Target[], { targets }: FleetEvidence): Target[] {
   const priorityOf = ({ endsLeader, wasRunning }: Target) => endsLeader ? 2 : wasRunning ? 1 : 0;
   const priority = pending.reduce((lowest, target) => Math.min(lowest, priorityOf(target)), 2);
   if (priority === 2 && targets.some(({ phase }) => isOpen(phase))) return [];
