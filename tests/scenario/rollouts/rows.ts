@@ -134,6 +134,11 @@ a b | v1 R app=1 env=old; v2 K env=new @a; v3 K app=3 @a fail=a; rb @a; v4 R K a
 a b | v1 R app=1 env=old; v2 K env=new @a; v3 R A app=3 env=new fail=a; v4 R K app=4 | v2(1,new) v1(1,old), retained v1, exit 1
 a b | v1 R; v2; v1; rb | v2 v2, retained v2, exit 0
 a b | v1 R; v2; v1 @a; lose a; rb | v2 v2, retained v2, exit 0
+a b | v1 R; v2 @a; down b; v1 A @a fail=a; up b | v2 v1, retained v1
+a b | v1 R; v2 @a; down b; v1 A fail=a; up b | v2 v1, retained v1
+a b | v1 R; v2 @a; down b; v1 @a; rb @a; up b | v2 v1, retained v1
+a b | v1 R; v2 @a; v1 @a; rb @a; down b; v3 A @a fail=a; up b | v2 v1, retained v1
+a b | v1 R app=1 env=e1; v2 app=2 env=e2 @a; down b; v1 A app=1 env=e1 @a fail=a; up b | v2(2,e2) v1(1,e1), retained v1
 `.trim().split("\n");
 
 /** Longer than a host needs to begin a catch-up. */
