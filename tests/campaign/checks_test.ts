@@ -107,21 +107,27 @@ Deno.test("FalsePositiveChecker excuses a member that has moved only if it canno
 });
 
 Deno.test("FalsePositiveChecker accepts a late report of a move only if the observer restarted during the move", () => {
-  const report = ({ hasMoved = true, restartAfterMs = 2_000, reportAfterMs = 2_000 }) => () => {
-    const { world: { cluster, falsePositives }, nodes: [a, b] } = agreedWorld();
+  const report = ({ moves = [true], restartAfterMs = 2_000, reportAfterMs = 2_000 }) => () => {
+    const { world, nodes: [a, b] } = agreedWorld();
+    const { cluster, falsePositives } = world;
     const { name, ip, port } = a.life.serf.member(b.name)!;
     falsePositives.beginFaults(["move"]);
-    falsePositives.onRestart(b);
+    for (const isMove of moves) {
+      b.crash();
+      if (isMove) b.address = world.freshAddress();
+      world.start(b);
+    }
+    world.join(b, 1);
     cluster.runFor(restartAfterMs);
     falsePositives.onRestart(a);
     cluster.runFor(reportAfterMs);
-    falsePositives.onEvent(a, {
-      type: "member-failed",
-      members: [{ name, ip, port: hasMoved ? port + 1 : port }],
-    });
+    falsePositives.onEvent(a, { type: "member-failed", members: [{ name, ip, port }] });
   };
   doesNotThrow(report({}));
-  for (const change of [{ hasMoved: false }, { restartAfterMs: 4_000 }, { reportAfterMs: 4_000 }]) {
+  const changes = [{ moves: [false] }, { moves: [true, false] }, { restartAfterMs: 4_000 }, {
+    reportAfterMs: 4_000,
+  }];
+  for (const change of changes) {
     throws(report(change), /although it runs/);
   }
 });

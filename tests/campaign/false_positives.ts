@@ -49,6 +49,8 @@ export class FalsePositiveChecker {
   readonly #snapshots: SnapshotChecker;
   /** The time of the latest restart of each member. */
   readonly #restartsMs = new Map<SimNode<SerfLife>, number>();
+  /** The address of each member's current process, and of the process before its latest restart. */
+  readonly #addresses: Map<SimNode<SerfLife>, { current: Address; previous?: Address }>;
   #watched: Watched = "none";
   #canJoinsFail = false;
   /** Number of reports that were not false positives. */
@@ -57,6 +59,7 @@ export class FalsePositiveChecker {
   constructor(cluster: SimCluster<SerfLife>, snapshots: SnapshotChecker) {
     this.#cluster = cluster;
     this.#snapshots = snapshots;
+    this.#addresses = new Map(cluster.nodes.map((node) => [node, { current: node.address }]));
   }
 
   /** Starts the checks for the time of these faults. */
@@ -69,6 +72,7 @@ export class FalsePositiveChecker {
 
   onRestart(member: SimNode<SerfLife>): void {
     this.#restartsMs.set(member, this.#cluster.world.clock.nowMs());
+    this.#addresses.set(member, { current: member.address, previous: this.#addresses.get(member)!.current });
   }
 
   /** Starts the checks for the time after the faults, when all members agree. */
@@ -83,9 +87,10 @@ export class FalsePositiveChecker {
       const subject = this.#cluster.nodes.find((node) => node.name === name);
       const isStaying = subject?.running === true && subject.life.serf.state === "alive";
       const reported = Address.fromBytes(ip, port);
+      const hasMoved = isStaying && reported !== undefined && !reported.equals(subject.address);
       const isExcused = isStaying && this.#watched === "settled" &&
-        (this.#hasJustRestarted(subject) || this.#isLostElsewhere(subject, reported) ||
-          this.#missedMove(observer, subject, reported));
+        (this.#hasJustRestarted(subject) ||
+          hasMoved && (this.#isLostElsewhere(subject) || this.#missedMove(observer, subject, reported)));
       if (!isStaying || isExcused) {
         this.confirmed++;
         continue;
@@ -103,22 +108,19 @@ export class FalsePositiveChecker {
    * True if the report is about the member's old address, and is late because the observer restarted during the move.
    * The report is correct: the process at that address did crash.
    */
-  #missedMove(
-    observer: SimNode<SerfLife>,
-    member: SimNode<SerfLife>,
-    reported: Address | undefined,
-  ): boolean {
-    if (reported?.equals(member.address) !== false || !this.#hasJustRestarted(observer)) return false;
-    return this.#restartsMs.get(observer)! - (this.#restartsMs.get(member) ?? -Infinity) < RESTART_MS;
+  #missedMove(observer: SimNode<SerfLife>, member: SimNode<SerfLife>, reported: Address): boolean {
+    if (!this.#addresses.get(member)!.previous?.equals(reported) || !this.#hasJustRestarted(observer)) {
+      return false;
+    }
+    return this.#restartsMs.get(observer)! - this.#restartsMs.get(member)! < RESTART_MS;
   }
 
   /**
-   * True if a member has a new address, and cannot announce it: it knows no other member, and cannot join one at an
+   * True if a moved member cannot announce its new address: it knows no other member, and cannot join one at an
    * address of its snapshot. This happens, for example, if it crashes before it has written its first snapshot line.
    */
-  #isLostElsewhere(member: SimNode<SerfLife>, reported: Address | undefined): boolean {
-    const hasMoved = reported?.equals(member.address) === false;
-    if (!hasMoved || member.life.serf.members().length > 1) return false;
+  #isLostElsewhere(member: SimNode<SerfLife>): boolean {
+    if (member.life.serf.members().length > 1) return false;
     if (this.#canJoinsFail) return true;
     const others = this.#cluster.running.filter((other) => other !== member);
     const isInUse = (address: Address) => others.some((other) => other.address.equals(address));
