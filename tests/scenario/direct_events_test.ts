@@ -185,15 +185,12 @@ const SENDINGS = {
   },
 };
 
+const SITES = [{ siteSize: 1 }, { siteSize: 1, kind: CutKind.datagrams }, { siteSize: 2 }, { siteSize: 4 }];
+
 for (const [what, act] of Object.entries(SENDINGS)) {
   Deno.test(`direct events: ${what} crosses a hub between two sites within 1.5 s`, () => {
     for (const seed of seeds(1, 5)) {
-      for (
-        const [siteSize, kind] of [[1, undefined], [1, CutKind.datagrams], [2, undefined], [
-          4,
-          undefined,
-        ]] as const
-      ) {
+      for (const { siteSize, kind } of SITES) {
         // A burst is announced to random members, so with larger sites, it can take a few rounds to pass the hub.
         if (siteSize > 1 && what.includes("burst")) continue;
         const times = timesAcrossHub(seed, siteSize, act, kind);

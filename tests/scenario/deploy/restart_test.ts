@@ -3,17 +3,17 @@ import { tellHistory } from "../../../lib/history/story.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { HANDLER, startLed } from "./fleet.ts";
 
-/** Each handler causes a restart 3 s after its end. */
-async function startRestarting(restarts, causes = restarts) {
+/** Each handler causes a restart 3 s after it exits. The payload "bad" breaks the service. */
+async function startRestarting(restarts, { causes = restarts, size = 3 } = {}) {
   const eventHandlers = [{ ...HANDLER, restarts, retries: 5 }];
   const [fleet, viewer, ...hosts] = await startLed(
-    3,
+    size,
     (all) => all.map((host) => host.configure({ eventHandlers })),
   );
   for (const host of hosts) {
     const atEnd = () =>
       host.after(3_000, () => host.restart(causes, causes === "host" ? 40_000 : 300, viewer));
-    host.behave = () => ({ ms: 100, outcome: "works", atEnd });
+    host.behave = (payload) => ({ ms: 100, outcome: payload === "bad" ? "breaks" : "works", atEnd });
   }
   return [fleet, viewer, ...hosts];
 }
@@ -41,15 +41,7 @@ for (const restarts of ["agent", "host"]) {
 }
 
 Deno.test("If a rollout waits for its own failing leader, it suggests another host, and that works", async () => {
-  const eventHandlers = [{ ...HANDLER, restarts: "agent" }];
-  const [fleet, viewer, h1, h2] = await startLed(
-    2,
-    (all) => all.map((host) => host.configure({ eventHandlers })),
-  );
-  for (const host of [h1, h2]) {
-    const atEnd = () => host.after(3_000, () => host.restart("agent", 300, viewer));
-    host.behave = (payload) => ({ ms: 100, outcome: payload === "bad" ? "breaks" : "works", atEnd });
-  }
+  const [fleet, viewer, h1] = await startRestarting("agent", { size: 2 });
   await fleet.rollOut(viewer, "bad", { filterNodes: ["h1"] });
   const rollout = await fleet.plan(h1, "v2", { wait: "10s" });
   deepEqual(await fleet.finish(rollout), []);
@@ -58,7 +50,7 @@ Deno.test("If a rollout waits for its own failing leader, it suggests another ho
 });
 
 Deno.test("A restart of the agent is no reboot, and the host serves again after the time limit", async () => {
-  const [fleet, leader, h1] = await startRestarting("host", "agent");
+  const [fleet, leader, h1] = await startRestarting("host", { causes: "agent" });
   deepEqual(await fleet.rollOut(leader, "v1", { restartTimeout: "1m" }), [
     "h1 failed the host has not restarted within 1m0s",
   ]);
