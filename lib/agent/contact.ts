@@ -24,7 +24,7 @@ export type Contact = string | Partner;
 export interface AddressChoice {
   /** Called once for each address. If it returns false, the address is not contacted. */
   isWanted(address: Address): boolean;
-  /** Called for each address that was joined successfully. */
+  /** Called after each successful join, with the address that was contacted. */
   onContacted(address: Address): void;
 }
 

@@ -4,8 +4,8 @@
  */
 
 /**
- * A `disabled` process is stopped, and a boot does not start it. `exited`, `killed` and `out-of-memory` also hold for a
- * process that was restarted after such an end a moment ago.
+ * A `disabled` process is stopped and will not start at boot. A process that has just been restarted is still reported
+ * as `exited`, `killed` or `out-of-memory`.
  */
 export const PROCESS_STATES = [
   "stopped",

@@ -26,7 +26,7 @@ export class FrameDecoder {
   /** The offset in `bytes` where the current value ends. */
   end = 0;
 
-  /** The internal buffer. {@linkcode retain} copies unread bytes into it. */
+  /** Holds a copy of any unread input, so that the caller can reuse its read buffer. See {@linkcode retain}. */
   #own: Uint8Array = NO_BYTES;
   /** The number of received bytes in `bytes`. */
   #filled = 0;

@@ -113,7 +113,7 @@ export async function chooseBind(
  * An automatically chosen IPv4 address is returned in its 16-byte IPv4-mapped form, to match HashiCorp's agent.
  * @param bound the address of the gossip sockets. The port is never 0.
  * @param warn called if the chosen address might be wrong.
- * @param optionFor formats an example of the advertise option for the error message.
+ * @param optionFor returns the option to suggest if no address can be chosen, such as `-advertise=10.0.0.1`.
  * @throws {Error} `Failed to get final advertise address: ...`.
  */
 export async function chooseAdvertised(

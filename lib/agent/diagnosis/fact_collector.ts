@@ -224,7 +224,7 @@ function failedLinksOf(reports: readonly AgentReport[]): ReadonlyMap<string, rea
   return new Map(links.filter(([, failed]) => failed.length > 0));
 }
 
-/** The members with the most failed links. */
+/** Returns the members involved in the highest number of link failures. */
 function suspectsOf(failed: ReadonlyMap<string, readonly string[]>): string[] {
   const failures = new Map<string, number>();
   for (const [from, members] of failed) {

@@ -1,6 +1,6 @@
 /**
- * Runs one of the agent's self-tests, such as a dry run of startup. Any member can trigger these tests, so they are
- * rate-limited.
+ * Runs one of the agent's self-tests, such as a dry run of the startup sequence. Any member can trigger these tests, so
+ * they are rate-limited.
  */
 import { faultText } from "../../base/error_text.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";

@@ -27,8 +27,8 @@ const SEARCH_PAUSE_MS_MAX = 60_000;
  */
 const ADDRESS_SEARCH_MS = 15 * 60_000;
 /**
- * Some addresses lead to this cluster even though no member advertises them, such as a load balancer's address. Each
- * search for new members rechecks at most this many of these indirect addresses, in round-robin order.
+ * A search for new members skips addresses that have already answered. However, an address may belong to a load
+ * balancer and reach a different member next time. Each search therefore retries this many addresses, oldest first.
  */
 const REPEATS_MAX = 3;
 /** Maximum number of addresses stored in `#answered`. */

@@ -15,7 +15,7 @@ const KEPT_BYTES_MAX = 1024;
  * Logs client requests at debug level.
  *
  * Formatting a binary payload for the log takes several times as long as sending the payload. When debug logging is
- * off, only `serf monitor` can show these lines, so this class saves time in two ways:
+ * off, these lines go unread unless someone runs `serf monitor`. This class therefore saves time in two ways:
  * - Logging is rate-limited.
  * - Short payloads are formatted only when someone reads the line.
  */

@@ -13,7 +13,7 @@ const STATSITE_WAITING_BYTES_MAX = 1_048_576;
 /** The time limit for connecting to a statsite server. */
 const STATSITE_DIAL_MS = 5_000;
 
-/** Describes how to send metrics to a statsd server over UDP. @param address `host:port`. */
+/** Describes how to send metrics over UDP to the statsd server at `address` (`host:port`). */
 export function statsd(address: string, platform: Platform): MetricTargetOptions {
   return {
     name: `statsd at ${address}`,

@@ -1,6 +1,6 @@
 /**
- * Holds each handler's copy of the deployment files until the handler starts. These copies have already been through
- * signature verification or the `prepare` command.
+ * Holds each handler's copy of the deployment files until the handler starts. A copy is made in advance if the handler
+ * requires a signature or has a `prepare` command.
  */
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import type { HandlerFiles } from "../../handlers/script_queue.ts";

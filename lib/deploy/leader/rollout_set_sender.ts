@@ -1,8 +1,8 @@
 /**
  * Delivers a rollout's files to the hosts being updated.
  *
- * With `-keep-files`, a rollout reuses files from an earlier version. If another rollout changes those files before
- * this rollout starts, the files are delivered again.
+ * With `-keep-files`, a rollout reuses files from an earlier version. If those files change while the rollout is
+ * waiting to start, the updated files are sent too.
  */
 import type { FileDistribution } from "../file_sets/file_distribution.ts";
 import type { Revision } from "../model/revision.ts";

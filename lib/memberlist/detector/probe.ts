@@ -108,10 +108,10 @@ export class Probe implements AckSink {
   }
 
   /**
-   * The penalty to add to the local health score when a probe fails. A score of 0 means healthy (Lifeguard IV-A).
+   * How much a failed probe counts against this node's own health (Lifeguard IV-A).
    *
    * During an indirect ping, each relaying member sends back a nack if the target does not answer. If the nacks do not
-   * arrive either, the problem is probably local. The penalty is therefore the number of missing nacks, or 1 if no
+   * arrive either, the problem is probably local. The result is therefore the number of missing nacks, or 1 if no
    * nacks were expected.
    */
   get missingNacks(): number {

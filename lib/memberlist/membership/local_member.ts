@@ -38,8 +38,8 @@ export function createLocalNode(options: MemberlistOptions, address: Address, no
 /** Broadcasts the local node's state. Only this class increases the local incarnation. */
 export class LocalMember {
   /**
-   * Checks whether this host still has its advertised address. Without that address, the node is unreachable and stops
-   * refuting failure reports. If the node kept refuting them, peers would see it flap between alive and failed.
+   * Checks whether this host still has its advertised address. A node that has lost its address can still send, but
+   * peers cannot reach it. It must not refute failure reports, or its status would flap between alive and failed.
    */
   hasAddress: () => boolean = () => true;
   readonly #engine: MemberlistEngine;

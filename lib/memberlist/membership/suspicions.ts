@@ -148,7 +148,7 @@ export class Suspicions {
     const { metrics, peerLog } = this.#engine;
     // Record a metric if too few members confirmed the suspicion. This may indicate a problem with the local network.
     if (!isConfirmed) metrics.counter("memberlist.degraded.timeout", 1);
-    // It is fine if the rate limiter drops this line, because Serf also logs every failure.
+    // It is fine if the rate limiter drops this log message, because the Serf layer also logs each failed member.
     peerLog.log(
       LogLevel.info,
       `memberlist: Marking ${node.name} as failed, suspect timeout reached (${confirmations} peer confirmations)`,

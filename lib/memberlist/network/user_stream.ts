@@ -22,8 +22,8 @@ const writer = new MsgpackWriter();
  *
  * @param message the Serf message, starting with its type byte. The bytes are copied. The size is not checked here, but
  *   recipients that run this implementation reject messages over 64 KiB.
- * @param mayCompress whether compression is allowed. Pass false for event batches. Unlike broadcasts, they are encoded
- *   separately for each recipient, so compressing them would take about a fifth of the sender's CPU time.
+ * @param mayCompress whether compression is allowed. Pass false for event batches. Each recipient gets its own batch,
+ *   so compression would take about a fifth of the sender's CPU time.
  */
 export function encodeUserFrame(
   frames: StreamFrames,

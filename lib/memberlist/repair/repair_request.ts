@@ -23,7 +23,7 @@ export interface Remedy {
  */
 // deno-fmt-ignore
 const TABLE = {
-  /** This member missed gossip during a partition, and catches up from a random live member. */
+  /** This member missed gossip during a partition. It asks a random live member for the current state. */
   cutOff:      {                               pushPull: "plain" },
   /** This member missed gossip that was sent to its old address. */
   moved:       {                               pushPull: "plain" },

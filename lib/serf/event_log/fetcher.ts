@@ -62,7 +62,7 @@ export class Fetcher {
   readonly #running = new Set<string>();
   /** The member that the latest fetch was sent to. Cleared when that fetch finishes. */
   #awaited: string | undefined = undefined;
-  /** The member to compare logs with in the next fetch. */
+  /** If set, the next fetch compares this node's logs with the named member's. */
   #differing: string | undefined = undefined;
   #lastMs = -Infinity;
   /** When the backoff was last reset, either by a fetch that made progress or by {@linkcode hurry}. */

@@ -255,8 +255,8 @@ export class Floor implements FloorState {
   }
 
   /**
-   * Handles a join when this node is already a member. If the node is rejoining the same cluster, for example after a
-   * partition, it must still receive the events that it missed.
+   * Handles a join when this node already belongs to a cluster. If the node is rejoining that cluster, for example
+   * after a partition, it must still receive the events that it missed.
    */
   #joinAgain({ lTime, cluster = 0, listsThisNode }: Partner): void {
     const { clock, options } = this.#engine;

@@ -30,7 +30,7 @@ export interface Gap {
   to: number;
   /** When to report the gap if it has not been filled. */
   dueMs: number;
-  /** True if the events were reported as missed. They are still requested, but no longer hold up later events. */
+  /** True if the events were reported as missed. This node keeps requesting them, but no longer waits for them. */
   isReported: boolean;
 }
 

@@ -62,7 +62,7 @@ export class DirectDelivery {
     this.#armRepeat();
   }
 
-  /** Cancels the next retry. Call this when the query ends. */
+  /** Stops retrying. Call this when the query ends. */
   stop(): void {
     this.engine.clock.disarm(this.#timer);
   }
