@@ -139,11 +139,13 @@ function choose(fleet: FleetEvidence): HostChoice {
     target.phase === "pending" && skipOf(target, fleet.settings) === undefined
   );
   const choice = chooseFrom(candidatesOf(pending, fleet), fleet);
-  if (choice.hosts.length > 0 || choice.shortage === undefined) return choice;
+  const isStuck = choice.hosts.length === 0 && choice.shortage !== undefined &&
+    !fleet.targets.some(({ phase }) => isOpen(phase));
+  if (!isStuck) return choice;
   // A host whose handler was still running normally goes last. But if that run has since broken the host, it must be
   // restored now, because the other hosts are waiting for it to serve.
-  const broken = pending.filter(({ wasRunning, endsLeader, isBusy, failure }) =>
-    wasRunning && !endsLeader && !isBusy && failure !== ""
+  const broken = pending.filter(({ wasRunning, endsLeader, failure }) =>
+    wasRunning && !endsLeader && failure !== ""
   );
   return { ...choice, hosts: chooseFrom(broken, fleet).hosts };
 }

@@ -79,6 +79,7 @@ export async function planWayBack(
   const history = await askHistory(leader, fleet, settings, members);
   const mark = markOf(settings, until);
   const routes = routesOf(history, mark);
+  const { isAutomatic = false } = settings;
 
   const main = identityOf(settings);
   const targets = [...history.hosts.keys()];
@@ -91,6 +92,7 @@ export async function planWayBack(
     current: new Set(targets.filter(hasMain)),
     behindOutside: behindOutside(fleet, members, main.version),
     lastStamps: Array.from(fleet.facts.values(), ({ lastStamp = 0 }) => lastStamp),
+    isAutomatic,
   });
   // Only now is it certain whether the rollback retains its version.
   const leftOut = leftOutHosts(
@@ -98,7 +100,7 @@ export async function planWayBack(
     routes.destinations,
     retains && routes.value === "taken-back" ? routes.main : undefined,
   );
-  checkDestinations(history, mark, { ...routes, leftOut }, settings.isAutomatic ?? false);
+  checkDestinations(history, mark, { ...routes, leftOut }, isAutomatic);
   const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
   const changed = await changedFiles(leader.cluster, settings.name, routes.destinations, fleet.facts);

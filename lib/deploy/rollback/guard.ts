@@ -4,7 +4,7 @@ import type { KnownRelease, TakeBack } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, isRunning, quoted, Refusal, takenBackBy } from "./history.ts";
-
+import { leftOutHosts } from "./left_out.ts";
 import { getsNoOutcome, hasNotBegun, type KnownOutcome, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
 import { hasVersion, type Routes } from "./routes.ts";
 
@@ -21,7 +21,9 @@ export function checkRoutes(
 ): void {
   refuseIf(mark.to === undefined ? whyAllStay(history, mark, routes) : whyNobodyGets(history, mark, routes));
   if (mark.to === undefined && !isAutomatic) refuseIf(whyNoHostHasIt(history, mark, routes));
-  checkDestinations(history, mark, routes, isAutomatic);
+  // An automatic rollback protects hosts that would catch up later by not retaining its version (see retention.ts).
+  const leftOut = isAutomatic ? leftOutHosts(history, routes.destinations, undefined) : routes.leftOut;
+  checkDestinations(history, mark, { ...routes, leftOut }, isAutomatic);
 }
 
 /**

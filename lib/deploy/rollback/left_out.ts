@@ -37,16 +37,34 @@ function catchingUp(
   ) => [member, version]);
 }
 
-/** @returns a test that is true for a host that was a member when the version was released, and was not selected. */
-export function leftOutTest(history: ClusterHistory, version: VersionIdentity): (member: string) => boolean {
-  const all = releasesOf(history);
+/**
+ * Returns the hosts that are down and were never selected for this version. Such a host cannot say when it joined, so
+ * it may have been left out on purpose.
+ */
+export function unselectedDownHosts(history: ClusterHistory, version: VersionIdentity): string[] {
+  const own = limitedReleases(history, version, releasesOf(history));
+  const selected = new Set(own.flatMap(({ targets = [], away = [] }) => [...targets, ...away]));
+  return own.length === 0 ? [] : history.away.filter((member) => !selected.has(member));
+}
+
+/** Returns the version's releases, or an empty list if any of them was meant for every host. */
+function limitedReleases(
+  history: ClusterHistory,
+  version: VersionIdentity,
+  all: readonly KnownRelease[],
+): KnownRelease[] {
   const own = all.filter((release) =>
     isCompatible(identityOf(release), version) && !hasNotBegun(history, release)
   );
   // A retained version is meant for every host, whichever ones its rollout selected.
-  if (own.length === 0 || !own.every(({ isSelection, retains }) => isSelection && !retains)) {
-    return () => false;
-  }
+  return own.every(({ isSelection, retains }) => isSelection && !retains) ? own : [];
+}
+
+/** @returns a test that is true for a host that was a member when the version was released, and was not selected. */
+export function leftOutTest(history: ClusterHistory, version: VersionIdentity): (member: string) => boolean {
+  const all = releasesOf(history);
+  const own = limitedReleases(history, version, all);
+  if (own.length === 0) return () => false;
   // A host that was away has not heard of the release, but an earlier one can name it.
   const earlierTargets = new Set(
     all.slice(0, all.indexOf(own.at(-1)!)).flatMap(({ targets = [] }) => targets),

@@ -5,6 +5,7 @@
 import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted } from "./history.ts";
+import { unselectedDownHosts } from "./left_out.ts";
 import type { Routes } from "./routes.ts";
 
 /** What the leader knows besides the records. */
@@ -18,6 +19,8 @@ export interface FleetState {
   readonly behindOutside: readonly string[];
   /** The stamp of the newest deployment that each member knows. */
   readonly lastStamps: readonly number[];
+  /** True for `-auto-rollback`. */
+  readonly isAutomatic: boolean;
 }
 
 export interface Retention {
@@ -43,8 +46,14 @@ export function decideRetention(history: ClusterHistory, routes: Routes, fleet: 
   // A host that fails serves nobody, so it may catch up at once.
   const lagging = lacking.filter(([member, { wasSkipped }]) => !wasSkipped && !fleet.failing.has(member));
   const behind = [...lagging.map(([member]) => member), ...fleet.behindOutside];
-  if (behind.length === 0) return { retains: true, offered };
-  const why = `${listNames(behind)} would then deploy it at once`;
+  // A manual rollback is refused if it would spread a canary. An automatic one must still restore its own hosts.
+  const down = fleet.isAutomatic && routes.value === "taken-back"
+    ? unselectedDownHosts(history, routes.main)
+    : [];
+  if (behind.length + down.length === 0) return { retains: true, offered };
+  const why = behind.length > 0
+    ? `${listNames(behind)} would then deploy it at once`
+    : `it may not be meant for ${listNames(down)}`;
   return { ...NONE, warning: `${quoted({ ...fleet.main, files: "" })} will not be retained, because ${why}` };
 }
 

@@ -253,21 +253,17 @@ export function hasVersion(host: MemberHistory, wanted: VersionIdentity | undefi
 }
 
 function judgeValue(
-  cluster: ClusterHistory,
+  { value }: ClusterHistory,
   mark: TakeBack,
   hosts: readonly MarkedHost[],
   main: VersionIdentity,
   isAgreed: boolean,
 ): Routes["value"] {
-  const { value, away } = cluster;
   if (value === undefined) return "other";
   const hasValue = (version: VersionIdentity | undefined) => version && isCompatible(version, value);
-  // A host that is down cannot report its version. If `main` was not meant for that host, it still needs the value.
-  const isNeeded = hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) ||
-    away.some(leftOutTest(cluster, main));
   // The value can be bad even if it is older than the mark: hosts may have to leave a later run of the same version. An
   // earlier rollback may also have marked that version, and ended before it replaced the value.
-  const wasMarked = !isNeeded &&
+  const wasMarked = !hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) &&
     hosts.some(({ history, leaving }) =>
       history.runs.some((run) =>
         (leaving.has(run) || run.isTakenBack && isAgreed) && hasValue(identityOf(run)) &&

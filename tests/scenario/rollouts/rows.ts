@@ -136,9 +136,14 @@ a b | v1 R; v2; v1; rb | v2 v2, retained v2, exit 0
 a b | v1 R; v2; v1 @a; lose a; rb | v2 v2, retained v2, exit 0
 a b | v1 R; v2 @a; down b; v1 A @a fail=a; up b | v2 v1, retained v1
 a b | v1 R; v2 @a; down b; v1 A fail=a; up b | v2 v1, retained v1
-a b | v1 R; v2 @a; down b; v1 @a; rb @a; up b | v2 v1, retained v1
+a b | v1 R; v2 @a; down b; v1 @a; rb @a; up b | v1 v1, retained v1
 a b | v1 R; v2 @a; v1 @a; rb @a; down b; v3 A @a fail=a; up b | v2 v1, retained v1
 a b | v1 R app=1 env=e1; v2 app=2 env=e2 @a; down b; v1 A app=1 env=e1 @a fail=a; up b | v2(2,e2) v1(1,e1), retained v1
+a b | v1 R; join c; v2 @a,b; down c; v1 A fail=a; up c | v2 v2 v1, retained v1
+a b | v1 R app=1 env=e1; join c; v2 app=2 env=e2 @a,b; down c; v1 A app=1 env=e1 fail=a; up c | v2(2,e2) v2(2,e2) v1(1,e1), retained v1
+a b | ev v1 R; v2 @a; down b; v1 A @a fail=a; up b | v2 v1, retained v1
+a b | v1 R; bad R; rb fail=a; v2 @a; down b; v3; rb v2; up b; join c | v2 v2 v2, retained v2
+a b | v1 R; v2; v3 @a; v1; down b; rb v3; up b; join c | v3 v3 v3, retained v3
 `.trim().split("\n");
 
 /** Longer than a host needs to begin a catch-up. */

@@ -12,10 +12,17 @@ const CASES = [
     release: { crashMs: 0 },
     flags: ["-min-healthy=2"],
   },
+  {
+    what: "is followed by a long wait for its checks",
+    size: 2,
+    release: { crashMs: 0 },
+    checkTimeout: "10m",
+    flags: ["-wait=40s"],
+  },
   { what: "starts a service that soon crashes", size: 2, release: { crashMs: 700 } },
 ];
 
-for (const { what, size, release, flags = [] } of CASES) {
+for (const { what, size, release, checkTimeout = "4s", flags = [] } of CASES) {
   releaseScenario(
     `A rollback restores all hosts if the running handler ${what}`,
     webHosts(size),
@@ -23,7 +30,7 @@ for (const { what, size, release, flags = [] } of CASES) {
       const last = hosts.at(-1);
       await fleet.retain("v1");
       fleet.world.release("v2", { runMs: 20_000, hosts: [last.name], ...release });
-      fleet.begin("v2", "-retain");
+      fleet.begin("v2", "-retain", `-check-timeout=${checkTimeout}`);
       await fleet.world.reach(() => last.payloads.includes("v2"));
       const { exitCode, output } = await fleet.rollBack(...flags);
       equal(exitCode, 0, output);

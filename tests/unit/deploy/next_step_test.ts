@@ -157,7 +157,7 @@ const STEPS = {
     ["failed/wasFailing unknown/wasFailing pending/undrained", BACK, "start c"],
     ["pending/wasFailing/wasRunning/out pending/undrained", BACK, "start b"],
     ["pending/wasRunning/failing/out pending", BACK, "start a"],
-    ["pending/wasRunning/failing/out/busy pending", BACK, "acquire-batch-lease batch-service:web"],
+    ["pending/wasRunning/failing/out pending running/api", { ...BACK, batch: 2 }, "wait"],
     ["pending/wasRunning/failing/out/leader pending", BACK, "acquire-batch-lease batch-service:web"],
     ["failed/wasFailing", BACK, "retain"],
     ["failed pending", BACK, "end failure"],
