@@ -105,18 +105,36 @@ export async function failureText(
     return printableLine([...rest, advice].join(". "));
   }
   if (plan.wayBack !== undefined) {
-    const version = typed.version === undefined ? "" : ` ${shellWord(typed.version) ?? typed.version}`;
-    const passing = plan.wayBack.broken && notStarted.length > 0
-      ? "If the version is not at fault, -max-failures goes on past a broken host. "
-      : "";
-    const advice = `Repair ${hosts}. ${passing}To finish the rollback, run: `;
-    return printableLine([...rest, advice + rollbackCommand(typed.name, typed.flags) + version].join(". "));
+    const isBlocked = plan.wayBack.broken !== undefined && notStarted.length > 0;
+    return printableLine(
+      [...rest, `Repair ${hosts}`, await finishAdvice(typed, isBlocked, preview)].join(". "),
+    );
   }
   const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(
     ". ",
   );
   const advice = await backAdvice(plan, results, typed, preview) ?? [goOnAdvice(failed, typed)];
   return [state, ...advice].map((line) => printableLine(line)).join("\n");
+}
+
+/**
+ * Says how to finish a rollback that failed.
+ * @param isBlocked true if a host that an earlier attempt broke has kept the others from starting.
+ */
+async function finishAdvice(
+  { name, flags, version }: Typed,
+  isBlocked: boolean,
+  preview: () => Promise<RollbackPreview>,
+): Promise<string> {
+  const command = rollbackCommand(name, flags) +
+    (version === undefined ? "" : ` ${shellWord(version) ?? version}`);
+  // `-auto-rollback` can restore a version that is marked bad, but a plain `serf rollback` refuses to.
+  const refusal = version === undefined ? (await preview()).refusal : undefined;
+  if (refusal !== undefined) return `'${command}' would refuse: ${refusal}`;
+  const passing = isBlocked
+    ? "If the version is not at fault, -max-failures goes on past a broken host. "
+    : "";
+  return `${passing}To finish the rollback, run: ${command}`;
 }
 
 /** If a build fails, the fault is more often in the version than on the host. */

@@ -68,7 +68,7 @@ export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelea
 
 /**
  * The hosts that had files of their own, and would now get those of a base that went only to other hosts. That can be a
- * target that has lost its disk, or an absent host that would catch up.
+ * target that has lost its disk, or an absent host that would get them from a catch-up or a repeated rollout.
  * @param retains true for `-retain`.
  */
 export function leftOutReceivers(
@@ -81,9 +81,10 @@ export function leftOutReceivers(
   const empty = [...history.hosts].filter(([, { takesFiles, runs }]) => takesFiles && runs.length === 0).map((
     [member],
   ) => member);
-  return [...empty, ...retains ? history.away : []].filter((member) => deployedTo.has(member)).filter(
-    leftOutTest(history, base),
-  );
+  return [...empty, ...retains ? history.away : history.absent].filter((member) => deployedTo.has(member))
+    .filter(
+      leftOutTest(history, base),
+    );
 }
 
 /** A change of files that hosts have begun, but that is not part of the base. */

@@ -151,7 +151,27 @@ async function adviceAfterRefusal(
     return `${state}. No earlier version is known to work. Roll out one with 'serf rollout'`;
   }
   return `${state}. Earlier versions: ${whereWorkedText(history, tried.slice(0, LISTED_MAX))}. ` +
+    await lostFilesText(leader, settings, tried.slice(0, ASKED_MAX)) +
     "Serf cannot suggest one for all these hosts, so choose the hosts and the version yourself";
+}
+
+/** Returns a sentence that lists the versions whose files are no longer available, or "" if there are none. */
+async function lostFilesText(
+  leader: LeaderContext,
+  settings: Settings,
+  versions: readonly VersionIdentity[],
+): Promise<string> {
+  const found = await Promise.all(versions.map((version) => hasFilesOf(leader, settings, version)));
+  const lost = versions.filter((_, index) => !found[index]).map(quoted);
+  return lost.length === 0 ? "" : `No live member has the files of ${listNames(lost)}. `;
+}
+
+async function hasFilesOf(
+  leader: LeaderContext,
+  { name }: Settings,
+  version: VersionIdentity,
+): Promise<boolean> {
+  return version.files === "" || await hasWholeSet(leader.files.search, name, version);
 }
 
 /**
@@ -193,7 +213,5 @@ async function isAccepted(
   mark: TakeBack,
 ): Promise<boolean> {
   const back = await rollbackSettings(leader, settings, history, mark).catch(() => undefined);
-  const version = mark.to!;
-  return back !== undefined &&
-    (version.files === "" || await hasWholeSet(leader.files.search, settings.name, version));
+  return back !== undefined && await hasFilesOf(leader, settings, mark.to!);
 }

@@ -2,8 +2,8 @@
 import { listNames } from "../../base/human_text.ts";
 import type { KnownRelease, TakeBack } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";
-import { identityKey, identityOf, type VersionIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, isRunning, quoted, Refusal, takenBackBy } from "./history.ts";
+import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { type ClusterHistory, isRunning, lastRunOf, quoted, Refusal, takenBackBy } from "./history.ts";
 import { leftOutHosts } from "./left_out.ts";
 import { getsNoOutcome, hasNotBegun, type KnownOutcome, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
 import { hasVersion, type Routes } from "./routes.ts";
@@ -20,7 +20,9 @@ export function checkRoutes(
   isAutomatic: boolean,
 ): void {
   refuseIf(mark.to === undefined ? whyAllStay(history, mark, routes) : whyNobodyGets(history, mark, routes));
-  if (mark.to === undefined && !isAutomatic) refuseIf(whyNoHostHasIt(history, mark, routes));
+  if (mark.to === undefined && !isAutomatic) {
+    refuseIf(whyNoHostHasIt(history, mark, routes) ?? whyHostsKeepIt(history, mark, routes));
+  }
   // An automatic rollback protects hosts that would catch up later by not retaining its version (see retention.ts).
   const leftOut = isAutomatic ? leftOutHosts(history, routes.destinations, undefined) : routes.leftOut;
   checkDestinations(history, mark, { ...routes, leftOut }, isAutomatic);
@@ -124,6 +126,23 @@ function whyAllStay({ hosts }: ClusterHistory, { versions }: TakeBack, routes: R
   const ends = [...routes.concerned];
   if (ends.length === 0 || !ends.every(stays)) return undefined;
   return `Taking back ${quoted(last)} would lead to the same version again`;
+}
+
+/** Only a named rollback undoes another rollback. Without this check, a plain one would claim that its work is done. */
+function whyHostsKeepIt(
+  { hosts }: ClusterHistory,
+  { versions }: TakeBack,
+  routes: Routes,
+): string | undefined {
+  const last = versions.at(-1)!;
+  const keeping = [...routes.concerned].filter(([member, end]) => {
+    const run = lastRunOf(hosts.get(member)!);
+    return run?.intent === "rollback" && isCompatible(identityOf(run), last) && !isCompatible(end, last);
+  }).map(([member]) => member);
+  if (routes.destinations.size > 0 || keeping.length === 0) return undefined;
+  return `${listNames(keeping)} got ${
+    quoted(last)
+  } from another rollback, so you must name the version to restore`;
 }
 
 /** If no host has the last release, the user probably wants to take back the version that runs. */

@@ -61,6 +61,19 @@ export function rollbacksOf(history: ClusterHistory, release: KnownRelease): Kno
   return outcomesOf(history).filter((each) => isRollbackOutcome(each) && takesBack(each, release));
 }
 
+/** True if the user has overruled a rollback, by naming this version in a later rollback that selected the member. */
+export function wasNamedAfter(
+  history: ClusterHistory,
+  rollback: KnownOutcome,
+  version: VersionIdentity,
+  member: string,
+): boolean {
+  return outcomesOf(history).some((later) =>
+    later.mark.to !== undefined && isCompatible(later.mark.to, version) && later.hasSelected(member) &&
+    isNewer(revisionOfOutcome(later), revisionOfOutcome(rollback))
+  );
+}
+
 function takesBack({ mark }: KnownOutcome, release: KnownRelease): boolean {
   return isMarkedBy(mark, { ...release, intent: "release" });
 }

@@ -25,7 +25,7 @@ import {
   takenBackBy,
 } from "./history.ts";
 import { type LeftOut, leftOutHosts, leftOutTest } from "./left_out.ts";
-import { type KnownOutcome, outcomesOf, rollbacksOf } from "./outcomes.ts";
+import { type KnownOutcome, outcomesOf, rollbacksOf, wasNamedAfter } from "./outcomes.ts";
 
 export interface Routes {
   /** The hosts that must run, each with its version. */
@@ -187,7 +187,9 @@ function leftOverTest(history: ClusterHistory, mark: TakeBack): (member: string,
   return (member, run) => {
     const hasMarked = (rollback: KnownOutcome) =>
       rollback.hasSelected(member) && isMarkedBy(rollback.mark, run);
-    return rollbacks.some(hasMarked) && !repeated.some(hasMarked);
+    const stillCounts = (rollback: KnownOutcome) =>
+      hasMarked(rollback) && !wasNamedAfter(history, rollback, identityOf(run), member);
+    return rollbacks.some(hasMarked) && !repeated.some(stillCounts);
   };
 }
 

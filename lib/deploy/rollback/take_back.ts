@@ -42,15 +42,16 @@ export function takeBackLast(history: ClusterHistory): TakeBack {
 export function takeBackOwn(history: ClusterHistory, own: VersionIdentity, revision?: Revision): TakeBack {
   const earlier = releasesBefore(history, revision);
   const isOwnCanary = (release: KnownRelease) =>
-    isSameIdentity(identityOf(release), own) && isCanary(history, release);
+    isSameIdentity(identityOf(release), own) && isCanary(history, release, earlier);
   const canaries = earlier.slice(earlier.findLastIndex((release) => !isOwnCanary(release)) + 1);
   return takeBackOf([...canaries, ...revision ? [{ ...own, revision }] : []]);
 }
 
 /** True if an earlier release has brought a version to all its targets, and was no canary of the planned roll-out. */
 export function repeatsRelease(history: ClusterHistory, own: VersionIdentity): boolean {
-  return releasesBefore(history, undefined).some((release) =>
-    isSameIdentity(identityOf(release), own) && !isCanary(history, release) &&
+  const earlier = releasesBefore(history, undefined);
+  return earlier.some((release) =>
+    isSameIdentity(identityOf(release), own) && !isCanary(history, release, earlier) &&
     hasEndedWell(release)
   );
 }
@@ -63,14 +64,20 @@ function releasesBefore(history: ClusterHistory, revision: Revision | undefined)
 }
 
 /**
- * True if a release has left out a host that was live then, and is selected now. A live host has heard of the release.
- * For a host before version 1.6.0, only the names of the targets tell that, and the releases of such a leader all count.
+ * True if a release left out a host that was a member at the time and is selected now. A host was a member if it heard
+ * of the release, or if an earlier release names it (the host may since have lost its records).
+ *
+ * Hosts before version 1.6.0 don't remember releases, so only the list of targets is checked. Every release by a leader
+ * that old counts as a canary.
  */
-function isCanary({ hosts }: ClusterHistory, release: KnownRelease): boolean {
-  const wasLeftOut = ([member, host]: [string, MemberHistory]) =>
-    (host.isSaved === undefined ? release.targets !== undefined : knows(host, release)) &&
-    !wasTarget(member, host, release);
-  return release.isSelection === undefined || release.isSelection && [...hosts].some(wasLeftOut);
+function isCanary({ hosts }: ClusterHistory, release: KnownRelease, all: readonly KnownRelease[]): boolean {
+  const { isSelection, targets, away } = release;
+  if (isSelection !== true) return isSelection === undefined;
+  const earlier = targets && away ? all.slice(0, all.indexOf(release)) : [];
+  const named = new Set(earlier.flatMap((each) => each.targets ?? [])).difference(new Set(away));
+  const wasMember = (member: string, host: MemberHistory) =>
+    host.isSaved === undefined ? targets !== undefined : knows(host, release) || named.has(member);
+  return [...hosts].some(([member, host]) => wasMember(member, host) && !wasTarget(member, host, release));
 }
 
 /** For `serf rollback NAME VERSION`: all other versions since the first release of that one. */
