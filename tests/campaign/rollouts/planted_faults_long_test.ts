@@ -10,6 +10,8 @@ import { deepEqual } from "../../support/assert.ts";
 const FAULTS = [
   ["1 given-up", "v1; v2; rb; v3; rb => v2"],
   ["1 given-up", "v1; v2 fail=b; v3; rb => v2 @a"],
+  ["1 given-up", "v1; v2; rb; v2 @a; v3; rb => v2"],
+  ["1 given-up", "v1; v2 @b; down b; rb; up b; v3; rb => v2 @b"],
   ["1 retained", "v1 R; v2 R; rb => v1"],
   ["1 catch-up", "v1 R; v2 R; rb => v1; join c"],
   ["2 passed-over", "v1; v2; v3; rb => v1"],
@@ -19,6 +21,10 @@ const FAULTS = [
   ["4 not-restored", "v1; v2; join c; v2 S A fail=c => v2 S fail=c + v1"],
   ["4 wrong-version", "v1; v2; rb fail=a; v3 A fail=b => v3 fail=b + v2"],
   ["4 wrong-version", "v1; v2; v3 fail=a; v4 A fail=b => v4 fail=b + v1 @a + v2 @b"],
+  ["4 wrong-version", "v1; v2; rb v1 fail=a; v3 A fail=b => v3 fail=b + v2"],
+  ["4 wrong-version", "v1; v2; v3 @a; v3 A fail=b => v3 fail=b + v1 @a + v2 @b"],
+  ["4 not-restored", "v1; v2; v3; rb; v4 @a; rb @b; v4 A fail=b => v4 fail=b + v1 @a + v2 @b"],
+  ["5 no-change", "v1; v2; rb v1 @a; v3 @b; rb @b => v3 S @b"],
   ["5 no-change", "v1; v2; rb => v2 S"],
   ["5 no-change", "v1; v2; rb; rb v2; rb => v2"],
   ["6 other-code", "v1 app=1 env=e1; v2 K app=2 nobuild; v2 K env=e2 => v2 app=1 env=e2"],
@@ -57,3 +63,35 @@ for (const [kind, sequence] of FAULTS) {
     deepEqual([kinds.slice(0, firstFault).flat(), kinds.at(-1).includes(kind)], [[], true], `${kinds}`);
   });
 }
+
+/** Runs the sequence and a refused rollback, and judges that rollback with these changes to what really happened. */
+async function judgeRefusal(sequence, changes) {
+  const steps = parseSequence(`${sequence}; rb v9`);
+  const player = await new Player(["a", "b"], steps).start();
+  const judge = new Judge();
+  for (const step of steps.slice(0, -1)) judge.judge(await player.play(step));
+  return judge.judge({ ...await player.play(steps.at(-1)), ...changes }).map(({ kind }) => kind);
+}
+
+Deno.test("The judge accepts missing files as a reason only if the refusal says so and they are old enough", async () => {
+  const three = "v1 app=1 env=e1; v2 K app=2; v3 K app=3";
+  const refusal = (reason) => ({
+    step: parseStep("rb v1"),
+    named: "v1",
+    output: [`Earlier versions: v1 on a and b. ${reason}Serf cannot suggest one`],
+  });
+  const explained = refusal("No live member has the files of v1. ");
+  deepEqual(await judgeRefusal(`${three}; v4 K app=4`, explained), []);
+  deepEqual(await judgeRefusal(`${three}; v4 K app=4`, refusal("")), ["advice"]);
+  deepEqual(await judgeRefusal(three, explained), ["advice"]);
+});
+
+Deno.test("The judge accepts a refused suggestion only if the cause is a host that has just returned", async () => {
+  const about = (host) => ({
+    isPasted: true,
+    output: [`Error: ${host} would go back to v0. No earlier version is known to work`],
+  });
+  deepEqual(await judgeRefusal("v1; down b; up b", about("b")), []);
+  deepEqual(await judgeRefusal("v1; down b; up b", about("a")), ["advice"]);
+  deepEqual(await judgeRefusal("v1", about("b")), ["advice"]);
+});

@@ -1,6 +1,6 @@
 /** What is retained after a rollback, and so what new and returning hosts install. */
 import { CONDITION, DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
-import { equal } from "../../support/assert.ts";
+import { equal, match } from "../../support/assert.ts";
 import { webHosts } from "./fleets.ts";
 import { releaseScenario, withLateHosts } from "./releases.ts";
 
@@ -114,5 +114,18 @@ releaseScenario(
     await fleet.start(w2);
     equal((await fleet.rollBack()).exitCode, 0);
     await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
+  },
+);
+
+releaseScenario(
+  "An automatic rollback to a canary warns that it left the retained version for a host that is down",
+  webHosts(2),
+  async (fleet, w1, w2) => {
+    await fleet.retain("v1");
+    await fleet.rollOut("v2", "-node=w1");
+    await fleet.leave(w2);
+    match((await fleet.failOn(w1, "v1", "-auto-rollback")).sequel.output, /'v1' is still retained/);
+    await fleet.start(w2);
+    await fleet.endsOn({ w1: "v2", w2: "v1" }, "v1");
   },
 );

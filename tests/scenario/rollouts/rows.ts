@@ -144,6 +144,15 @@ a b | v1 R app=1 env=e1; join c; v2 app=2 env=e2 @a,b; down c; v1 A app=1 env=e1
 a b | ev v1 R; v2 @a; down b; v1 A @a fail=a; up b | v2 v1, retained v1
 a b | v1 R; bad R; rb fail=a; v2 @a; down b; v3; rb v2; up b; join c | v2 v2 v2, retained v2
 a b | v1 R; v2; v3 @a; v1; down b; rb v3; up b; join c | v3 v3 v3, retained v3
+a b | v1 R; v2 @a; lose b; v2 R S A fail=b | v1 v1, retained v1, exit 1
+a b | v1 R; down b; v2 @a; up b; v2 R S A fail=b | v1 v1, retained v1, exit 1
+a b | v1 R; v2 R; v3 @a; rb; break v1; rb v1; rb v2; rb | v2 v2, retained v2
+a b | v1 R; v2 R; v3 @a; rb; break v1; rb v1; break v2; rb v2; rb | v2 v2, retained v2, exit 1
+a | v1; v2; rb; break v2; rb v2; rb | v2, nothing retained, exit 1
+a | v1; v2; rb; break v2; rb v2; rb; paste | v1, nothing retained, exit 0
+a | v1 app=1 env=e1; v1 K env=e2; v2 K app=2; v3 K app=3; v4 K app=4; rb v1 | v4(4,e2), nothing retained, exit 1
+a b | v1 app=1 env=e1; v2 K env=e2 @a; down b; v3 K app=3; up b; v3 K S | v2(1,e2) v1(1,e1), nothing retained, exit 1
+a b | v1 R; v2 R stop=1; break v2; v3 R A fail=a; paste | v1 v1, retained v1, exit 0
 `.trim().split("\n");
 
 /** Longer than a host needs to begin a catch-up. */

@@ -23,6 +23,9 @@ type Invariant = (act: Act, order: Order, past: Past) => Findings;
 export const NO_EARLIER_VERSION = /No earlier version is known to work/;
 const NO_SAFE_CHOICE = /Earlier versions: .+ on .+\. Serf cannot suggest one/;
 
+/** A host keeps the files of this many versions that worked. */
+const KEPT_SETS = 3;
+
 export interface Violation {
   /** The name of the invariant. */
   readonly kind: string;
@@ -179,7 +182,10 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
     const allowed = [
       past.workedOn(host).at(-1)?.text,
       past.lastGoodOn(host)?.text,
-      past.workedOn(host).findLast((each) => !past.takenOff.has(each.text, host))?.text,
+      // A canary is undone together with the rollout, so it does not count.
+      past.workedOn(host).findLast((each) =>
+        !past.takenOff.has(each.text, host) && each.text !== act.runs[0]!.version.text
+      )?.text,
       ...others.map(([, { version }]) => version?.text),
       // A host on which nothing has ever worked follows the others.
       ...past.workedOn(host).length === 0 ? act.selected.map((other) => past.lastGoodOn(other)?.text) : [],
@@ -340,7 +346,11 @@ function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
  * earlier one. Otherwise it says truthfully that no earlier version has worked, or that none is safe for all hosts.
  */
 function* advisesBadly(act: Act, order: Order, past: Past): Findings {
-  if (act.isPasted && isRefused(act)) yield "the advised command is refused";
+  // The advice could not take into account the records of a host that was down then, and that the refusal is about.
+  const previous = past.acts.at(-1)?.step;
+  const isOutdated = previous?.kind === "up" &&
+    act.output.at(-1)?.includes(`: ${previous.words[0]} would go back`);
+  if (act.isPasted && isRefused(act) && !isOutdated) yield "the advised command is refused";
   const live = liveHosts(act.before).filter(([host]) => act.selected.includes(host));
   const oldestRank = Math.min(...live.flatMap(([, { version }]) => version ? past.rankOf(version) : []));
   const isGood = (version: Version) =>
@@ -356,8 +366,12 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
     return;
   }
   if (!NO_SAFE_CHOICE.test(refusal)) return yield "the refusal has no advice";
+  // Hosts keep only their latest files (see files.md). The refusal must say so if that is the obstacle.
+  const hasExpired = (text: string) =>
+    refusal.includes("No live member has the files") &&
+    live.every(([host]) => past.fileSetsAfter(text, host) >= KEPT_SETS);
   const isSafe = ({ text }: Version) =>
-    !isDoubtful(text, act, past) &&
+    !hasExpired(text) && !isDoubtful(text, act, past) &&
     !act.selected.some((host) => past.wasLeftOut(text, host)) &&
     live.every(([host, { version }]) =>
       version?.text === past.lastChange(act.selected)?.version.text &&

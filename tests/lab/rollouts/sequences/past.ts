@@ -84,6 +84,13 @@ export class Past {
     return this.#worked.get(host) ?? [];
   }
 
+  /** The number of different file sets that have worked on a host since this version last did. */
+  fileSetsAfter(text: string, host: string): number {
+    const worked = this.workedOn(host);
+    const later = worked.slice(worked.findLastIndex((each) => each.text === text) + 1);
+    return new Set(later.filter(hasFiles).map(({ app, env }) => `${app} ${env}`)).size;
+  }
+
   /** The last version that has worked on a host, and that no rollback has taken back there. */
   lastGoodOn(host: string): Version | undefined {
     return this.workedOn(host).findLast(({ text }) => !this.takenBack.has(text, host));
@@ -149,7 +156,12 @@ export class Past {
     for (const { host, version } of partsOf(act).back) {
       const { forward } = partsOf(act);
       const left = forward.find((run) => run.host === host)?.version ?? act.before.get(host)!.version;
-      if (left !== undefined && left.text !== version.text) this.takenOff.add(left.text, [host]);
+      // Asking for a newer version by name says nothing against the older one.
+      const isForward = left !== undefined && version.payload === act.named &&
+        this.rankOf(version) > this.rankOf(left);
+      if (left !== undefined && left.text !== version.text && !isForward) {
+        this.takenOff.add(left.text, [host]);
+      }
       this.replacedSecrets.delete(version.env ?? "");
     }
     const [first, ...others] = liveHosts(after).map(([, state]) =>
@@ -178,9 +190,9 @@ export class Past {
     if (forward.some(({ host }) => this.lastGoodOn(host)?.text !== version.text && !isCatchUp(host))) {
       this.#changes.push({ version, scope: scopeOf(act, order), isUndone: false });
     }
-    if (back.length > 0) this.#setUndone(act, true);
+    if (back.length > 0) this.#setUndone(act.selected, true);
     if (exitCode !== 1) this.succeeded.add(version.text, scopeOf(act, order));
-    if (exitCode === 0) this.#clear(version);
+    if (exitCode === 0) this.#clear(version, act);
     // Installing a host's own good version again is a repair, whose failure says nothing new about the version.
     const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
     if (exitCode === 1 && version.text !== this.#common?.text && !isRepair) {
@@ -194,14 +206,19 @@ export class Past {
 
   #addRollback(act: Act, order: Order): void {
     const [scope, lastChange] = [scopeOf(act, order), this.lastChange(act.selected)?.version];
-    this.canaries = [];
+    if (act.runs.length > 0) this.canaries = [];
     if (order.payload === undefined) {
       const left = leftBy(act);
       const isAway = ({ text }: Version) =>
         [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
-      if (lastChange !== undefined && isAway(lastChange)) left.push(lastChange);
+      // If a live host was left on that version, the rollback was about another one.
+      const isKept = ({ text }: Version) =>
+        liveHosts(act.after).some(([host, { version }]) =>
+          act.selected.includes(host) && version?.text === text
+        );
+      if (lastChange !== undefined && isAway(lastChange) && !isKept(lastChange)) left.push(lastChange);
       this.#takeBack(left, scope);
-      this.#setUndone(act, true);
+      this.#setUndone(act.selected, true);
       return;
     }
     const named = act.runs[0]?.version ?? this.#present(act, order.payload.split("@")[0]!);
@@ -210,15 +227,15 @@ export class Past {
     const since = this.acts.slice(this.rankOf(named)).flatMap((each) => isOrder(each.step) ? each.runs : []);
     for (const { version } of since) this.leftBehind.add(version.text, scope);
     this.#takeBack(this.versions.filter((each) => this.rankOf(each) > this.rankOf(named)), scope);
-    this.#clear(named);
+    this.#clear(named, act);
     // A rollback that names the last roll-out makes that change anew.
     const last = this.acts.findLast((each) => each.step.kind === "rollout" && !isRefused(each))
       ?.step as Order;
-    const isLast = named.text === lastChange?.text && named.payload === last.payload;
-    this.#setUndone(act, !isLast);
+    const isLast = named.text === lastChange?.text && named.payload === last.payload && act.runs.length > 0;
+    for (const host of act.selected) this.#setUndone([host], !isLast);
   }
 
-  #setUndone({ selected }: Act, isUndone: boolean): void {
+  #setUndone(selected: readonly string[], isUndone: boolean): void {
     const change = this.lastChange(selected);
     if (change !== undefined) Object.assign(change, { isUndone, wasUndone: isUndone || change.wasUndone });
   }
@@ -238,8 +255,13 @@ export class Past {
     for (const { text } of versions) for (const sets of [this.givenUp, this.takenBack]) sets.add(text, hosts);
   }
 
-  #clear({ text }: Version): void {
-    for (const sets of [this.givenUp, this.takenBack, this.leftBehind]) sets.delete(text);
+  /** Trying a version again on some hosts does not overrule its rollback on the others. */
+  #clear(version: Version, { before, selected }: Act): void {
+    const others = [...before.keys()].filter((host) =>
+      !selected.includes(host) && this.takenBack.has(version.text, host)
+    );
+    for (const sets of [this.givenUp, this.takenBack, this.leftBehind]) sets.delete(version.text);
+    this.#takeBack([version], others);
   }
 }
 
