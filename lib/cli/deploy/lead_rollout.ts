@@ -97,11 +97,13 @@ async function run(
     const id = first.end?.rollbackId;
     const exitCode = await report(context, request, first, follower);
     const back = id === undefined ? undefined : await follower.follow({ ...first.plan, id });
-    if (back !== undefined) await report(context, { ...request, retain: false }, back, follower);
+    // The rollback has its own plan, which may explain why its version is not retained.
+    for (const text of back?.plan.warnings ?? []) {
+      if (!plan.warnings.includes(text)) ui.err(`Warning: ${printableLine(text)}\n`);
+    }
+    const backExitCode = back && await report(context, { ...request, retain: false }, back, follower);
     // After a failed rollback, the advice to finish it must remain the last line.
-    const hasBackFailed = back !== undefined &&
-      outcomeOf(back.plan, back.results, back.end, false).hasFailure;
-    if (!hasBackFailed) await warnOfOtherValue(context, request, back?.plan, follower);
+    if (backExitCode !== 1) await warnOfOtherValue(context, request, back?.plan, follower);
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }

@@ -17,6 +17,7 @@ import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
 import {
+  downWithoutKeptFile,
   leftOutBy,
   leftOutReceivers,
   missingFilesText,
@@ -112,6 +113,7 @@ export class KeepFilesResolver {
         ...new Set([
           ...leftOutBy(history, earlier, base),
           ...leftOutReceivers(history, earlier, base, settings.retain),
+          ...downWithoutKeptFile(history, earlier, base, settings.namedFiles),
         ]),
       ],
       changeUndoneBy: (base) => unfinishedChange(history, earlier, base, settings.namedFiles),

@@ -10,7 +10,7 @@ import type { Base } from "../file_sets/command_upload.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
 import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../model/version_identity.ts";
 import { type ClusterHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
-import { leftOutTest } from "../rollback/left_out.ts";
+import { leftOutTest, unselectedDownHosts } from "../rollback/left_out.ts";
 
 /** What the earlier releases of a payload mean for a command with `-keep-files`. */
 export interface PayloadFiles {
@@ -68,7 +68,7 @@ export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelea
 
 /**
  * The hosts that had files of their own, and would now get those of a base that went only to other hosts. That can be a
- * target that has lost its disk, or an absent host that would get them from a catch-up or a repeated rollout.
+ * target that has lost its disk, or an absent host that would catch up.
  * @param retains true for `-retain`.
  */
 export function leftOutReceivers(
@@ -81,10 +81,35 @@ export function leftOutReceivers(
   const empty = [...history.hosts].filter(([, { takesFiles, runs }]) => takesFiles && runs.length === 0).map((
     [member],
   ) => member);
-  return [...empty, ...retains ? history.away : history.absent].filter((member) => deployedTo.has(member))
-    .filter(
-      leftOutTest(history, base),
+  return [...empty, ...retains ? history.away : []].filter((member) => deployedTo.has(member)).filter(
+    leftOutTest(history, base),
+  );
+}
+
+/**
+ * Returns the selected hosts that are down, if the command would keep a file that was sent only to other hosts. The new
+ * release would be meant for the down hosts too, so repeating it later would give them that file.
+ * @param named the files that the command replaces.
+ */
+export function downWithoutKeptFile(
+  history: ClusterHistory,
+  releases: readonly KnownRelease[],
+  base: Base,
+  named: readonly string[],
+): string[] {
+  const sources = new Map<string, KnownRelease>();
+  for (const release of releases.filter(({ targets }) => targets?.includes(base.holder) ?? true)) {
+    for (const file of release.namedFiles ?? []) if (!named.includes(file)) sources.set(file, release);
+  }
+  const wasLeftOut = (member: string) =>
+    sources.values().some(({ isSelection, targets, away }) =>
+      isSelection && targets?.includes(member) === false && away?.includes(member) === false
     );
+  const deployedTo = new Set(releases.flatMap(({ targets = [] }) => targets));
+  const selected = new Set(history.absent);
+  return unselectedDownHosts(history, base).filter((member) =>
+    selected.has(member) && deployedTo.has(member) && wasLeftOut(member)
+  );
 }
 
 /** A change of files that hosts have begun, but that is not part of the base. */

@@ -1,6 +1,8 @@
 /** Runs the final safety checks on a rollback plan. The checks can reject the plan, but never change it. */
 import { listNames } from "../../base/human_text.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { KnownRelease, TakeBack } from "../model/release.ts";
+import { revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, isRunning, lastRunOf, quoted, Refusal, takenBackBy } from "./history.ts";
@@ -39,7 +41,7 @@ export function checkDestinations(
   isAutomatic: boolean,
 ): void {
   const isPlain = mark.to === undefined && !isAutomatic;
-  if (isPlain) refuseIf(whyGivenUp(history, mark, routes));
+  if (isPlain) refuseIf(whyGivenUp(history, mark, routes) ?? whyNotAsNamed(history, mark, routes));
   refuseIf(whyLeftOut(history, routes, isPlain));
 }
 
@@ -82,6 +84,25 @@ function whyGivenUp(history: ClusterHistory, mark: TakeBack, { destinations }: R
     if (reasons.length === 0) continue;
     const why = reasons.some(({ kind }) => kind === "rollback") ? "was taken back" : failureText(reasons);
     return `${listNames(members)} would go back to ${quoted(version)}, which ${why}`;
+  }
+  return undefined;
+}
+
+/** A plain rollback may finish one that named a version, but must not send a working host to a different version. */
+function whyNotAsNamed(
+  history: ClusterHistory,
+  mark: TakeBack,
+  { destinations }: Routes,
+): string | undefined {
+  const last = takenBackBy(history, mark).at(-1);
+  const earlier = last === undefined ? [] : rollbacksOf(history, last);
+  earlier.sort((a, b) => isNewer(revisionOfOutcome(a), revisionOfOutcome(b)) ? 1 : -1);
+  for (const [member, version] of destinations) {
+    const named = earlier.findLast(({ hasSelected }) => hasSelected(member))?.mark.to;
+    if (named === undefined || isCompatible(named, version) || !history.hosts.get(member)!.isCurrent) {
+      continue;
+    }
+    return `${member} would go back to ${quoted(version)}, but the last rollback asked for ${quoted(named)}`;
   }
   return undefined;
 }
@@ -135,10 +156,10 @@ function whyHostsKeepIt(
   routes: Routes,
 ): string | undefined {
   const last = versions.at(-1)!;
-  const keeping = [...routes.concerned].filter(([member, end]) => {
+  const keeping = [...routes.concerned.keys()].filter((member) => {
     const run = lastRunOf(hosts.get(member)!);
-    return run?.intent === "rollback" && isCompatible(identityOf(run), last) && !isCompatible(end, last);
-  }).map(([member]) => member);
+    return run?.intent === "rollback" && isCompatible(identityOf(run), last);
+  });
   if (routes.destinations.size > 0 || keeping.length === 0) return undefined;
   return `${listNames(keeping)} got ${
     quoted(last)

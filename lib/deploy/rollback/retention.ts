@@ -46,7 +46,7 @@ export function decideRetention(history: ClusterHistory, routes: Routes, fleet: 
   // A host that fails serves nobody, so it may catch up at once.
   const lagging = lacking.filter(([member, { wasSkipped }]) => !wasSkipped && !fleet.failing.has(member));
   const behind = [...lagging.map(([member]) => member), ...fleet.behindOutside];
-  // A manual rollback is refused if it would spread a canary. An automatic one must still restore its own hosts.
+  // An automatic rollback must restore its own hosts, so it cannot simply refuse to spread a canary (see guard.ts).
   const down = fleet.isAutomatic && routes.value === "taken-back"
     ? unselectedDownHosts(history, routes.main)
     : [];

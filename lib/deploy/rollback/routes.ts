@@ -6,13 +6,7 @@ import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
-import {
-  distinct,
-  identityKey,
-  identityOf,
-  isCompatible,
-  type VersionIdentity,
-} from "../model/version_identity.ts";
+import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import {
   type ClusterHistory,
   knows,
@@ -115,18 +109,23 @@ export function brokenByRollback(
   // The last run can also be the user's attempt to repair the host.
   const attempts = [...history.hosts].flatMap(([member, host]) => {
     const first = host.runs.findIndex(isAttempt);
-    return first < 0
-      ? []
-      : { member, run: lastRunOf(host)!, wasWorking: host.runs[first - 1]?.state === "ok" };
+    return first < 0 ? [] : {
+      member,
+      run: lastRunOf(host)!,
+      since: host.runs[first]!.revision,
+      wasWorking: host.runs[first - 1]?.state === "ok",
+    };
   });
-  const working = distinct(
-    attempts.filter(({ run }) => run.state === "ok").map(({ run }) => identityOf(run)),
-  );
-  return attempts.filter(({ member, run, wasWorking }) => {
+  const working = attempts.map(({ run }) => run).filter(({ state }) => state === "ok");
+  const hasWorkedSince = (version: VersionIdentity, since: PastRun["revision"]) =>
+    working.some((run) =>
+      isCompatible(identityOf(run), version) && !(since && run.revision && isNewer(since, run.revision))
+    );
+  return attempts.filter(({ member, run, since, wasWorking }) => {
     const version = destinations.get(member);
     return wasWorking && run.state !== "ok" && version !== undefined &&
       isCompatible(identityOf(run), version) &&
-      !working.some((each) => isCompatible(each, version));
+      !hasWorkedSince(version, since);
   }).map(({ member }) => member);
 }
 

@@ -74,7 +74,14 @@ function isCanary({ hosts }: ClusterHistory, release: KnownRelease, all: readonl
   const { isSelection, targets, away } = release;
   if (isSelection !== true) return isSelection === undefined;
   const earlier = targets && away ? all.slice(0, all.indexOf(release)) : [];
-  const named = new Set(earlier.flatMap((each) => each.targets ?? [])).difference(new Set(away));
+  const named = new Set(earlier.flatMap((each) => each.targets ?? []));
+  // A host that got this version from another release, such as one to staging, was not waiting for it.
+  const siblings = all.filter((each) =>
+    isSameIdentity(identityOf(each), identityOf(release)) && hasEndedWell(each)
+  );
+  for (const member of [...away ?? [], ...siblings.flatMap((each) => each.targets ?? [])]) {
+    named.delete(member);
+  }
   const wasMember = (member: string, host: MemberHistory) =>
     host.isSaved === undefined ? targets !== undefined : knows(host, release) || named.has(member);
   return [...hosts].some(([member, host]) => wasMember(member, host) && !wasTarget(member, host, release));

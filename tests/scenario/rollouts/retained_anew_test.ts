@@ -124,7 +124,10 @@ releaseScenario(
     await fleet.retain("v1");
     await fleet.rollOut("v2", "-node=w1");
     await fleet.leave(w2);
-    match((await fleet.failOn(w1, "v1", "-auto-rollback")).sequel.output, /'v1' is still retained/);
+    match(
+      (await fleet.failOn(w1, "v1", "-auto-rollback")).sequel.output,
+      /v2 will not be retained, because it may not be meant for w2/,
+    );
     await fleet.start(w2);
     await fleet.endsOn({ w1: "v2", w2: "v1" }, "v1");
   },

@@ -153,6 +153,13 @@ a | v1; v2; rb; break v2; rb v2; rb; paste | v1, nothing retained, exit 0
 a | v1 app=1 env=e1; v1 K env=e2; v2 K app=2; v3 K app=3; v4 K app=4; rb v1 | v4(4,e2), nothing retained, exit 1
 a b | v1 app=1 env=e1; v2 K env=e2 @a; down b; v3 K app=3; up b; v3 K S | v2(1,e2) v1(1,e1), nothing retained, exit 1
 a b | v1 R; v2 R stop=1; break v2; v3 R A fail=a; paste | v1 v1, retained v1, exit 0
+a b s | v1; v2 @s; v2 @a,b; lose s; v2 S A fail=s | v2 v2 v2, nothing retained, exit 1
+a b c | v1 app=1 env=e1; down c; v2 K app=2 @a,b; v3 K app=3 | v3(3,e1) v3(3,e1), nothing retained, exit 0
+a s | v1 app=1 env=p @a; v1 app=1 env=s @s; down s; v2 K app=2; up s; v2 K S | v1(1,p) v1(1,s), nothing retained, exit 1
+a b | v1; v2; rb; rb v2 @a; sick a; rb | v2 v1, nothing retained, exit 1
+a b c | v1 R; v2 R; rb @b; break v1; rb; rb | v1 v1 v2, retained v2, exit 1
+a b c | v1 R; v2 R; full b; rb; rb | v1 v1 v1, retained v1
+a b | v1; v2 @a; v3; break v2; rb v2; rb | v2 v3, nothing retained, exit 1
 `.trim().split("\n");
 
 /** Longer than a host needs to begin a catch-up. */

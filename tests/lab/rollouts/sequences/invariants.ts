@@ -174,6 +174,8 @@ function* leavesHostChanged(act: Act, order: Order, past: Past): Findings {
  */
 function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
   if (order.kind !== "rollout") return;
+  const isCanary = ({ payload }: Version) =>
+    payload === order.payload && past.canaries.some((canary) => canary.payload === payload);
   for (const { host, version: { text } } of partsOf(act).back) {
     if (earlierTexts(host, act, order, past).includes(text) && act.before.get(host)!.isWorking) continue;
     const others = [...act.before, ...act.after].filter(([name, { isWorking }]) =>
@@ -183,9 +185,7 @@ function* undoesWithWrongVersion(act: Act, order: Order, past: Past): Findings {
       past.workedOn(host).at(-1)?.text,
       past.lastGoodOn(host)?.text,
       // A canary is undone together with the rollout, so it does not count.
-      past.workedOn(host).findLast((each) =>
-        !past.takenOff.has(each.text, host) && each.text !== act.runs[0]!.version.text
-      )?.text,
+      past.workedOn(host).findLast((each) => !past.takenOff.has(each.text, host) && !isCanary(each))?.text,
       ...others.map(([, { version }]) => version?.text),
       // A host on which nothing has ever worked follows the others.
       ...past.workedOn(host).length === 0 ? act.selected.map((other) => past.lastGoodOn(other)?.text) : [],
@@ -367,11 +367,12 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
   }
   if (!NO_SAFE_CHOICE.test(refusal)) return yield "the refusal has no advice";
   // Hosts keep only their latest files (see files.md). The refusal must say so if that is the obstacle.
-  const hasExpired = (text: string) =>
-    refusal.includes("No live member has the files") &&
+  const lost = /No live member has the files of (.*?)\. /.exec(refusal)?.[1] ?? "";
+  const hasExpired = (text: string, payload: string) =>
+    lost.includes(payload) &&
     live.every(([host]) => past.fileSetsAfter(text, host) >= KEPT_SETS);
-  const isSafe = ({ text }: Version) =>
-    !hasExpired(text) && !isDoubtful(text, act, past) &&
+  const isSafe = ({ text, payload }: Version) =>
+    !hasExpired(text, payload) && !isDoubtful(text, act, past) &&
     !act.selected.some((host) => past.wasLeftOut(text, host)) &&
     live.every(([host, { version }]) =>
       version?.text === past.lastChange(act.selected)?.version.text &&

@@ -211,8 +211,9 @@ export class Past {
       const left = leftBy(act);
       const isAway = ({ text }: Version) =>
         [...act.before.values()].some((host) => !host.isUp && host.version?.text === text);
-      // If a live host was left on that version, the rollback was about another one.
+      // If the rollback finished and left a live host on that version, it was about another one.
       const isKept = ({ text }: Version) =>
+        act.exitCode !== 1 &&
         liveHosts(act.after).some(([host, { version }]) =>
           act.selected.includes(host) && version?.text === text
         );
