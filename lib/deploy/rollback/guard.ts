@@ -2,12 +2,19 @@
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { KnownRelease, TakeBack } from "../model/release.ts";
-import { revisionOfOutcome } from "../model/release_outcome.ts";
+import { isRollbackOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type ClusterHistory, isRunning, lastRunOf, quoted, Refusal, takenBackBy } from "./history.ts";
 import { leftOutHosts } from "./left_out.ts";
-import { getsNoOutcome, hasNotBegun, type KnownOutcome, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
+import {
+  getsNoOutcome,
+  hasNotBegun,
+  type KnownOutcome,
+  outcomesOf,
+  reasonsToAvoid,
+  rollbacksOf,
+} from "./outcomes.ts";
 import { hasVersion, type Routes } from "./routes.ts";
 
 /**
@@ -95,7 +102,9 @@ function whyNotAsNamed(
   { destinations }: Routes,
 ): string | undefined {
   const last = takenBackBy(history, mark).at(-1);
-  const earlier = last === undefined ? [] : rollbacksOf(history, last);
+  const earlier = outcomesOf(history).filter((each) =>
+    isRollbackOutcome(each) && last !== undefined && isNewer(revisionOfOutcome(each), last.revision)
+  );
   earlier.sort((a, b) => isNewer(revisionOfOutcome(a), revisionOfOutcome(b)) ? 1 : -1);
   for (const [member, version] of destinations) {
     const named = earlier.findLast(({ hasSelected }) => hasSelected(member))?.mark.to;

@@ -116,7 +116,10 @@ export function brokenByRollback(
       wasWorking: host.runs[first - 1]?.state === "ok",
     };
   });
-  const working = attempts.map(({ run }) => run).filter(({ state }) => state === "ok");
+  const successes = attempts.map(({ run }) => run).filter(({ state }) => state === "ok");
+  // Hosts restored by the same attempt share a version and a revision, so one run can represent them all.
+  const keyOf = (run: PastRun) => `${identityKey(identityOf(run))} ${run.revision?.stamp}`;
+  const working = Array.from(Map.groupBy(successes, keyOf).values(), ([run]) => run!);
   const hasWorkedSince = (version: VersionIdentity, since: PastRun["revision"]) =>
     working.some((run) =>
       isCompatible(identityOf(run), version) && !(since && run.revision && isNewer(since, run.revision))

@@ -160,6 +160,7 @@ a b | v1; v2; rb; rb v2 @a; sick a; rb | v2 v1, nothing retained, exit 1
 a b c | v1 R; v2 R; rb @b; break v1; rb; rb | v1 v1 v2, retained v2, exit 1
 a b c | v1 R; v2 R; full b; rb; rb | v1 v1 v1, retained v1
 a b | v1; v2 @a; v3; break v2; rb v2; rb | v2 v3, nothing retained, exit 1
+a b | v1 R; v2 R; rb; v3 R nobuild; break v2; rb v2; rb v3; rb | v3 v1, retained v1, exit 1
 `.trim().split("\n");
 
 /** Longer than a host needs to begin a catch-up. */
