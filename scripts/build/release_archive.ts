@@ -36,7 +36,7 @@ const SYSTEMS: readonly (readonly [inTarget: string, word: string])[] = [
 ];
 
 /**
- * The names of a target's archives, for example `serf_1.8.0_linux_amd64.zip` and `serf_1.8.0_linux_amd64.tar.gz`.
+ * The names of a target's archives, for example `serf_1.9.0_linux_amd64.zip` and `serf_1.9.0_linux_amd64.tar.gz`.
  * Scripts that download HashiCorp's releases expect the first.
  */
 export function archiveNames(release: string, target: string): [zip: string, ...others: string[]] {

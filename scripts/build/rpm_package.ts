@@ -23,7 +23,7 @@ const PLACES: Readonly<Record<string, string>> = {
   "serf.preset": "usr/lib/systemd/system-preset/80-serf.preset",
 };
 
-/** Such as `serf-1.8.0-1.x86_64.rpm`; undefined if the target is not Linux. */
+/** Such as `serf-1.9.0-1.x86_64.rpm`; undefined if the target is not Linux. */
 export function rpmName(release: string, target: string): string | undefined {
   return target.includes("linux") ? `serf-${release}-1.${processorOf(target)}.rpm` : undefined;
 }

@@ -15,6 +15,7 @@ export const RELEASES = {
   "1.5.0": "0a01fadc",
   "1.6.0": "f3bf69f2",
   "1.7.0": "01bb437f",
+  "1.8.0": "93ea09cb",
 } as const;
 
 /** The commit of the latest release. */

@@ -3,14 +3,7 @@ import { type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
 export const CORRECTIONS: Differences = {
-  commands: [
-    ...RUNS.commands,
-    [
-      "The list of commands describes these commands of ours in plainer words.",
-      /^( {4}(?:app|doctor|drain|history|reload|retained|rollback|rollout|services|status|ui|validate) +)[A-Z].*$/gm,
-      "$1<synopsis>",
-    ],
-  ],
+  commands: [...RUNS.commands],
   starts: [...RUNS.starts],
   records: [...RUNS.records],
 };
