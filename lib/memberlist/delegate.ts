@@ -28,6 +28,8 @@ export interface MemberlistDelegate {
     fill(sink: BroadcastSink): void;
     /** True if Serf has queued messages. This is on a hot path, so it must be fast. */
     readonly waiting: boolean;
+    /** True while a caller is waiting for one of Serf's messages to be sent. */
+    readonly isAwaited?: boolean;
   };
   /** Encodes and merges the state that Serf adds to a push/pull. The memberlist protocol calls this "user state". */
   readonly states: {

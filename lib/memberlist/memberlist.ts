@@ -137,7 +137,7 @@ export class Memberlist implements TransportSink {
     this.#unreached = new UnreachedNodes(parts);
     const listeners = [this.#deathWatch.streams, catchUp, new SlowLinks(engine), announcer, this.#unreached];
     this.#prober = new Prober(parts, listeners);
-    this.#gossiper = new Gossiper(engine, sender);
+    this.#gossiper = new Gossiper(engine, sender, this.#waits);
     this.#longGossiper = new LongGossiper(engine, frames);
     this.#server = new StreamServer(engine, frames, this.#pushPull, this.#deathWatch.streams);
   }

@@ -1,6 +1,7 @@
 /** Clusters whose members share too little CPU time. They must do less work then, not more. */
 import { equal, ok } from "../support/assert.ts";
 import { LogLevel } from "../../lib/base/ports.ts";
+import { Timer } from "../../lib/base/timer_heap.ts";
 import { ANY_HOST, CutKind } from "../../lib/sim/faults.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { SharedCores } from "../support/shared_cores.ts";
@@ -139,3 +140,48 @@ Deno.test("overload: a lagging member makes fewer periodic push/pulls, but never
   const ratio = pushPulls(runThrottled) / pushPulls((cluster, forMs) => cluster.runFor(forMs));
   ok(ratio > 0.6 && ratio < 0.85, `${ratio}`);
 });
+
+/** Stops a member for `stallMs` at a time, with 100 ms of running in between, until the test ends. */
+function keepStalling(cluster: SerfCluster, index: number, stallMs: number): void {
+  const timer = new Timer(() => {
+    cluster.node(index).process.blockFor(stallMs);
+    cluster.world.clock.arm(timer, stallMs + 101);
+  });
+  cluster.world.clock.arm(timer, 0);
+}
+
+for (const [size, stallMs] of [[4, 300], [10, 500]]) {
+  Deno.test(`overload: one of ${size} that stalls for ${stallMs} ms reports a dead host soon after the others`, () => {
+    for (const seed of seeds(4, 30)) {
+      const cluster = new SerfCluster({ seed, size, checked: false, traced: false });
+      cluster.formAtOnce();
+      keepStalling(cluster, 0, stallMs);
+      cluster.runFor(20_000);
+      cluster.node(1).process.blockFor(600_000);
+      const reports = ({ life }) => life.sight("n1") === "failed";
+      ok(cluster.runUntil(() => cluster.nodes.slice(2).every(reports), 40_000), `seed ${seed}`);
+      ok(cluster.runUntil(() => reports(cluster.node(0)), 3_000), `seed ${seed}`);
+    }
+  });
+}
+
+const AWAITED = {
+  leave: (life, done) => life.leave(done),
+  "tag change": (life, done) => life.setTags({ role: "web" }, done),
+  "force-leave": (life, done) => life.serf.forceLeave("gone", false, done),
+};
+for (const [name, call] of Object.entries(AWAITED)) {
+  Deno.test(`overload: the backoff does not delay a member's own ${name}`, () => {
+    for (const seed of seeds(5, 30)) {
+      const cluster = new SerfCluster({ seed, size: 2, checked: false, traced: false });
+      cluster.formAtOnce();
+      keepStalling(cluster, 0, 400);
+      // The call comes just as the member resumes.
+      cluster.runFor(40 * 501 + 401);
+      let isDone = false;
+      call(cluster.node(0).life, (error) => isDone = error === undefined);
+      // After Ctrl-C, the agent allows 3 s for a leave.
+      ok(cluster.runUntil(() => isDone, name === "leave" ? 3_000 : 1_200), `seed ${seed}`);
+    }
+  });
+}

@@ -11,6 +11,11 @@ export class BroadcastWaits {
     this.#clock = clock;
   }
 
+  /** True while any caller is waiting. */
+  get isActive(): boolean {
+    return this.#timers.size > 0;
+  }
+
   /**
    * Starts waiting for a broadcast to finish.
    * @param timeoutText the error message to use if the wait times out.

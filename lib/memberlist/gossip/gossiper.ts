@@ -7,6 +7,7 @@ import { transmitLimit } from "../formulas.ts";
 import type { Urgency } from "../state/broadcast_queue.ts";
 import { type NodeState, NodeStatus } from "../state/node_state.ts";
 import type { PacketSender } from "../network/packet_sender.ts";
+import type { BroadcastWaits } from "./broadcast_wait.ts";
 
 /**
  * The minimum time between early gossip rounds. An early round sends new messages without waiting for the regular
@@ -45,7 +46,9 @@ const MESSAGES_PER_ROUND = 5;
  *   while the hosts of a new cluster are busy starting up.
  * - The message is from another member, and this process is overloaded (lag.ts).
  *
- * An overloaded process also runs ticks less often, so the same messages go out in fewer, fuller packets.
+ * An overloaded process also runs ticks less often, so the same messages go out in fewer, fuller packets. However,
+ * ticks keep their normal interval while a caller is waiting for a broadcast, as in a leave, because the wait has a
+ * fixed timeout.
  *
  * Two other ways of reducing the packet count were measured with 30 members and rejected:
  * - Delaying messages until there is more to send. Under packet loss, a single event takes 660 ms instead of 350 ms to
@@ -58,6 +61,7 @@ const MESSAGES_PER_ROUND = 5;
 export class Gossiper {
   readonly #engine: MemberlistEngine;
   readonly #sender: PacketSender;
+  readonly #waits: BroadcastWaits | undefined;
   readonly #tick = new Timer(() => this.#onTick());
   readonly #early = new Timer(() => this.#onEarly());
   readonly #earlyRounds: TokenBucket;
@@ -82,7 +86,8 @@ export class Gossiper {
   /** True if the upcoming gossip round includes a message that originated on this member. */
   #isSource = false;
 
-  constructor(engine: MemberlistEngine, sender: PacketSender) {
+  constructor(engine: MemberlistEngine, sender: PacketSender, waits?: BroadcastWaits) {
+    this.#waits = waits;
     this.#engine = engine;
     this.#sender = sender;
     this.#earlyRounds = new TokenBucket(EARLY_BURST, EARLY_PER_SECOND, engine.clock.nowMs());
@@ -118,11 +123,12 @@ export class Gossiper {
   }
 
   #armTick(phaseMs: number): void {
-    if (this.#tick.armed) return;
     const { clock, lag, options: { gossipIntervalMs } } = this.#engine;
+    const isAwaited = this.#isAwaited();
+    if (this.#tick.armed && !(isAwaited && this.#tick.deadlineMs > clock.nowMs() + gossipIntervalMs)) return;
     const sinceMs = (clock.nowMs() - phaseMs) % gossipIntervalMs;
     const dueMs = sinceMs < 0 ? -sinceMs : gossipIntervalMs - sinceMs;
-    clock.arm(this.#tick, dueMs + lag.slackMs);
+    clock.arm(this.#tick, isAwaited ? dueMs : dueMs + lag.slackMs);
   }
 
   #armEarly(): void {
@@ -143,8 +149,13 @@ export class Gossiper {
   }
 
   #onTick(): void {
-    this.#engine.lag.onTimer(this.#tick);
-    const messages = this.#sendRound(this.#engine.options.gossipNodes);
+    const { clock, lag, options: { gossipIntervalMs, gossipNodes } } = this.#engine;
+    lag.onTimer(this.#tick);
+    // The caller's timeout kept running while this process was stalled, so make up for the missed tick.
+    if (clock.nowMs() - this.#tick.deadlineMs >= gossipIntervalMs && this.#isAwaited()) {
+      this.#sendRound(gossipNodes);
+    }
+    const messages = this.#sendRound(gossipNodes);
     if (messages > 0 && this.#phaseMs !== undefined && this.#isWaiting()) this.#armTick(this.#phaseMs);
   }
 
@@ -162,6 +173,10 @@ export class Gossiper {
     }
     this.#roundMs.record(clock.nowMs() - startMs);
     return messages;
+  }
+
+  #isAwaited(): boolean {
+    return this.#waits?.isActive === true || this.#engine.delegate.broadcasts.isAwaited === true;
   }
 
   #isWaiting(): boolean {

@@ -233,7 +233,7 @@ export class Membership {
     // The node is already suspected. Gossip the message anyway if it has a higher incarnation, because the node needs
     // to know which incarnation to refute.
     else if (accusation.incarnation > node.incarnation) this.#broadcastSuspect(node, accusation);
-    this.#suspicions.onDeclaredDead(node);
+    this.#suspicions.onDeclaredDead(node, reason.kind === "reported");
   }
 
   #broadcastSuspect(node: NodeState, accusation: Readonly<Accusation>): void {

@@ -69,9 +69,11 @@ export class Suspicions {
    *
    * The other member may have started its timer up to `probeTimeoutMs` earlier. The new timeout is therefore the usual
    * minimum minus `probeTimeoutMs`.
+   * @param isVerdict true for a `dead` message. False for weaker evidence, such as a push/pull entry, which may be old.
    */
-  onDeclaredDead({ name }: NodeState): void {
+  onDeclaredDead({ name }: NodeState, isVerdict: boolean): void {
     const suspect = this.#engine.table.get(name)!;
+    suspect.suspicion!.hasVerdict ||= isVerdict;
     suspect.suspicion!.shorten(this.#minTimeoutMs() - this.#engine.options.probeTimeoutMs);
     this.arm(suspect);
   }
@@ -97,7 +99,10 @@ export class Suspicions {
    */
   #dueMs(suspicion: Suspicion): number {
     const { lag, options, table } = this.#engine;
-    suspicion.extraMs = suspicionMinMs(options.suspicionMult, table.clusterSize, lag.replySlackMs);
+    // A member that declared the node dead has already waited for it, so only this process's own delay remains.
+    suspicion.extraMs = suspicion.hasVerdict
+      ? lag.slackMs
+      : suspicionMinMs(options.suspicionMult, table.clusterSize, lag.replySlackMs);
     const pingMs = options.finalPings ? suspicion.nextPingMs(options.probeTimeoutMs) : Infinity;
     return Math.min(pingMs, suspicion.deadlineMs);
   }

@@ -40,6 +40,8 @@ export class Suspicion implements AckSink {
   isAnswered = false;
   /** Extra time that the suspected node is given while this process is overloaded (lag.ts). */
   extraMs = 0;
+  /** True if a `dead` message from another member arrived during this suspicion. */
+  hasVerdict = false;
 
   /**
    * @param accuser the member that first suspected the node.

@@ -84,6 +84,11 @@ export class Broadcasts {
     return false;
   }
 
+  /** True while a {@linkcode queueAndWait} call is in progress. */
+  get isAwaited(): boolean {
+    return this.#waits.isActive;
+  }
+
   /** Number of queued messages of one kind. */
   depth(kind: BroadcastKind): number {
     return this.#queues[kind].queue.size;
