@@ -23,6 +23,10 @@ const PINGED_PER_INTERVAL_MAX = 10;
  * entirely, because the address could also belong to a proxy, and the member behind it may come back.
  */
 const REPLACED_ONE_IN = 10;
+/** With up to this many failed members, each one is pinged often enough without preferring recent failures. */
+const FEW_FAILED = 4;
+/** The share of pings that prefer recent failures. The rest are spread evenly, so that old failures are not starved. */
+const RECENT_SHARE = 2 / 3;
 /** Delay before the first check on a leaving member. This is long enough for a normal leave message to be gossiped. */
 const LEAVING_MS = 2_000;
 /**
@@ -102,7 +106,7 @@ export class MemberRepairs {
     const { memberlist, random, table } = this.#engine;
     if (table.failed.length === 0) return;
     this.#armFailed();
-    const about = this.#pickFailed();
+    const about = this.#pickFailed(table.failed.length > FEW_FAILED && random.uniform() < RECENT_SHARE);
     if (about === undefined || this.#replaced.has(about) && random.below(REPLACED_ONE_IN) > 0) return;
     const onPinged = (error?: Error) => error === undefined && this.#logAttempt(about);
     memberlist.repair({ reason: "failed", about, persists: () => this.#isStill(about), onPinged });
@@ -119,7 +123,7 @@ export class MemberRepairs {
     if (random.uniform() > failed.length / this.#others) {
       return logger.log(LogLevel.debug, "serf: forgoing reconnect for random throttling");
     }
-    const about = this.#pickFailed();
+    const about = this.#pickFailed(false);
     if (about === undefined) return;
     this.#logAttempt(about);
     const onPinged = (error?: Error) => this.#onReconnectPinged(about, error);
@@ -140,11 +144,15 @@ export class MemberRepairs {
 
   /**
    * Picks a random failed member.
+   * @param prefersRecent true to pick the k-th most recent failure with a probability roughly proportional to 1/k.
+   *   Otherwise, a day's worth of terminated instances would hide the few members behind a network partition.
    * @returns undefined if a live member now uses the same address, meaning that the host came back under a new name.
    */
-  #pickFailed(): MemberRecord | undefined {
+  #pickFailed(prefersRecent: boolean): MemberRecord | undefined {
     const { random, table: { all, failed } } = this.#engine;
-    const member = failed[random.below(failed.length)]!;
+    const member = prefersRecent
+      ? failed.toSorted((a, b) => b.goneMs - a.goneMs)[Math.floor(failed.length ** random.uniform()) - 1]!
+      : failed[random.below(failed.length)]!;
     const isTaken = all.some(({ status, address }) =>
       status === MemberStatus.alive && address.equals(member.address)
     );

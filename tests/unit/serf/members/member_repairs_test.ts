@@ -109,3 +109,16 @@ Deno.test("a leaving member is suspected if its address refuses connections or h
     deepEqual(f.suspected, kind === "timeout" ? [] : ["a"]);
   }
 });
+
+Deno.test("pings prefer recent failures, but reach every old one and are no more frequent", () => {
+  const f = fixture(4);
+  for (let i = 0; i < 200; i++) {
+    f.add(`gone${i}`, failed);
+    f.clock.runFor(1);
+  }
+  f.clock.runFor(5_000_000);
+  const pings = Map.groupBy(f.about("failed"), ({ about }) => about.name);
+  equal(pings.size, 200);
+  ok(pings.get("gone199").length > 350);
+  ok(f.about("failed").length < 5_200);
+});
