@@ -8,6 +8,7 @@ import {
   resolveAdvertised,
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
+import { isContainerBridge } from "../agent/config/container_bridges.ts";
 import { DiskWatch } from "../support/disk_watch.ts";
 import { type DeployFiles, withMemberFiles } from "../agent/member_files.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "../agent/serf_launch.ts";
@@ -138,10 +139,10 @@ async function advertised(
 
 /**
  * Guesses which interface has the default route. Picks the first one with a private IPv4 address, because operating
- * systems list physical interfaces first.
+ * systems list physical interfaces first. Skips container bridges, which can come before a VPN's interface.
  */
 function firstPrivate(interfaces: ReturnType<LibraryPlatform["interfaces"]>): string | undefined {
-  return interfaces.find(({ host }) => {
+  return interfaces.filter((entry) => !isContainerBridge(entry)).find(({ host }) => {
     const ip = parseIp(host);
     return ip?.length === 4 && isForwardable(ip) && isPrivate(ip);
   })?.interfaceName;

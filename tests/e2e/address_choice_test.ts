@@ -60,7 +60,7 @@ Deno.test({
         `${isolated("ens3", "10.10.0.5/16")}; ip route replace default dev ens3`,
         "192.168.7.4",
       ],
-      ["Docker", `${isolated("docker0", "172.17.0.1/16")}; ip route flush default`, "192.168.7.5"],
+      ["Docker", `${isolated("docker0", "172.17.0.1/16")}; ip route flush default`, undefined],
     ];
     for (const [i, [what, setup, advertise]] of cases.entries()) {
       const host = await hosts.add(`192.168.7.${3 + i}/24`);

@@ -148,16 +148,16 @@ export async function chooseAdvertised(
 }
 
 /**
- * Prevents a restarted agent from switching to an address with an interface label, such as `eth0:1`. There are two
- * reasons:
+ * Prevents a restarted agent from switching to a doubtful address while it still has its previous one:
  *
- * - A labeled address may be a floating IP.
- * - Before version 1.8.0, this project preferred unlabeled addresses. An upgrade should not change a member's address.
+ * - An address with an interface label, such as `eth0:1`, may be a floating IP. Also, before version 1.8.0, this project
+ *   preferred unlabeled addresses, and an upgrade should not change a member's address.
+ * - Other hosts usually cannot reach the address of a container bridge, such as `docker0`.
  *
  * @param chosen the result of {@linkcode chooseAdvertised}.
  * @param earlier reads the previous address from the snapshot.
  * @param notice receives a message that explains the decision.
- * @returns the previous address if `chosen` is labeled and the previous address is still available. Otherwise `chosen`.
+ * @returns the previous address if `chosen` is doubtful and the previous address is still available. Otherwise `chosen`.
  */
 export function keepEarlierAddress(
   { bind, advertise }: Pick<AgentConfig, "bind" | "advertise">,
@@ -169,18 +169,21 @@ export function keepEarlierAddress(
   if (advertise !== undefined || !isWildcard(bind.host)) return chosen;
   const interfaces = platform.interfaces();
   const label = interfaces.find(({ host }) => host === chosen.host)?.label;
-  if (label === undefined) return chosen;
+  const bridge = bridgeWith(chosen.ip, interfaces);
+  if (label === undefined && bridge === undefined) return chosen;
   const earlierHost = earlier()?.host;
   if (earlierHost === chosen.host) return chosen;
-  const kept = choosePrivate(interfaces.filter(({ host }) => normal(host) === earlierHost), undefined);
+  // Even a public address is better than a bridge. The agent can only have advertised one at the user's request.
+  const kept = inOrder(interfaces.filter(({ host }) => normal(host) === earlierHost), undefined)
+    .find(({ ip }) => isPrivate(ip) ? isForwardable(ip) : bridge !== undefined)?.host;
   if (kept === undefined) {
-    notice(
-      `Advertising ${chosen.host} (${label}). If that is a floating address, set 'advertise' to a permanent one`,
-    );
+    const advice = "If that is a floating address, set 'advertise' to a permanent one";
+    if (label !== undefined) notice(`Advertising ${chosen.host} (${label}). ${advice}`);
     return chosen;
   }
+  const rejected = `${chosen.host} (${label ?? bridge})`;
   notice(
-    `Advertising ${kept}, as in the snapshot, instead of ${chosen.host} (${label}). To move this member, set 'advertise'`,
+    `Advertising ${kept}, as in the snapshot, instead of ${rejected}. To move this member, set 'advertise'`,
   );
   return Address.fromBytes(toV4Mapped(parseIp(kept)!), chosen.port)!;
 }
@@ -260,7 +263,8 @@ export function choosePrivate(
  *
  * 1. Prefer the interface with the default route.
  * 2. Prefer IPv4 to IPv6.
- * 3. Prefer larger subnets.
+ * 3. Prefer larger subnets. A container bridge ranks below every other subnet, but above a single address (`/32`),
+ *    which is often a floating IP or a Kubernetes service.
  * 4. Keep the order reported by the OS.
  */
 function inOrder(
@@ -270,7 +274,9 @@ function inOrder(
   return interfaces.flatMap((entry) => {
     const ip = parseIp(entry.host);
     const place = entry.interfaceName === defaultInterface ? 0 : 1;
-    return ip === undefined ? [] : [{ ...entry, ip, rank: [place, ip.length, entry.prefixLength] }];
+    if (ip === undefined) return [];
+    const kind = entry.prefixLength === 8 * ip.length ? 2 : isContainerBridge(entry) ? 1 : 0;
+    return [{ ...entry, ip, rank: [place, ip.length, kind, entry.prefixLength] }];
   }).sort((a, b) => compareRanks(a.rank, b.rank));
 }
 

@@ -4,6 +4,7 @@ import {
   chooseBind,
   choosePrivate,
   isWildcard,
+  keepEarlierAddress,
   resolveAdvertised,
   resolveHostPort,
 } from "../../../../lib/agent/config/address_choice.ts";
@@ -269,4 +270,25 @@ Deno.test("resolveAdvertised() takes the port of -bind if the agent listens at t
     const { host, port } = await resolveAdvertised(text, bind, platform);
     equal(Address.fromHost(host, port).toString(), expected, `-bind=${bindText} -advertise=${text}`);
   }
+});
+
+Deno.test("a restart does not move a member onto a container bridge", async () => {
+  const bind = { host: "0.0.0.0", port: 7946 };
+  const [wan, bridge] = [at("eth0", "203.0.113.5", 24), at("docker0", "172.17.0.1", 16)];
+  const advertised = async (other: InterfaceAddress, earlier?: string, advertise?: string) => {
+    const config = { bind, advertise: advertise && { host: advertise, port: 7946 } };
+    const host = { interfaces: () => [wan, bridge, other], defaultRoute: () => ({ interfaceName: "eth0" }) };
+    const chosen = await chooseAdvertised(config, Address.fromHost(bind.host, 7946), host, quiet);
+    return keepEarlierAddress(config, chosen, () => earlier && Address.fromHost(earlier, 7946), host, quiet)
+      .host;
+  };
+  const lan = at("eth1", "10.0.0.5", 24);
+  for (const earlier of [lan.host, undefined, bridge.host]) equal(await advertised(lan, earlier), lan.host);
+  for (
+    const other of [at("tailscale0", "100.64.0.7", 32), at("wg0", "fd00::7", 64), at("eth1", "8.0.0.5", 24)]
+  ) {
+    equal(await advertised(other, other.host), other.host);
+  }
+  equal(await advertised(at("lo", "127.0.0.1", 8), "127.0.0.1"), bridge.host);
+  equal(await advertised(lan, lan.host, bridge.host), bridge.host);
 });
