@@ -12,6 +12,7 @@ import type { SerfPorts } from "../serf/serf_ports.ts";
 import { isUsableSnapshot } from "../serf/snapshot/snapshot.ts";
 import { addressIn } from "../serf/snapshot/snapshot_lines.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
+import { stateFileAdvice } from "../support/storage_advice.ts";
 import type { RecordStorage } from "../deploy/records/records.ts";
 
 /** The files that store deployment state. After a successful startup, the caller is responsible for closing them. */
@@ -93,7 +94,7 @@ async function openBeside(
     // Restrict access, because these files contain event payloads.
     return await disk.open(path, { mode: 0o600 });
   } catch (error) {
-    const advice = "A restart can lose user events. Make the directory of the snapshot writable";
+    const advice = `A restart can lose user events. ${stateFileAdvice(error)}`;
     logger.log(
       LogLevel.warn,
       `serf: ${loss} are not saved: ${errorText(error)}. ${advice}`,

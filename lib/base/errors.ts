@@ -92,6 +92,8 @@ export class FileError extends Error {
 /** The snapshot file could not be opened, read or written. Other files cause other errors. */
 export class StorageError extends Error {
   override readonly name = "StorageError";
+  /** The user ID of the file's owner, if the file could not be opened because it belongs to another user. */
+  ownerUid: number | undefined = undefined;
 }
 
 /** A failed attempt to join the cluster at one address. */

@@ -8,6 +8,7 @@ export function nearestWord(word: string, candidates: readonly string[]): string
   let nearest: string | undefined;
   let least = word.length * FAULTS_PER_LETTER;
   for (const candidate of candidates) {
+    if (Math.abs(word.length - candidate.length) > least) continue;
     const distance = editDistance(word.toLowerCase(), candidate);
     if (distance > least || (distance === least && nearest !== undefined)) continue;
     nearest = candidate;

@@ -11,6 +11,7 @@ import { Timer } from "../base/timer_heap.ts";
 import { DRAIN, SERVICE_CHECK } from "../report/service_checks.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { DiskWatch } from "../support/disk_watch.ts";
+import { stateFileAdvice } from "../support/storage_advice.ts";
 
 const REPORTED = { serviceChecks: listOf(SERVICE_CHECK), drainedAtMs: NUMBER, drains: listOf(DRAIN) };
 /** `savedAt` has the wall clock and the time since the boot. Version 1.2.0 does not write it. */
@@ -101,7 +102,7 @@ export class CheckFile {
   #onWritten(error: Error | undefined): undefined {
     if (error !== undefined && this.#fault === undefined) {
       const text = `The results of the checks and a drain do not survive a restart: ${errorText(error)}`;
-      this.#logger.log(LogLevel.warn, `agent: ${text}. Make the directory of the snapshot writable`);
+      this.#logger.log(LogLevel.warn, `agent: ${text}. ${stateFileAdvice(error)}`);
     }
     this.#fault = error;
   }

@@ -63,7 +63,10 @@ export interface DecodedConfig {
 export function decodeConfig(json: string): ConfigLayer {
   const { layer, faults, durationFaults } = findConfigFaults(json);
   if (faults.length > 0) {
-    const lines = [...new Set(faults.map(({ text }) => `* ${text}`))].sort(compareBytewise);
+    // Deduplicate first, because all unknown keys share one message that lists every one of them.
+    const lines = [...new Set(faults.map(({ text }) => text))].map((text) => `* ${text}`).sort(
+      compareBytewise,
+    );
     throw new ConfigError(`${lines.length} error(s) decoding:\n\n${lines.join("\n")}`);
   }
   if (durationFaults.length > 0) throw new ConfigError(durationFaults[0]!.text);
@@ -214,10 +217,13 @@ function durationFault(text: string): string {
 class KeySet {
   readonly left: Set<string>;
   readonly #object: JsonObject;
+  /** Maps a lowercase key to its first spelling in the object. */
+  readonly #spellings: ReadonlyMap<string, string>;
 
   constructor(object: JsonObject) {
     this.#object = object;
     this.left = new Set(Object.keys(object));
+    this.#spellings = new Map([...this.left].reverse().map((name) => [name.toLowerCase(), name]));
   }
 
   /**
@@ -226,7 +232,7 @@ class KeySet {
    * @returns the key's value; undefined if the key is absent or its value is null.
    */
   take(key: string): unknown {
-    const name = this.left.has(key) ? key : [...this.left].find((other) => other.toLowerCase() === key);
+    const name = this.left.has(key) ? key : this.#spellings.get(key);
     if (name === undefined) return undefined;
     this.left.delete(name);
     return this.#object[name] ?? undefined;

@@ -6,6 +6,12 @@ const TOKEN = /\n|"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 /** Matches the text of an empty value. */
 const EMPTY = /^(?:""|null|\[\s*\]|\{\s*\})$/;
 
+/**
+ * The path of an object or list is truncated to this length, which no valid option reaches. Every item repeats that
+ * path, so long keys or deep nesting would otherwise take quadratic memory.
+ */
+const CONTAINER_NAME_MAX = 64;
+
 /** An object or list whose closing bracket has not been reached yet. */
 interface Container {
   readonly name: string;
@@ -84,7 +90,7 @@ export class KeyLines {
           const keys = new Map<string, KeyPlace>();
           if (container === undefined) this.#outer = keys;
           open.push({
-            name,
+            name: name.slice(0, CONTAINER_NAME_MAX),
             isList: token === "[",
             index: 0,
             expectsKey: token === "{",

@@ -21,6 +21,7 @@ import type { SkipCause } from "../../serf/event_log/event_log.ts";
 import type { SerfEvent } from "../../serf/events.ts";
 import type { AgentConfig } from "../config/agent_config.ts";
 import type { DiskWatch } from "../../support/disk_watch.ts";
+import { ownerAdvice } from "../../support/storage_advice.ts";
 import { parseJson } from "../diagnosis/report_exchange.ts";
 import {
   encodeHistoryPart,
@@ -66,7 +67,8 @@ export class AgentHistory {
       if (!(storage instanceof Error)) storage.close();
       const cause = error instanceof StorageError ? errorText(error) : `${path}: ${errorText(error)}`;
       const text = `agent: The history is kept in memory only, and lost when the agent stops: ${cause}`;
-      logger.log(LogLevel.warn, text);
+      const advice = ownerAdvice(error);
+      logger.log(LogLevel.warn, advice === undefined ? text : `${text}. ${advice}`);
       return new AgentHistory(clock, nodeName, new Journal(clock, logger));
     }
   }

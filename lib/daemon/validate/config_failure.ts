@@ -1,8 +1,9 @@
 /** Builds the error message shown when a config error prevents the agent from starting or reloading. */
 import type { CommandLine } from "../../agent/config/agent_config.ts";
-import { causeOf, JoinError, ListenError } from "../../base/errors.ts";
+import { causeOf, JoinError, ListenError, StorageError } from "../../base/errors.ts";
 import { printableLine } from "../../base/printable.ts";
 import { type ConfigError, ServerError, UnknownEventError } from "../../support/config_error.ts";
+import { ownerAdvice } from "../../support/storage_advice.ts";
 import { joinAdvice } from "../../agent/join_fault.ts";
 import type { Platform } from "../../platform/platform.ts";
 
@@ -16,7 +17,7 @@ export async function configFailure(
   { configPaths = [], eventHandlers = [] }: CommandLine,
   platform: Platform,
 ): Promise<string[]> {
-  const advice = portAdvice(error) ?? peerAdvice(error);
+  const advice = portAdvice(error) ?? peerAdvice(error) ?? snapshotAdvice(error);
   // The last line repeats the part of the failure that it is about, because start scripts show only that line.
   if (advice !== undefined) return [error.message, advice];
   // The modules are loaded on demand, because most agents never need them.
@@ -38,6 +39,11 @@ function portAdvice(error: ConfigError): string | undefined {
   const flag = causeOf(error, ServerError)?.flag ?? "-bind";
   const what = cause.network === "unix" ? "socket" : "port";
   return `${cause.message}. Another program, perhaps another agent, uses this ${what}. Stop it, or change ${flag}`;
+}
+
+function snapshotAdvice(error: ConfigError): string | undefined {
+  const advice = ownerAdvice(error);
+  return advice && `${causeOf(error, StorageError)!.message}. ${advice}`;
 }
 
 function peerAdvice(error: ConfigError): string | undefined {

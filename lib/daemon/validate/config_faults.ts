@@ -8,17 +8,14 @@ import { shellCommand } from "../../base/shell_command.ts";
 import { printableLine } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
-import { AGENT_OPTIONS } from "../../agent/config/agent_options.ts";
-import { ConfigError, ConfigFileError } from "../../support/config_error.ts";
+import { type ConfigError, ConfigFileError } from "../../support/config_error.ts";
 import { type ConfigFile, readConfigFiles } from "../../agent/config/config_file.ts";
-import { DEFAULTS, mergeLayers } from "../../agent/config/config_layer.ts";
-import { checkValues } from "../../agent/config/config_validate.ts";
 import { readTagsFile } from "../../agent/tags_file.ts";
-import { adviceOn } from "./advice.ts";
 import { findCheckWarnings } from "./check_warnings.ts";
 import { findCommandFaults } from "./command_faults.ts";
 import { findDifferences } from "./differences.ts";
 import { type FileFinding, readSettingsOf, type Setting } from "./file_faults.ts";
+import { findInvalidSettings } from "./invalid_settings.ts";
 import { findJoinFaults } from "./join_faults.ts";
 import { findNoEffect } from "./no_effect.ts";
 import { findOpenServer } from "./open_servers.ts";
@@ -26,7 +23,6 @@ import { findLostProtection, findRollbackFault } from "./rollback.ts";
 import { hasSecret, isWorldReadable } from "../../agent/config/secrets.ts";
 import { findGroupFault } from "../../access/token_files.ts";
 import { findServiceFaults } from "./service_access.ts";
-import { checkStart } from "./start_check.ts";
 
 /**
  * Finds all errors and warnings in configuration files.
@@ -42,16 +38,16 @@ export async function checkFiles(
 ): Promise<{ readonly findings: FileFinding[]; readonly files: readonly string[] }> {
   const platform = withMemory(host);
   const found = paths.flatMap((path) => readConfigFiles(path, platform.files));
-  const { findings, settings, files } = readAll(found);
-  findings.push(...findServiceFaults(files, settings, platform.files));
-  const isRollback = migration === "rollback";
-  for (const setting of settings) findings.push(...warningsAbout(setting, settings, platform, isRollback));
-  if (migration === "upgrade") findings.push(...findDifferences(settings, paths));
-  findings.push(
+  const { findings: unread, settings, files } = readAll(found);
+  const findings = [
+    ...unread,
+    ...await findServiceFaults(files, settings, platform.files),
+    ...settings.flatMap((setting) => warningsAbout(setting, settings, platform, migration === "rollback")),
+    ...migration === "upgrade" ? findDifferences(settings, paths) : [],
     ...await findInvalidSettings(settings, platform),
     ...await findJoinFaults(settings, platform),
     ...await findCommandFaults(settings, host),
-  );
+  ];
   const placeOf = ({ file }: FileFinding) => found.findIndex((each) => each.file === file);
   const order = (a: FileFinding, b: FileFinding) => placeOf(a) - placeOf(b) || (a.line ?? 0) - (b.line ?? 0);
   return { findings: findings.sort(order), files };
@@ -100,7 +96,7 @@ function readAll(
     else if ("error" in each) findings.push({ file, text: each.error.message });
     else {
       files.push(file);
-      settings.push(...readSettingsOf(file, each.json, findings));
+      for (const setting of readSettingsOf(file, each.json, findings)) settings.push(setting);
     }
   }
   return { findings, settings, files };
@@ -164,58 +160,4 @@ function warningsAbout(
   ];
   if (field === "tagsFile") attempt(() => readTagsFile(`${value}`, files, (text) => texts.push(text)));
   return texts.flatMap((text) => text === undefined ? [] : { file, line, key, text, isWarning: true });
-}
-
-/**
- * Finds the settings with which an agent would not start.
- *
- * Adds the settings to the default configuration, one after another. After each setting, makes the same checks as an
- * agent that starts. If a check fails, the new setting is reported and removed. So one fault does not hide others.
- *
- * The settings are added in the order of the table of options. In this table, an option comes after the options on
- * which it depends.
- */
-async function findInvalidSettings(settings: readonly Setting[], platform: Platform): Promise<FileFinding[]> {
-  const findings: FileFinding[] = [];
-  const seen = new Set<string>();
-  const fields = Object.keys(AGENT_OPTIONS);
-  const startsAnyway = await canStart(settings, platform);
-  let valid = DEFAULTS;
-  for (const setting of settings.toSorted((a, b) => fields.indexOf(a.field) - fields.indexOf(b.field))) {
-    const { file, line, key, field, value } = setting;
-    const notice = (text: string) => {
-      if (!seen.has(text)) findings.push({ file, line, key, text: plain(text), isWarning: true });
-      seen.add(text);
-    };
-    const values = mergeLayers(valid, { [field]: value });
-    try {
-      await checkStart(checkValues(values, platform, notice), platform);
-      valid = values;
-    } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      const finding = { file, line, key, text: error.message, advice: adviceOn(setting) };
-      findings.push(startsAnyway ? { ...finding, isWarning: true } : finding);
-    }
-  }
-  const result = attempt(() => checkValues(valid, platform, () => {}));
-  return [...findings, ...result === undefined ? [] : findCheckWarnings(settings, result, platform.files)];
-}
-
-/** True if an agent starts with all settings together, for example because later settings override the invalid ones. */
-async function canStart(settings: readonly Setting[], platform: Platform): Promise<boolean> {
-  const merged = settings.reduce(
-    (values, { field, value }) => mergeLayers(values, { [field]: value }),
-    DEFAULTS,
-  );
-  try {
-    await checkStart(checkValues(merged, platform, () => {}), platform);
-    return true;
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    return false;
-  }
-}
-
-function plain(notice: string): string {
-  return notice.replace(/^(?:Deprecation warning|Warning): /, "");
 }

@@ -36,8 +36,14 @@ export function findDifferences(settings: readonly Setting[], paths: readonly st
 function findOverlap(settings: readonly Setting[]): FileFinding[] {
   const handlers = handlersIn(settings);
   const isConcurrent = (handler: EventHandler) => accepts(handler, "user") || accepts(handler, "query");
+  // If any earlier handler overlaps, so does one of these three.
+  const candidates = [
+    0,
+    handlers.findIndex(({ handler }) => handler.script !== handlers[0]!.handler.script),
+    handlers.findIndex(({ handler }) => isConcurrent(handler)),
+  ].filter((at) => at >= 0);
   for (const [index, { setting, handler }] of handlers.entries()) {
-    const earlier = handlers.slice(0, index).find((other) =>
+    const earlier = candidates.filter((at) => at < index).map((at) => handlers[at]!).find((other) =>
       other.handler.script !== handler.script && (isConcurrent(handler) || isConcurrent(other.handler))
     );
     if (earlier === undefined) continue;

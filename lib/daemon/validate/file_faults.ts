@@ -11,6 +11,9 @@ import { findDroppedText } from "../../agent/config/dropped_text.ts";
 import { KeyLines } from "../../agent/config/key_lines.ts";
 import { adviceOnSyntax } from "./syntax_advice.ts";
 
+/** The most errors to report for one file or list. A stray data file can have thousands, which would flood the log. */
+export const FINDINGS_MAX = 50;
+
 /** An error or a warning about a configuration file. */
 export interface FileFinding {
   readonly file: string;
@@ -46,7 +49,16 @@ export function readSettingsOf(file: string, json: string, findings: FileFinding
   try {
     const { layer, faults, durationFaults } = findConfigFaults(json);
     const lines = new KeyLines(json);
-    for (const { key, wanted, reason } of [...faults, ...durationFaults]) {
+    const all = [...faults, ...durationFaults];
+    if (all.length > FINDINGS_MAX) {
+      const text = `has ${all.length} errors, of which ${FINDINGS_MAX} are shown`;
+      findings.push({
+        file,
+        text,
+        advice: "If it is not a config file, move it out of the config directory",
+      });
+    }
+    for (const { key, wanted, reason } of all.slice(0, FINDINGS_MAX)) {
       const text = reason ?? (wanted === undefined ? unknownKeyText(key) : `must be ${wanted}`);
       findings.push({ file, line: lines.of(key), key, text, advice: adviceOnType(key) });
     }

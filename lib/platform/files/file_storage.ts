@@ -65,6 +65,10 @@ export class FileStorage implements Storage {
       await storage.#load();
     } catch (error) {
       storage.close();
+      if (error instanceof StorageError && error.message.endsWith("permission denied")) {
+        const uid = (await lstatOrUndefined(disk, target))?.uid;
+        if (uid !== disk.uid()) error.ownerUid = uid ?? undefined;
+      }
       throw error;
     }
     opened.add(storage);

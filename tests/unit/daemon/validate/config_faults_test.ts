@@ -408,3 +408,38 @@ Deno.test("serf validate prints one line for each fault, and fails if there is o
   const { files } = await checkFiles(["/none", "/c"], new FakePlatform({ files: { "/c": "{" } }));
   deepEqual(files, ["/c"], "the missing file is not counted");
 });
+
+Deno.test("checkFiles() gives one command for all state files that the service cannot write", async () => {
+  const snapshot = "/var/lib/serf/snapshot";
+  const platform = new FakePlatform({ files: { "/etc/serf/c.json": `{"snapshot_path":"${snapshot}"}` } });
+  for (const suffix of [".events", ".extra", ".files"]) {
+    platform.files.forbidden.add(`write ${snapshot}${suffix}`);
+  }
+  const paths = `'${snapshot}.events' '${snapshot}.extra' '${snapshot}.files'`;
+  deepEqual((await findFaults(["/etc/serf/c.json"], platform)).map(({ text }) => text), [
+    "the user _serf cannot write it or 2 other state files. If the service runs as this user, run: " +
+    `chown _serf ${paths} && chmod u+rw ${paths} && chown -hR _serf '${snapshot}.files'`,
+  ]);
+});
+
+Deno.test("checkFiles() finds the invalid items of a long list without a trial for each item", async () => {
+  const networks = Array.from(
+    { length: 2_000 },
+    (_, i) => i % 1_000 === 7 ? "x" : `10.${i >> 8}.${i % 256}.0/24`,
+  );
+  const platform = new FakePlatform({ files: { "/c.json": JSON.stringify({ allowed_networks: networks }) } });
+  let trials = 0;
+  platform.hostname = () => `host${trials++}`;
+  const keys = (await findFaults(["/c.json"], platform)).map(({ key }) => key);
+  deepEqual(keys, ["allowed_networks[7]", "allowed_networks[1007]"]);
+  equal(trials > 2 && trials < 60, true, `${trials} trials`);
+});
+
+Deno.test("checkFiles() limits the errors of a file and of a list, and says so", async () => {
+  const words = Array.from({ length: 1_000 }, (_, i) => `word${i}`);
+  const stray = await findings(JSON.stringify(Object.fromEntries(words.map((word) => [word, 1]))));
+  deepEqual([stray.length, stray[0]], [51, "F undefined undefined: has 1000 errors, of which 50 are shown"]);
+  const list = await findings(JSON.stringify({ allowed_networks: words }));
+  equal(list.length, 51);
+  match(list[50], /later items were not checked/);
+});
