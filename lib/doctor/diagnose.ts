@@ -31,6 +31,7 @@ import { slowNetwork } from "./rules/round_trips.ts";
 import { pauses } from "./rules/pauses.ts";
 import { handlers, recoveredHandlers, refusedRollouts } from "./rules/handlers.ts";
 import { joins, reloads, snapshots } from "./rules/processes.ts";
+import { rejoins } from "./rules/rejoins.ts";
 import { queues, quietStorms } from "./rules/queues.ts";
 import type { Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "../report/report.ts";
@@ -86,6 +87,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   openEncryption,
   differentKeyrings,
   joins,
+  rejoins,
   snapshots,
   failedWrites,
   fullDisks,

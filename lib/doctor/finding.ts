@@ -58,6 +58,7 @@ export const FINDING_CODES = [
   "process-stuck",
   "queries-unanswered",
   "queue-long",
+  "rejoin-failed",
   "reload-failed",
   "report-failed",
   "retained-failed",

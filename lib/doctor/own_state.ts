@@ -48,8 +48,9 @@ export function ownStateOf(report: AgentReport, isServiceBroken = false): string
 }
 
 /** Says why an agent has no other alive member, unless it was meant to be alone, or the others have left. */
-function solitudeOf({ name, members, joinFault }: AgentReport): string[] {
+function solitudeOf({ name, members, joinFault, rejoinFault }: AgentReport): string[] {
   if (members.some((member) => member.name !== name && member.status === "alive")) return [];
   if (members.some(({ status }) => status === "failed")) return ["reaches no other member"];
-  return joinFault === undefined ? [] : ["has not been able to join its cluster"];
+  if (joinFault !== undefined) return ["has not been able to join its cluster"];
+  return rejoinFault === undefined ? [] : ["cannot reach its earlier members"];
 }

@@ -2,14 +2,13 @@
 import { AddressWatch } from "../agent/address_watch.ts";
 import { choosePrivate, DEFAULT_PORT, isWildcard } from "../agent/config/address_choice.ts";
 import { type AddressChoice, type Contact, contact } from "../agent/contact.ts";
-import { type JoiningMember, JoinLoop } from "../agent/join/join_loop.ts";
+import { type JoiningMember, JoinLoop, type JoinPlan } from "../agent/join/join_loop.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
 import { waitAtMost } from "../support/timing.ts";
 import type { Address } from "../base/address.ts";
 import { JoinError, type JoinFailure, TransportError, WireError } from "../base/errors.ts";
 import { LogLimiter } from "../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
-import { shuffle } from "../base/sampling.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
@@ -19,8 +18,6 @@ import type { MemberOptions } from "./member_options.ts";
 const FIRST_JOIN_MS = 3_000;
 /** The maximum delay between join attempts while no other member is known. */
 const PAUSE_MS_MAX = 30_000;
-/** How many members from the snapshot are contacted on each retry. */
-const REMEMBERED_MAX = 3;
 /**
  * The number of times in a row that a peer must close the connection before the join counts as rejected. These attempts
  * take about 8 s. One attempt is not enough, because a proxy also closes connections while its backend starts.
@@ -73,11 +70,17 @@ export class MemberJoins {
     const member: JoiningMember = {
       serf,
       contact: (contacts, replay, choice) => this.#contact(contacts, replay, choice),
-      onAttempt: (_, all) => void all.then(({ failures }) => this.#reportRejections(failures)),
+      onAttempt: (_listed, _configured, all) =>
+        void all.then(({ failures }) => this.#reportRejections(failures)),
     };
-    // Stop using the addresses from the snapshot once the first peer is found, because they are stale from then on.
-    const whenAlone = (isReturn: boolean) => isReturn ? [] : this.#someRemembered();
-    const plan = { addresses, whenAlone, pauseMaxMs: PAUSE_MS_MAX, replay: false, keepJoining };
+    const snapshotSearch = keepJoining ? "full" : "untilPeer";
+    const plan: JoinPlan = {
+      addresses,
+      snapshotSearch,
+      pauseMaxMs: PAUSE_MS_MAX,
+      replay: false,
+      keepJoining,
+    };
     this.#loop = new JoinLoop(member, plan, platform.clock, logger);
     if (isAddressChosen) return;
     // Choose the address from the list of network interfaces. Reading the routing table would need an extra permission.
@@ -94,7 +97,7 @@ export class MemberJoins {
    */
   async start(rejoined: Promise<void>): Promise<void> {
     this.#addressWatch?.start();
-    if (!this.#hasAddresses && this.#serf.remembered.length === 0) return;
+    if (!this.#hasAddresses && this.#serf.missing === undefined) return;
     this.fault = "no answer yet";
     const joined = this.#loop.start().then(({ contacted, failures }) => {
       if (!this.#loop.isAlone) return;
@@ -123,12 +126,6 @@ export class MemberJoins {
     } catch (error) {
       throw new Error(joinFaultText(error), { cause: error });
     }
-  }
-
-  #someRemembered(): Contact[] {
-    const remembered = [...this.#serf.remembered];
-    shuffle(remembered, this.#platform.random);
-    return remembered.slice(0, REMEMBERED_MAX);
   }
 
   /**

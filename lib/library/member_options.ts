@@ -61,7 +61,7 @@ export interface MemberOptions extends CallOptions {
   /**
    * Whether to keep looking for members after joining, so that clusters that formed separately can merge. The member
    * resolves the hostnames in `join` once a minute. For the first 15 minutes, it also retries IP addresses that never
-   * responded.
+   * responded, and the peers in its snapshot that are still missing.
    * @default {true}
    */
   readonly keepJoining?: boolean | undefined;

@@ -175,6 +175,15 @@ const JOIN_FAULT = objectOf({
   atMs: TIME,
 });
 
+export const MISSING_NAMES_MAX = 16;
+
+const REJOIN_FAULT = objectOf({
+  members: described(listOf(TEXT), `The names of up to ${MISSING_NAMES_MAX} of the members.`),
+  count: NUMBER,
+  /** Why the latest attempt failed; `no answer yet` while the first attempt is running. */
+  error: TEXT,
+});
+
 const JOIN = objectOf({ addresses: listOf(TEXT), atMs: TIME });
 
 const RELOAD = objectOf({ atMs: TIME, keys: described(listOf(TEXT), "The options that it has changed.") });
@@ -258,6 +267,10 @@ export const REPORT = objectOf({
     JOIN_FAULT,
     "The last join, if it contacted no member and no member has joined this agent since.",
   ),
+  rejoinFault: described(
+    REJOIN_FAULT,
+    "The members in its snapshot that the agent cannot reach. Present only while it is alone and still trying.",
+  ),
   joined: described(JOIN, "The last join that contacted a member."),
   /**
    * All members, including the agent's own node. Exception: a report for another agent has only the members that are
@@ -296,6 +309,7 @@ export const REPORT = objectOf({
   "lastReload",
   "reloadFailedAtMs",
   "joinFault",
+  "rejoinFault",
   "joined",
   "pendingMs",
   "pings",
@@ -313,3 +327,4 @@ export type NameConflict = Of<typeof NAME_CONFLICT>;
 export type HandlerReport = Of<typeof HANDLER>;
 export type Join = Of<typeof JOIN>;
 export type JoinFault = Of<typeof JOIN_FAULT>;
+export type RejoinFault = Of<typeof REJOIN_FAULT>;

@@ -53,6 +53,8 @@ export interface SerfEngine extends SerfPorts {
   readonly keyring: Keyring | undefined;
   /** Supplies the warning to report after a key is removed. See {@linkcode KeyManager.warningOnRemoval}. */
   warningOnRemoval?: (key: Uint8Array, done: (warning: string) => void) => void;
+  /** Called when a node that is not in the member table is reported to have left. The snapshot may still list it. */
+  onUnknownLeft?: (name: string) => void;
   readonly memberlist: MemberlistCalls;
   readonly metrics: MetricsSink;
   readonly state: SerfState;

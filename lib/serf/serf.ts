@@ -22,6 +22,7 @@ import { LIVE_SERF_OPTIONS, type SerfOptions, TAGS_TOO_LONG_TEXT } from "./optio
 import { PendingCalls } from "./pending_calls.ts";
 import type { QuerySink, RunningQuery } from "./queries/query_collector.ts";
 import type { QueryParams } from "./queries/query_sender.ts";
+import type { MissingMembers } from "./snapshot/missing_members.ts";
 import { Recovery } from "./snapshot/recovery.ts";
 import type { SnapshotFault } from "./snapshot/snapshot.ts";
 import { createSerfParts, type SerfParts } from "./serf_parts.ts";
@@ -85,7 +86,7 @@ export class Serf {
     });
     if (ports.storage === undefined) return;
     this.#recovery = new Recovery(this.#engine, ports.storage, (member, done) => {
-      this.#join([member], "returns", ({ contacted }) => done(contacted > 0));
+      this.rejoin([member], ({ contacted }) => done(contacted > 0));
     });
   }
 
@@ -120,6 +121,11 @@ export class Serf {
   /** The peers that were listed in the snapshot at startup. */
   get remembered(): readonly Partner[] {
     return this.#recovery?.remembered ?? [];
+  }
+
+  /** The members in the snapshot that this node has not heard of since startup. Undefined if there is no snapshot. */
+  get missing(): MissingMembers | undefined {
+    return this.#recovery?.missing;
   }
 
   /**
@@ -188,6 +194,11 @@ export class Serf {
     this.#join(addresses, !ignoreOld ? "replays" : isReturn ? "returns" : "skips", done);
   }
 
+  /** Like {@linkcode join}, for members of this node's own cluster. The node gets the user events that it missed. */
+  rejoin(members: readonly Partner[], done: (result: JoinResult) => void): void {
+    this.#join(members, "returns", done);
+  }
+
   #join(addresses: readonly Partner[], kind: OwnJoin, done: (result: JoinResult) => void): void {
     if (this.state !== "alive") throw new StateError("Serf can't Join after Leave or Shutdown");
     const end = this.#pending.guard(done, () => interruptedJoin(addresses));
@@ -205,7 +216,7 @@ export class Serf {
     const { logger, state } = this.#engine;
     if (state !== "alive") return done();
     logger.log(LogLevel.info, `serf: Joining ${address}, which lists this node as a member`);
-    this.#join([address], "returns", done);
+    this.rejoin([address], done);
   }
 
   /**

@@ -19,6 +19,8 @@ interface Model {
   readonly rejoinAddresses: readonly Address[];
   /** The address of each alive member, by name. Bounded: the names of the run. */
   readonly alive: Map<string, string>;
+  /** The names that were in the file at startup, and that no event has mentioned since. */
+  readonly unheard: Set<string>;
   /** Lamport time of the newest delivered event. The snapshot's clock can be higher, because it includes the floor. */
   eventTime: LamportTime;
   /**
@@ -47,6 +49,8 @@ export class SnapshotChecker {
   readonly #rejoinAfterLeave: boolean;
   // Bounded: one per node.
   readonly #models = new Map<SimNode<SerfLife>, Model>();
+  /** The names of the members that have left or were forced to leave. */
+  readonly #departed = new Set<string>();
   #comparisons = 0;
   #recoveries = 0;
   #brokenReads = 0;
@@ -79,6 +83,7 @@ export class SnapshotChecker {
       disk,
       rejoinAddresses: [...state.alive.values()],
       alive: new Map([...state.alive].map(([name, address]) => [name, address.toString()])),
+      unheard: new Set(state.alive.keys()),
       eventTime: state.eventClock,
       queryTime: state.queryClock,
       times: undefined,
@@ -110,6 +115,7 @@ export class SnapshotChecker {
     } else {
       for (const { name, ip, port } of event.members) {
         if (!isRecordable(name)) continue;
+        model.unheard.delete(name);
         if (event.type === "member-join") {
           const address = Address.fromBytes(ip, port);
           if (address !== undefined) model.alive.set(name, address.toString());
@@ -118,8 +124,13 @@ export class SnapshotChecker {
     }
   }
 
+  onForceLeave(name: string): void {
+    this.#departed.add(name);
+  }
+
   /** Records that the node begins to leave. */
   onLeave(node: SimNode<SerfLife>): void {
+    this.#departed.add(node.name);
     const model = this.#models.get(node);
     if (model === undefined) return;
     model.hasLeft = true;
@@ -148,6 +159,10 @@ export class SnapshotChecker {
     model.compared = model.disk.content;
     this.#comparisons++;
     const { state } = this.#replay(model.disk);
+    // There is no event when a node learns that a member from before its restart has left.
+    for (const name of model.unheard.intersection(this.#departed)) {
+      if (!state.alive.has(name)) model.alive.delete(name);
+    }
     const isForgotten = model.hasLeft && !this.#rejoinAfterLeave;
     this.#compare(node, "alive", textOf(isForgotten ? [] : model.alive), textOf(state.alive));
     const eventTime = isForgotten ? 0n : model.eventTime;

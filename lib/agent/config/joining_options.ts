@@ -28,8 +28,9 @@ export const JOINING = {
   keepJoining: option(
     { key: "keep_joining", type: "bool", default: true, since: false },
     "If true, the agent keeps looking for new members even after it has joined a cluster. This lets " +
-      "separately formed clusters merge. If false, the agent tries to join again only when it has no live " +
-      "peers.",
+      "separately formed clusters merge. It also keeps searching for the members in its snapshot after a " +
+      "restart. If false, the agent tries its snapshot only once, and retries its join addresses only when it " +
+      "has no live peers.",
   ),
   retryIntervalMs: option({
     key: "retry_interval",

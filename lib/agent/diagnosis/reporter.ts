@@ -14,6 +14,7 @@ import {
   type JoinFault,
   type MemberReport,
   type Refusal,
+  type RejoinFault,
   type Standstill,
   STANDSTILL_MEMORY_MS,
   STANDSTILLS_MAX,
@@ -98,6 +99,8 @@ export class Reporter {
   #hasMet = false;
   /** True once a join has reached at least one member. */
   hasJoined = false;
+  /** Returns the state of the search for the members in the snapshot. */
+  rejoinFault: () => RejoinFault | undefined = () => undefined;
 
   constructor(sources: ReportSources) {
     this.peers = new Peers(sources.serf, sources.history);
@@ -213,6 +216,7 @@ export class Reporter {
     const { refusals } = history;
     const slowWrites = this.#sources.slowWrites?.() ?? [];
     const losses = this.#sources.losses?.() ?? [];
+    const rejoinFault = this.rejoinFault();
     const storms = [history.events, history.queries].flatMap((traffic) =>
       traffic.storm((log) => serf.events.senderOf(log)) ?? []
     );
@@ -258,6 +262,7 @@ export class Reporter {
       ...this.#sources.host?.(),
       ...(this.#reloadFailedMs !== undefined && { reloadFailedAtMs: wallMsAt(clock, this.#reloadFailedMs) }),
       ...(this.#joinFault !== undefined && { joinFault: dated(this.#joinFault) }),
+      ...(rejoinFault !== undefined && { rejoinFault }),
       ...(this.#joined !== undefined && { joined: dated(this.#joined) }),
       members: members.map((member) => this.#memberReport(member)),
       checks: this.peers.results(),

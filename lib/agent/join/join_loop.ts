@@ -1,4 +1,4 @@
-/** Keeps trying to join the configured addresses for as long as a member is running. See interfaces.md 2.13. */
+/** Keeps trying to join the configured addresses and the members in the snapshot. See interfaces.md 2.13. */
 import type { Address } from "../../base/address.ts";
 import { errorText } from "../../base/error_text.ts";
 import { JoinError } from "../../base/errors.ts";
@@ -7,11 +7,18 @@ import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
 import type { JoinResult } from "../../memberlist/push_pull/joiner.ts";
+import type { RejoinFault } from "../../report/report.ts";
 import type { Serf } from "../../serf/serf.ts";
 import { type AddressChoice, type Contact, sumOf } from "../contact.ts";
 import { joinFaultText } from "../join_fault.ts";
 import { literalJoinAddress } from "../resolver.ts";
 import { outsiderFilter } from "./outsiders.ts";
+import {
+  ADDRESS_SEARCH_MS,
+  type SearchExtent,
+  type SearchingSerf,
+  SnapshotSearch,
+} from "./snapshot_search.ts";
 
 /** How often to check the member list. Also the initial retry delay for a member with no peers. */
 const TICK_MS = 1_000;
@@ -21,11 +28,6 @@ const TICK_MS = 1_000;
  */
 const SEARCH_PAUSE_MS = 5_000;
 const SEARCH_PAUSE_MS_MAX = 60_000;
-/**
- * How long after startup to keep trying an IP address that has never answered. After that, the address may have been
- * reassigned to another cluster.
- */
-const ADDRESS_SEARCH_MS = 15 * 60_000;
 /**
  * A search for new members skips addresses that have already answered. However, an address may belong to a load
  * balancer and reach a different member next time. Each search therefore retries this many addresses, oldest first.
@@ -43,11 +45,10 @@ export interface JoinPlan {
   readonly addresses: readonly string[];
   /** Returns additional addresses. May be slow, and may fail. */
   readonly command?: (() => Promise<readonly string[]>) | undefined;
-  /**
-   * Returns fallback addresses to try while the member has no peers.
-   * @param isReturn true if the member previously had peers.
-   */
-  whenAlone(isReturn: boolean): readonly Contact[];
+  /** Returns fallback addresses to try while the member has no peers. */
+  readonly whenAlone?: (() => readonly Contact[]) | undefined;
+  /** How long to search for the members in the snapshot. */
+  readonly snapshotSearch: SearchExtent;
   /** Maximum retry delay while the member has no peers. */
   readonly pauseMaxMs: number;
   /** Whether the first join should also deliver earlier user events. */
@@ -58,7 +59,7 @@ export interface JoinPlan {
 
 /** The member on whose behalf a {@linkcode JoinLoop} runs. */
 export interface JoiningMember {
-  readonly serf: Pick<Serf, "state" | "memberlist" | "members" | "events">;
+  readonly serf: SearchingSerf & Pick<Serf, "state" | "events">;
   /** Resolves and joins the given addresses. See `contact()` in contact.ts. */
   contact(contacts: readonly Contact[], replay: boolean, choice?: AddressChoice): Promise<JoinResult>;
   /**
@@ -67,11 +68,12 @@ export interface JoiningMember {
    */
   readonly retryAtMs?: number;
   /**
-   * Called when a join attempt begins. Both arguments are promises that never reject.
+   * Called when a join attempt begins. The arguments are promises that never reject.
    * @param listed the result of contacting the configured addresses, including any returned by `JoinPlan.command`.
-   * @param all the combined result, including the fallback addresses from `whenAlone`.
+   * @param configured the same result, combined with the fallback addresses from `whenAlone`.
+   * @param all the overall result, including the members in the snapshot.
    */
-  onAttempt(listed: Promise<JoinResult>, all: Promise<JoinResult>): void;
+  onAttempt(listed: Promise<JoinResult>, configured: Promise<JoinResult>, all: Promise<JoinResult>): void;
   /**
    * Resolves to true if this member is responsible for searching for new members. When several members use the same DNS
    * names and `join_command`, only one needs to search.
@@ -90,9 +92,11 @@ export interface JoiningMember {
  * - With peers, the loop searches for new members, and skips the addresses of live members. A search uses the DNS
  *   names, the output of `join_command` and any IP addresses that never answered. The delay grows from 5 s to 1 min.
  *
- * Each source of addresses (a DNS name, `join_command` or the IP address list) is handled independently. A slow source
- * doesn't delay the other sources or the backoff timer. A source is queried again only after its previous join has
- * finished.
+ * In both modes, the loop also tries the members in the snapshot that are still missing (snapshot_search.ts).
+ *
+ * Each source of addresses (a DNS name, `join_command`, the IP address list or the snapshot) is handled independently.
+ * A slow source doesn't delay the other sources or the backoff timer. A source is queried again only after its previous
+ * join has finished.
  */
 export class JoinLoop {
   readonly #member: JoiningMember;
@@ -100,6 +104,7 @@ export class JoinLoop {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #faultLog: LogLimiter;
+  readonly #snapshot: SnapshotSearch;
   readonly #timer = new Timer(() => this.#onTick());
   /** The joins in progress. Each key combines the kind of join and the address source, such as `search command`. */
   readonly #running = new Map<string, Promise<JoinResult>>();
@@ -124,6 +129,7 @@ export class JoinLoop {
     this.#clock = clock;
     this.#logger = logger;
     this.#faultLog = new LogLimiter(clock, logger, LINES_BURST, LINES_PER_SECOND);
+    this.#snapshot = new SnapshotSearch(member.serf, plan.snapshotSearch, clock, logger);
     this.#unanswered = new Set(plan.addresses.filter((text) => !isName(text)));
     this.#startMs = clock.nowMs();
   }
@@ -134,9 +140,14 @@ export class JoinLoop {
     return serf.state === "alive" && serf.memberlist.aliveCount <= 1;
   }
 
+  /** The members in the snapshot that this member cannot reach. Defined only while it is alone and searching. */
+  get rejoinFault(): RejoinFault | undefined {
+    return this.#snapshot.fault;
+  }
+
   /**
    * Starts the loop and returns the result of the first join attempt. The first attempt skips the fallback addresses
-   * from `whenAlone`. Never rejects.
+   * from `whenAlone` and the snapshot, which Serf has just started to try. Never rejects.
    */
   start(): Promise<JoinResult> {
     this.#pause(this.#plan.pauseMaxMs);
@@ -160,14 +171,17 @@ export class JoinLoop {
     if (this.#member.serf.state !== "alive") return;
     const { isAlone } = this;
     const nowMs = this.#clock.nowMs();
-    const { pauseMaxMs, keepJoining } = this.#plan;
+    const { addresses, command, whenAlone, pauseMaxMs, keepJoining } = this.#plan;
+    this.#snapshot.onTick(isAlone);
+    // With nothing left to join, stop the timer to save CPU time.
+    if (this.#snapshot.isOver && addresses.length === 0 && !command && !whenAlone) return;
     if (isAlone !== this.#wasAlone) this.#onChange(isAlone);
     const untilRetryMs = (this.#member.retryAtMs ?? Infinity) - nowMs;
     this.#clock.arm(this.#timer, untilRetryMs > 0 ? Math.min(untilRetryMs, TICK_MS) : TICK_MS);
     // Skip the regular attempt if a forced attempt (see `retryAtMs`) is about to start anyway.
     const isDue = nowMs >= this.#dueMs && untilRetryMs > TICK_MS;
     if (isAlone && (isDue || untilRetryMs <= 0)) void this.#attemptAlone(!isDue);
-    else if (untilRetryMs <= 0) void this.#attempt([]);
+    else if (untilRetryMs <= 0) void this.#attempt([], true);
     else if (isDue && keepJoining) void this.#search(Math.max(pauseMaxMs, SEARCH_PAUSE_MS_MAX));
   }
 
@@ -195,7 +209,7 @@ export class JoinLoop {
     const number = ++this.#attempts;
     // An answer doesn't prove that the join found a peer, because this member may have contacted itself. The code below
     // checks `isAlone` instead.
-    const { failures } = await this.#attempt(this.#plan.whenAlone(this.#hasHadOthers));
+    const { failures } = await this.#attempt(this.#plan.whenAlone?.() ?? [], true);
     // Several attempts can be waiting on the same slow lookup or command, and then fail together. Log only the latest.
     if (isRetry || number !== this.#attempts || failures.length === 0) return;
     if (this.#isStopped || !this.isAlone) return;
@@ -205,19 +219,25 @@ export class JoinLoop {
     this.#faultLog.log(LogLevel.warn, `agent: ${text}, retrying in ${formatGoDuration(pauseMs)}`);
   }
 
-  #attempt(others: readonly Contact[]): Promise<JoinResult> {
+  #attempt(others: readonly Contact[], withSnapshot = false): Promise<JoinResult> {
     const { addresses, command } = this.#plan;
     // A rejoining member needs the user events it missed.
     const replay = this.#plan.replay || this.#hasHadOthers && this.isAlone && this.#hasCluster;
     const join = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay);
     const listed = this.#joinEach("listed", addresses, command, join);
-    const all = Promise.all([listed, this.#joinEach("other", others, undefined, join)]).then(sumOf);
-    this.#member.onAttempt(listed, all);
+    const configured = Promise.all([listed, this.#joinEach("other", others, undefined, join)]).then(sumOf);
+    const all = withSnapshot ? Promise.all([configured, this.#searchSnapshot()]).then(sumOf) : configured;
+    this.#member.onAttempt(listed, configured, all);
     return all;
+  }
+
+  #searchSnapshot(): Promise<JoinResult> {
+    return this.#run("snapshot", () => this.#snapshot.attempt());
   }
 
   async #search(pauseMaxMs: number): Promise<void> {
     this.#pause(pauseMaxMs);
+    void this.#searchSnapshot();
     const { addresses, command } = this.#plan;
     const names = addresses.filter(isName);
     const join = (contacts: readonly Contact[]) => this.#joinOutsiders(contacts);

@@ -1,6 +1,6 @@
 /**
- * Keeps a running agent connected to its cluster. Contacts the configured join addresses, and watches for changes to
- * the host's IP address.
+ * Keeps a running agent connected to its cluster. Contacts the configured join addresses and the members in the
+ * snapshot, and watches for changes to the host's IP address.
  */
 import { type AddressMoves, AddressWatch } from "../../agent/address_watch.ts";
 import { chooseBind, choosePrivate, isWildcard } from "../../agent/config/address_choice.ts";
@@ -15,7 +15,7 @@ export class AgentJoins {
   readonly #process: AgentProcess;
   readonly #command: JoinCommand | undefined;
   readonly #retry: RetryJoin | undefined;
-  readonly #loop: JoinLoop | undefined;
+  readonly #loop: JoinLoop;
   readonly #address: AddressWatch | undefined;
 
   /**
@@ -29,9 +29,8 @@ export class AgentJoins {
     if (config.retryJoin.length > 0 || this.#command !== undefined) {
       this.#retry = new RetryJoin(agent, platform.clock, onGivenUp);
     }
-    if (config.startJoin.length > 0 || this.#retry !== undefined) {
-      this.#loop = new JoinLoop(this.#member(), this.#plan(), platform.clock, logger);
-    }
+    this.#loop = new JoinLoop(this.#member(), this.#plan(), platform.clock, logger);
+    agent.reporter.rejoinFault = () => this.#loop.rejoinFault;
     if (config.advertise === undefined) {
       this.#address = new AddressWatch(agent.serf.memberlist, movesOf(process), platform, logger);
     }
@@ -43,9 +42,9 @@ export class AgentJoins {
     this.#address?.start();
     return new Promise((resolve) => {
       const unsubscribe = agent.onEvent(({ type }) => {
-        if (type === "member-join" && this.#loop?.isAlone === false) resolve();
+        if (type === "member-join" && !this.#loop.isAlone) resolve();
       });
-      void Promise.resolve(this.#loop?.start()).then(unsubscribe).then(resolve);
+      void this.#loop.start().then(unsubscribe).then(resolve);
     });
   }
 
@@ -60,7 +59,8 @@ export class AgentJoins {
     return {
       addresses: config.retryJoin,
       command: command && (() => command.addresses()),
-      whenAlone: () => startJoins.contacts(),
+      whenAlone: config.startJoin.length > 0 ? () => startJoins.contacts() : undefined,
+      snapshotSearch: config.keepJoining ? "full" : "none",
       pauseMaxMs: config.retryIntervalMs,
       replay: config.replayOnJoin,
       keepJoining: config.keepJoining,
@@ -78,9 +78,9 @@ export class AgentJoins {
       get retryAtMs() {
         return retry?.dueMs ?? Infinity;
       },
-      onAttempt: (listed, all) => {
+      onAttempt: (listed, configured) => {
         retry?.onAttempt(listed);
-        void all.then(({ failures }) => reporter.onAddressesFailed(failures));
+        void configured.then(({ failures }) => reporter.onAddressesFailed(failures));
       },
       isInCharge: () => search.isInCharge(),
       onFound: (addresses) => reporter.onJoin(addresses, ""),

@@ -64,7 +64,11 @@ export class Intents {
     const { memberClock, table, localName, state } = this.#engine;
     if (!memberClock.witness(lTime)) return false;
     const member = table.get(node);
-    if (member === undefined) return this.#remember(lTime, node);
+    if (member === undefined) {
+      const isNew = this.#remember(lTime, node);
+      if (isNew) this.#engine.onUnknownLeft?.(node);
+      return isNew;
+    }
     if (node === localName && state === "alive") {
       // The message wrongly says that this node is leaving. Refute it, unless a newer join was already sent. A join
       // with the same Lamport time is not enough, because members keep whichever message arrived first.
@@ -94,10 +98,11 @@ export class Intents {
   onListedLeft(lTime: LamportTime, node: string): void {
     const { table } = this.#engine;
     const member = table.get(node);
+    if (member === undefined) return this.#engine.onUnknownLeft?.(node);
     // Trust the push/pull only if the cluster has no older agents. Check failed members too: just after a partition
     // heals, the peer that sent the push/pull may itself still be marked as failed.
     const isExact = table.isAllModern && table.countOlder(MemberStatus.failed) === 0;
-    if (member === undefined || member.returnIncarnation > 0 && !isExact) return;
+    if (member.returnIncarnation > 0 && !isExact) return;
     const isMissed = member.status === MemberStatus.failed && isExact;
     if (this.onLeave(lTime, node, false, LISTED_LEFT) && isMissed) this.#gossipLeave(lTime, node);
   }

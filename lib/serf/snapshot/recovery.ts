@@ -7,6 +7,7 @@ import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { SerfEvent } from "../events.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
+import { MissingMembers } from "./missing_members.ts";
 import { type JoinMember, Rejoiner } from "./rejoiner.ts";
 import { Snapshot, type SnapshotFault } from "./snapshot.ts";
 
@@ -23,6 +24,7 @@ export interface SnapshotEnd {
 
 /** Restores state from the snapshot after a restart, then keeps the snapshot up to date. */
 export class Recovery {
+  readonly missing: MissingMembers;
   readonly #engine: SerfEngine;
   readonly #snapshot: Snapshot;
   readonly #rejoiner: Rejoiner;
@@ -32,6 +34,8 @@ export class Recovery {
     this.#engine = engine;
     this.#snapshot = new Snapshot(engine, storage);
     this.#rejoiner = new Rejoiner(engine, this.#snapshot.state.alive, join);
+    this.missing = new MissingMembers(engine, this.#snapshot);
+    engine.onUnknownLeft = (name) => this.#snapshot.forget(name);
     // The snapshot also records internal queries, so that this node does not answer them again after a restart.
     engine.queryBuffer.onNew = (lTime) => this.#snapshot.onQuery(lTime);
   }
@@ -56,6 +60,8 @@ export class Recovery {
    * @param onSettled see {@linkcode Rejoiner.start}.
    */
   rejoin(onSettled: () => void): void {
+    // A machine image lists the peers of another host, possibly from months ago.
+    if (this.#engine.isFromImage) this.missing.abandon();
     const isTrying = this.#rejoiner.start(onSettled);
     if (!isTrying && this.#snapshot.earlierRunLeft) this.#engine.logger.log(LogLevel.info, LEFT_BEFORE_TEXT);
   }

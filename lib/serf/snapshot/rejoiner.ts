@@ -32,6 +32,7 @@ export type JoinMember = (member: PingTarget, done: (isJoined: boolean) => void)
  */
 export class Rejoiner {
   readonly #engine: SerfEngine;
+  readonly #listed: ReadonlyMap<string, Address>;
   // The snapshot members that have not been tried yet. Each member appears at most once.
   #previous: Previous[];
   readonly #join: JoinMember;
@@ -46,10 +47,11 @@ export class Rejoiner {
     if (this.#running < PARALLEL_MAX) this.#tryNext();
   });
 
-  /** @param previous the members in the snapshot. */
-  constructor(engine: SerfEngine, previous: Iterable<Previous>, join: JoinMember) {
+  /** @param listed the live members in the snapshot. A member that is later removed from this map is not contacted. */
+  constructor(engine: SerfEngine, listed: ReadonlyMap<string, Address>, join: JoinMember) {
     this.#engine = engine;
-    this.#previous = [...previous];
+    this.#listed = listed;
+    this.#previous = [...listed];
     this.#join = join;
   }
 
@@ -123,7 +125,7 @@ export class Rejoiner {
 
   #takeUnknown(): Previous | undefined {
     for (let next = this.#previous.pop(); next !== undefined; next = this.#previous.pop()) {
-      if (this.#engine.table.get(next[0]) === undefined) return next;
+      if (this.#listed.has(next[0]) && this.#engine.table.get(next[0]) === undefined) return next;
     }
     return undefined;
   }

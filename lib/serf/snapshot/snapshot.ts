@@ -15,15 +15,18 @@ import type { SerfEngine } from "../engine.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
 import type { MemberEvent } from "../members/member.ts";
 import {
+  abandonedLine,
   aliveLine,
   clockLine,
   compactText,
+  failedLine,
   isRecordable,
   isSnapshot,
   LEAVE_LINE,
   notAliveLine,
   replaySnapshot,
   type SnapshotState,
+  unlist,
 } from "./snapshot_lines.ts";
 
 /** Maximum time to buffer lines before writing them. Buffered lines are lost if the process is killed. */
@@ -69,7 +72,7 @@ export class Snapshot {
   readonly isUsable: boolean;
   readonly #engine: SerfEngine;
   readonly #file: StateFile;
-  // An in-memory copy of the state stored in the file. The `alive` map has at most one entry per node.
+  // An in-memory copy of the state stored in the file. It has at most one entry per node.
   readonly #state: SnapshotState;
   /** Timer that saves the membership Lamport clock. Needed because the clock can advance without a member event. */
   readonly #clockTimer = new Timer(() => this.#onClockTimer());
@@ -133,28 +136,40 @@ export class Snapshot {
 
   onMemberEvent(event: MemberEvent): void {
     if (this.#hasLeft || this.#isStopped) return;
-    const { alive } = this.#state;
+    const { alive, failed } = this.#state;
     const isNew = alive.size === 0;
     for (const { name, ip, port } of event.members) {
       if (!isRecordable(name)) continue;
-      if (event.type === "member-join") {
-        const address = Address.fromBytes(ip, port);
-        if (address === undefined) continue;
-        alive.delete(name);
+      const address = Address.fromBytes(ip, port);
+      if (event.type === "member-reap") this.forget(name);
+      else if (event.type === "member-join" && address !== undefined) {
+        unlist(this.#state, name);
         alive.set(name, address);
         this.#append(aliveLine(name, address));
       } else if (event.type === "member-leave" || event.type === "member-failed") {
-        alive.delete(name);
+        unlist(this.#state, name);
         this.#append(notAliveLine(name));
-      } else if (event.type === "member-reap" && alive.delete(name)) {
-        // A live member was removed directly, without a preceding leave or failure event.
-        this.#append(notAliveLine(name));
+        if (event.type === "member-leave" || address === undefined) continue;
+        failed.set(name, address);
+        this.#append(failedLine(name, address));
       }
     }
     this.#recordClock();
     // Sync the first entries to disk immediately. Otherwise, a power failure could leave the snapshot empty, and the
     // node would be unable to rejoin.
     if (isNew && alive.size > 0) this.#file.sync();
+  }
+
+  /** Removes a member, if the snapshot lists it. */
+  forget(name: string): void {
+    if (!this.#hasLeft && !this.#isStopped && unlist(this.#state, name)) this.#append(notAliveLine(name));
+  }
+
+  /** Records that later runs should not search for a member that the snapshot lists as alive. */
+  abandon(name: string): void {
+    if (this.#hasLeft || this.#isStopped || this.#state.abandoned.has(name)) return;
+    this.#state.abandoned.add(name);
+    this.#append(abandonedLine(name));
   }
 
   onUserEvent(lTime: LamportTime): void {

@@ -5,8 +5,13 @@
  * not-alive: NAME
  * clock: N                event-clock: N      query-clock: N        (decimal)
  * leave
+ * # failed: NAME IP:PORT  follows the `not-alive` line of a member that failed
+ * # abandoned: NAME       the search for this `alive` member has ended (missing_members.ts)
  * coordinate: ...         # ...               (ignored)
  * ```
+ * `failed` and `abandoned` are written as comments, so that HashiCorp's agents and our earlier versions ignore them.
+ * Both apply until the member's next `alive` or `not-alive` line.
+ *
  * Every line must end with a newline. A crash can leave the last line unterminated, in which case the line is ignored.
  */
 import { Address, parseIp } from "../../base/address.ts";
@@ -18,6 +23,10 @@ import type { LamportTime } from "../lamport/lamport_clock.ts";
 export interface SnapshotState {
   /** Live members by name, in the order they appear in the file. */
   readonly alive: Map<string, Address>;
+  /** Failed members by name, with the most recent failure last. */
+  readonly failed: Map<string, Address>;
+  /** The names in `alive` that are no longer searched for. */
+  readonly abandoned: Set<string>;
   /** The highest Lamport time seen in a join or leave message, or 0 if none. */
   clock: LamportTime;
   /** The highest Lamport time seen in a user event, or 0 if none. */
@@ -75,6 +84,20 @@ export function notAliveLine(name: string): string {
   return `not-alive: ${name}\n`;
 }
 
+export function failedLine(name: string, address: Address): string {
+  return `# failed: ${name} ${address}\n`;
+}
+
+export function abandonedLine(name: string): string {
+  return `# abandoned: ${name}\n`;
+}
+
+/** Removes a member from the state. @returns false if the member was not listed. */
+export function unlist({ alive, failed, abandoned }: Readonly<SnapshotState>, name: string): boolean {
+  abandoned.delete(name);
+  return alive.delete(name) || failed.delete(name);
+}
+
 /** Formats a snapshot line for a Lamport clock. @param time the latest Lamport time that this node has seen. */
 export function clockLine(kind: "clock" | "event-clock" | "query-clock", time: LamportTime): string {
   return `${kind}: ${time}\n`;
@@ -91,6 +114,8 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
     clockLine("event-clock", state.eventClock),
     clockLine("query-clock", state.queryClock),
   );
+  for (const [name, address] of state.failed) lines.push(failedLine(name, address));
+  for (const name of state.abandoned) lines.push(abandonedLine(name));
   if (hasLeft) lines.push(LEAVE_LINE);
   return lines.join("");
 }
@@ -120,7 +145,14 @@ function beginsEntry(text: string): boolean {
 
 /** Reads the content of a snapshot file. Malformed lines are skipped. */
 export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): ReplayedSnapshot {
-  const state: SnapshotState = { alive: new Map(), clock: 0n, eventClock: 0n, queryClock: 0n };
+  const state: SnapshotState = {
+    alive: new Map(),
+    failed: new Map(),
+    abandoned: new Set(),
+    clock: 0n,
+    eventClock: 0n,
+    queryClock: 0n,
+  };
   let start = 0;
   let hasLeft = false;
   for (;;) {
@@ -155,14 +187,19 @@ function replayLine(line: string, state: SnapshotState, options: ReplayOptions):
   // Skip lines containing NUL bytes, which indicate data lost in a power failure.
   if (line.includes("\0")) return;
   if (line === "leave") return replayLeave(state, options);
-  if (line.startsWith("#") || line.startsWith("coordinate: ")) return;
+  if (line.startsWith("coordinate: ")) return;
   const colon = line.indexOf(": ");
   const value = line.slice(colon + 2);
   switch (colon < 0 ? "" : line.slice(0, colon)) {
     case "alive":
       return replayAlive(line, value, state, options);
     case "not-alive":
-      return void state.alive.delete(value);
+      return void unlist(state, value);
+    case "# failed":
+      return replayFailed(value, state);
+    case "# abandoned":
+      if (state.alive.has(value)) state.abandoned.add(value);
+      return;
     case "clock":
       state.clock = parseTime(value, "clock", options) ?? state.clock;
       return;
@@ -173,7 +210,7 @@ function replayLine(line: string, state: SnapshotState, options: ReplayOptions):
       state.queryClock = parseTime(value, "query clock", options) ?? state.queryClock;
       return;
     default:
-      options.warn(`Unrecognized snapshot line: ${line}`);
+      if (!line.startsWith("#")) options.warn(`Unrecognized snapshot line: ${line}`);
   }
 }
 
@@ -181,19 +218,30 @@ function replayLeave(state: SnapshotState, options: ReplayOptions): void {
   options.onLeave();
   if (options.rejoinAfterLeave) return;
   state.alive.clear();
+  state.failed.clear();
+  state.abandoned.clear();
   state.clock = 0n;
   state.eventClock = 0n;
   state.queryClock = 0n;
 }
 
 function replayAlive(line: string, value: string, state: SnapshotState, options: ReplayOptions): void {
-  const space = value.lastIndexOf(" ");
-  const address = space < 0 ? undefined : parseAddress(value.slice(space + 1));
-  if (address === undefined) return options.warn(`Failed to parse address: ${line}`);
-  const name = value.slice(0, space);
+  const member = parseMember(value);
+  if (member === undefined) return options.warn(`Failed to parse address: ${line}`);
   // Delete the old entry first, so that the new entry is the last one in the Map.
-  state.alive.delete(name);
-  state.alive.set(name, address);
+  unlist(state, member.name);
+  state.alive.set(member.name, member.address);
+}
+
+function replayFailed(value: string, { alive, failed }: SnapshotState): void {
+  const member = parseMember(value);
+  if (member !== undefined && !alive.has(member.name)) failed.set(member.name, member.address);
+}
+
+function parseMember(text: string): { name: string; address: Address } | undefined {
+  const space = text.lastIndexOf(" ");
+  const address = space < 0 ? undefined : parseAddress(text.slice(space + 1));
+  return address && { name: text.slice(0, space), address };
 }
 
 function parseAddress(text: string): Address | undefined {

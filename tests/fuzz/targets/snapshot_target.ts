@@ -95,6 +95,8 @@ export const snapshots: Target = {
     ": ",
     "alive: ",
     "not-alive: ",
+    "# failed: ",
+    "# abandoned: ",
     "clock: ",
     "leave\n",
     "[::1]:1",
@@ -128,7 +130,7 @@ export const snapshots: Target = {
       const { alive, clocks: [clock, eventClock, queryClock] } = value as Contents;
       const addresses = new Map(alive.map(([name, address]) => [name, parsedAddress(address)]));
       const state = { alive: addresses, clock: clock!, eventClock: eventClock!, queryClock: queryClock! };
-      return encodeText(compactText(state, false));
+      return encodeText(compactText({ ...state, failed: new Map(), abandoned: new Set() }, false));
     },
   }),
 };

@@ -28,7 +28,14 @@ function looping(pauseMaxMs = 30_000) {
     },
     onAttempt: () => {},
   };
-  const plan = { addresses: [], whenAlone: () => ["x"], pauseMaxMs, replay: false, keepJoining: true };
+  const plan = {
+    addresses: [],
+    whenAlone: () => ["x"],
+    pauseMaxMs,
+    replay: false,
+    keepJoining: true,
+    snapshotSearch: "full",
+  };
   const loop = new JoinLoop(member, plan, clock, logger);
   void loop.start();
   const run = async (seconds: number) => {

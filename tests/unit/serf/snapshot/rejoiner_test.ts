@@ -28,7 +28,7 @@ function setUp(names: readonly string[], seed = 1, addressOf = (i: number) => `1
   };
   const rejoiner = new Rejoiner(
     engine,
-    previous,
+    new Map(previous),
     ({ address }, done) => {
       tried.push(address.toString());
       answer = done;

@@ -104,7 +104,12 @@ Deno.test("a compacted snapshot has the same state, with any names", () => {
   const time = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
   fc.assert(fc.property(fc.array(node), time, time, time, (nodes, clock, eventClock, queryClock) => {
     const alive = new Map(nodes.map(([key, host, port]) => [key, Address.fromHost(host, port)]));
-    const state: SnapshotState = { alive, clock, eventClock, queryClock };
+    const failed = new Map([...alive].map(([key, address]) => [`a failed member ${key}`, address]));
+    const abandoned = new Set([...alive.keys()].slice(1));
+    const state: SnapshotState = { alive, failed, abandoned, clock, eventClock, queryClock };
+    const options = { rejoinAfterLeave: false, warn: () => {}, onLeave: () => {} };
+    const again = replaySnapshot(encodeText(compactText(state, false)), options).state;
+    deepEqual([`${[...again.failed]}`, again.abandoned], [`${[...failed]}`, abandoned]);
     const read = replay(compactText(state, false));
     deepEqual(read.warnings, []);
     deepEqual(read.alive, [...alive].map(([key, address]) => `${key}=${address}`));

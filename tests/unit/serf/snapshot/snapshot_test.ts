@@ -98,8 +98,8 @@ Deno.test("Snapshot records joins, leaves, failures and reaps of alive members, 
   world.snapshot.stop();
   equal(
     world.text,
-    "alive: a 10.0.0.0:7946\nalive: b c 10.0.0.0:7946\nnot-alive: b c\nalive: d 10.0.0.0:7946\n" +
-      "alive: e 10.0.0.1:7946\nnot-alive: d\nnot-alive: e\n",
+    "alive: a 10.0.0.0:7946\nalive: b c 10.0.0.0:7946\nnot-alive: b c\n# failed: b c 10.0.0.0:7946\n" +
+      "not-alive: b c\nalive: d 10.0.0.0:7946\nalive: e 10.0.0.1:7946\nnot-alive: d\nnot-alive: e\n",
   );
   deepEqual(world.start().alive, ["a"]);
 });

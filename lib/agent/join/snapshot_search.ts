@@ -1,0 +1,116 @@
+/**
+ * Searches for the members that were in the cluster before this member restarted. The join loop decides when to make an
+ * attempt. This file decides whom to contact, and when to give up. See interfaces.md 2.13.
+ *
+ * An old address may belong to another cluster by now, so the search has a time limit, and joins an address only if the
+ * expected name answers.
+ */
+import { JoinError } from "../../base/errors.ts";
+import { listNames } from "../../base/human_text.ts";
+import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
+import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
+import type { JoinResult } from "../../memberlist/push_pull/joiner.ts";
+import { MISSING_NAMES_MAX, type RejoinFault } from "../../report/report.ts";
+import type { Serf } from "../../serf/serf.ts";
+import { joinFaultText } from "../join_fault.ts";
+import { outsiderFilter } from "./outsiders.ts";
+
+/** How long a member that has peers keeps trying an IP address that has never answered. */
+export const ADDRESS_SEARCH_MS = 15 * 60_000;
+/** Each attempt contacts the members that are most likely to return, plus a few of the others in rotation. */
+const LIKELY_MAX = 4;
+const ROTATING_MAX = 4;
+
+/**
+ * How long to search:
+ * - `full`: until `reconnect_timeout` while there is no peer, and for {@linkcode ADDRESS_SEARCH_MS} after the first peer
+ * - `untilPeer`: until the first peer
+ * - `none`: not at all. Serf still makes its single attempt at startup
+ */
+export type SearchExtent = "full" | "untilPeer" | "none";
+
+export type SearchingSerf = Pick<Serf, "memberlist" | "members" | "missing" | "rejoin">;
+
+export class SnapshotSearch {
+  readonly #serf: SearchingSerf;
+  readonly #extent: SearchExtent;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #startMs: number;
+  #firstPeerMs: number | undefined = undefined;
+  #isOver = false;
+  #rotation = 0;
+  /** Why the latest attempt failed. Undefined before the first attempt. */
+  #error: string | undefined = undefined;
+
+  constructor(serf: SearchingSerf, extent: SearchExtent, clock: Clock, logger: Logger) {
+    this.#serf = serf;
+    this.#extent = extent;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#startMs = clock.nowMs();
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Undefined if there is a peer, because hosts routinely disappear while a member is down. */
+  get fault(): RejoinFault | undefined {
+    if (this.#error === undefined || this.#serf.memberlist.aliveCount > 1) return undefined;
+    const names = this.#missing().map(({ name }) => name);
+    if (names.length === 0) return undefined;
+    return { members: names.slice(0, MISSING_NAMES_MAX), count: names.length, error: this.#error };
+  }
+
+  /** Ends the search when its time is up. Call this regularly. */
+  onTick(isAlone: boolean): void {
+    if (this.#isOver) return;
+    const nowMs = this.#clock.nowMs();
+    if (!isAlone) this.#firstPeerMs ??= nowMs;
+    if (nowMs < this.#endMs) return;
+    const names = this.#missing().map(({ name }) => name);
+    if (this.#extent === "full" && names.length > 0) {
+      this.#logger.log(LogLevel.info, `agent: Stopped looking for earlier members: ${listNames(names)}`);
+    }
+    this.#isOver = true;
+    // A member that never found a peer may have had no network at all, so its next run searches again.
+    if (this.#firstPeerMs === undefined) this.#serf.missing?.forgetFailed();
+    else this.#serf.missing?.abandon();
+  }
+
+  /** Contacts some of the missing members. */
+  async attempt(): Promise<JoinResult> {
+    const missing = this.#missing();
+    this.#isOver ||= missing.length === 0;
+    if (this.#isOver) return { contacted: 0, failures: [] };
+    const isOutsider = outsiderFilter(this.#serf);
+    const members = this.#choose(missing.filter(({ address }) => isOutsider(address)));
+    this.#error ??= "no answer yet";
+    const result = await new Promise<JoinResult>((done) => this.#serf.rejoin(members, done));
+    const { failures } = result;
+    if (failures.length > 0) this.#error = joinFaultText(new JoinError(failures));
+    for (const { name, address } of members.filter((_, i) => !failures.some(({ index }) => index === i))) {
+      this.#logger.log(LogLevel.info, `serf: Re-joined to previously known node: ${name}: ${address}`);
+    }
+    return result;
+  }
+
+  get #endMs(): number {
+    if (this.#extent === "none") return this.#startMs;
+    if (this.#extent === "untilPeer") return this.#firstPeerMs ?? Infinity;
+    if (this.#firstPeerMs !== undefined) return this.#firstPeerMs + ADDRESS_SEARCH_MS;
+    return this.#startMs + (this.#serf.missing?.timeoutMs ?? 0);
+  }
+
+  #missing(): PingTarget[] {
+    return this.#isOver ? [] : this.#serf.missing?.list() ?? [];
+  }
+
+  #choose(members: readonly PingTarget[]): PingTarget[] {
+    if (LIKELY_MAX + this.#rotation >= members.length) this.#rotation = 0;
+    const from = LIKELY_MAX + this.#rotation;
+    this.#rotation += ROTATING_MAX;
+    return [...members.slice(0, LIKELY_MAX), ...members.slice(from, from + ROTATING_MAX)];
+  }
+}
