@@ -28,6 +28,13 @@ export function processMetrics(agent: Agent, platform: Platform, dns?: DnsCounte
         by: "type",
         values: events,
       }],
+      serf_user_events_sent_total: [
+        "User events that this agent sent: direct, relayed, gossiped or announced.",
+        {
+          by: "route",
+          values: Object.entries(agent.serf.events.sentByRoute),
+        },
+      ],
       ...lossMetrics(agent.losses),
       ...trafficMetrics(agent),
       ...transferMetrics(agent.deployments.files.sets),

@@ -395,6 +395,16 @@ export class Memberlist implements TransportSink {
     return !this.#unreached.isEmpty;
   }
 
+  /** True if this live node failed to answer its latest direct ping. */
+  isUnreached(name: string): boolean {
+    return this.#unreached.has(name);
+  }
+
+  /** True if a ping to a running node was lost recently, even if the node has answered since. */
+  get hasRecentLoss(): boolean {
+    return this.#unreached.hasRecentLoss;
+  }
+
   /** True until this node has exchanged its state with a member. */
   get isNew(): boolean {
     return this.#pushPull.isNew;

@@ -30,6 +30,8 @@ export type MemberlistCalls = Pick<
   | "aliveCount"
   | "checkNamesake"
   | "gossipLong"
+  | "hasRecentLoss"
+  | "isUnreached"
   | "leave"
   | "liveNode"
   | "local"

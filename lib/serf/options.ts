@@ -62,10 +62,15 @@ export interface SerfOptions {
   readonly eventBuffer: number;
   /**
    * The largest cluster, in live members, in which user events are sent directly to each member. Direct delivery takes
-   * one datagram per member, so larger clusters use gossip instead.
+   * one datagram per member, so larger clusters use relays or gossip instead.
    * @default {32}
    */
   readonly directMembersMax: number;
+  /**
+   * False to act like version 1.8.0, which has no event relays. Simulations use this to test gossip and upgrades.
+   * @default {true}
+   */
+  readonly relaysEvents: boolean;
   /**
    * Size of the deduplication window for queries, in Lamport clock ticks. Older queries are ignored.
    * @default {512}

@@ -111,7 +111,7 @@ export class Serf {
     this.#parts.eventLog.start(this.#recovery);
     this.memberlist.start(
       { router, broadcasts, states, coordinates, nodeEvents, conflicts, intents, callers },
-      encodeMeta(tags, options.memberlist.delegateProtocol, options.copies),
+      encodeMeta(tags, options.memberlist.delegateProtocol, options.copies, [], options.relaysEvents),
     );
     this.#parts.reaper.start();
     if (this.#recovery === undefined) onRejoined();
@@ -272,7 +272,13 @@ export class Serf {
   ): void {
     const { state, options } = this.#engine;
     if (state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
-    const meta = encodeMeta(tags, options.memberlist.delegateProtocol, copies, failedRuns);
+    const meta = encodeMeta(
+      tags,
+      options.memberlist.delegateProtocol,
+      copies,
+      failedRuns,
+      options.relaysEvents,
+    );
     if (meta.length > META_BYTES_MAX) throw new SizeLimitError(TAGS_TOO_LONG_TEXT);
     this.#engine.tags = new Map(tags);
     this.memberlist.updateMeta(meta, options.broadcastTimeoutMs, this.#pending.guard(done, wasShutDown));

@@ -27,10 +27,12 @@ const failedRuns = new Map<string, number>();
 let failed = 0;
 let deliveries = 0;
 let reported = 0;
+let relayed = 0;
 for (let seed = first; seed < first + seeds; seed++) {
   const result = runEvents(seed, values.older);
   const { breaches } = result;
   deliveries += result.deliveries;
+  relayed += result.relayed;
   reported += result.reported;
   if (values.seed !== undefined) console.log(result.story.join("\n"));
   for (const kind of new Set(breaches.map(({ kind }) => kind))) {
@@ -42,7 +44,8 @@ for (let seed = first; seed < first + seeds; seed++) {
   }
 }
 console.log(
-  `${seeds} runs, ${deliveries} deliveries, ${reported} events reported as missed, ${failed} runs with breaches`,
+  `${seeds} runs, ${deliveries} deliveries, ${relayed} relayed events, ${reported} events reported as missed, ` +
+    `${failed} runs with breaches`,
 );
 for (const [kind, count] of failedRuns) console.log(`  ${kind}: ${count} runs`);
 Deno.exitCode = failed === 0 ? 0 : 1;

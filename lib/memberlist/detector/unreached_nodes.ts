@@ -4,10 +4,21 @@
 import type { Parts } from "../membership/parts.ts";
 import { isGone, type NodeState } from "../state/node_state.ts";
 
+/** How long a lost ping counts as recent, in probe intervals. At 25 % packet loss, 15 probes almost never all succeed. */
+const RECENT_TICKS = 15;
+/**
+ * Above this cluster size, a node's next probe can be minutes away. One unreachable node is then pinged every
+ * {@linkcode RETRY_TICKS} probe intervals, so that a brief network problem is not remembered for that long.
+ */
+const FEW_NODES = 32;
+const RETRY_TICKS = 5;
+
 export class UnreachedNodes {
   readonly #parts: Parts;
   /** The names of the unreachable nodes. `onTick` removes nodes that died or left, which keeps the set bounded. */
   readonly #names = new Set<string>();
+  #ticks = 0;
+  #lossTick = -Infinity;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -17,11 +28,25 @@ export class UnreachedNodes {
     return this.#names.size === 0;
   }
 
+  get hasRecentLoss(): boolean {
+    return this.#ticks - this.#lossTick <= RECENT_TICKS;
+  }
+
+  has(name: string): boolean {
+    return this.#names.has(name);
+  }
+
   onTick(): void {
+    const { lag, table } = this.#parts.engine;
+    this.#ticks++;
     for (const name of this.#names) {
-      const node = this.#parts.engine.table.get(name);
+      const node = table.get(name);
       if (node === undefined || isGone(node)) this.#names.delete(name);
     }
+    // Retries would be wasted while pings are still being lost.
+    if (this.isEmpty || this.hasRecentLoss || this.#ticks % RETRY_TICKS > 0) return;
+    const [oldest] = this.#names;
+    if (table.aliveCount > FEW_NODES && lag.slackMs === 0) this.#retry(table.get(oldest!)!);
   }
 
   onRoundTrip(name: string): void {
@@ -36,7 +61,11 @@ export class UnreachedNodes {
   onPingLost(node: NodeState, isAlive: boolean): void {
     const isNew = !this.#names.has(node.name);
     this.#names.add(node.name);
-    if (!isNew || !isAlive) return;
+    if (isAlive) this.#lossTick = this.#ticks;
+    if (isNew && isAlive) this.#retry(node);
+  }
+
+  #retry(node: NodeState): void {
     this.#parts.pinger.ping(node, { effort: "datagram", isAnonymous: true }, (error) => {
       if (error === undefined) this.#names.delete(node.name);
     });

@@ -4,9 +4,17 @@ import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { MemberRecord } from "../members/member_table.ts";
-import { BATCH_BYTES_MAX, type BatchedEvent, EVENT_FRAME_BYTES, EVENTS_MAX } from "./log_messages.ts";
+import {
+  BATCH_BYTES_MAX,
+  type BatchedEvent,
+  EVENT_FRAME_BYTES,
+  EVENTS_MAX,
+  HEADER_BYTES,
+} from "./log_messages.ts";
 import { KEEP_MS } from "./log_store.ts";
 import type { Peers } from "./peers.ts";
+import type { RelaySender } from "./relay_sender.ts";
+import type { Routing } from "./routes.ts";
 import type { LoggedEvent, SenderLog } from "./sender_log.ts";
 import { RECENT_BYTES, type Spreader } from "./spreader.ts";
 
@@ -21,16 +29,13 @@ const RUNNING_MAX = 16;
 const PUSH_GAP_MS = 10;
 /** The maximum number of datagrams sent in one burst when falling back from TCP to UDP. */
 const DATAGRAMS_MAX = 32;
-/** The size of an event log message, excluding the events and the sender and receiver names. */
-const HEADER_BYTES = 80;
 
 // All couriers can share this writer, because only one message is encoded at a time.
 const writer = new MsgpackWriter();
 
-interface Parcel {
+interface Parcel extends Routing {
   readonly log: SenderLog;
   readonly event: LoggedEvent;
-  readonly isGossiped: boolean;
   /** The event's end offset: the total size in bytes of this event and all earlier events since startup. */
   readonly end: number;
 }
@@ -49,7 +54,7 @@ interface Waiter {
  * one batch.
  * - Large batches go over TCP, and the keeper confirms receipt.
  * - Small batches go over UDP and are not confirmed. Their events are resent over TCP when enough have accumulated, or
- *   at shutdown.
+ *   at shutdown. On the direct and relayed routes, the datagrams go to all members instead of only the keeper.
  *
  * If the keeper is slow to reply, the courier is "stuck" and tries other members one at a time. Meanwhile, callers can
  * keep sending events until the backlog exceeds {@linkcode UNCONFIRMED_BYTES_MAX}.
@@ -58,6 +63,7 @@ export class Courier {
   readonly #engine: SerfEngine;
   readonly #peers: Peers;
   readonly #spreader: Spreader;
+  readonly #relays: RelaySender;
   readonly #loopTurnEnd = new Timer(() => this.#onLoopTurnEnd());
   readonly #patience = new Timer(() => this.#onStuck());
   readonly #gap = new Timer(() => this.#continue());
@@ -81,10 +87,11 @@ export class Courier {
   /** The byte offset up to which events are urgent. Urgent events are sent without waiting for a full batch. */
   #urgent = 0;
 
-  constructor(engine: SerfEngine, peers: Peers, spreader: Spreader) {
+  constructor(engine: SerfEngine, peers: Peers, spreader: Spreader, relays: RelaySender) {
     this.#engine = engine;
     this.#peers = peers;
     this.#spreader = spreader;
+    this.#relays = relays;
   }
 
   /** True if the backup over TCP has stalled, so some events that were reported as sent are still unconfirmed. */
@@ -93,9 +100,10 @@ export class Courier {
   }
 
   /** @param done called once, when the event is first sent or when {@linkcode stop} is called. */
-  add(log: SenderLog, event: LoggedEvent, isGossiped: boolean, done: () => void): void {
+  add(log: SenderLog, event: LoggedEvent, { route, isGossiped }: Routing, done: () => void): void {
+    if (route === "relayed") this.#relays.add(event);
     this.#added += sizeOf(event);
-    const parcel = { log, event, isGossiped, end: this.#added };
+    const parcel = { log, event, route, isGossiped, end: this.#added };
     this.#unconfirmed.push(parcel);
     this.#fresh.push(parcel);
     this.#unanswered.push({ end: parcel.end, done });
@@ -118,11 +126,13 @@ export class Courier {
     clock.disarm(this.#loopTurnEnd);
     clock.disarm(this.#patience);
     clock.disarm(this.#gap);
+    this.#relays.stop();
     this.#sendDatagrams(this.#unconfirmed.filter(({ end }) => end > this.#sent));
     for (const { done } of this.#unanswered.splice(0)) done();
   }
 
   #onLoopTurnEnd(): void {
+    this.#relays.flush();
     const fresh = this.#fresh.splice(0);
     const keeper = this.#chooseKeeper();
     const bytes = fresh.reduce((sum, { event }) => sum + sizeOf(event), 0);
@@ -133,9 +143,8 @@ export class Courier {
       this.#sent = this.#added;
     }
     if (!isSmall) this.#urgent = this.#added;
-    if (!isSmall && fresh.length > 0 && this.#spreader.isDirect) {
-      this.#spreader.announce(fresh.at(-1)!.log, "own");
-    }
+    const direct = isSmall ? undefined : fresh.findLast(({ route }) => route === "direct");
+    if (direct !== undefined) this.#spreader.announce(direct.log, "own");
     this.#continue();
   }
 
@@ -152,17 +161,21 @@ export class Courier {
     return !broadcasts.isLong(HEADER_BYTES + RECENT_BYTES + localName.length + name.length + bytes);
   }
 
-  #sendDatagrams(parcels: readonly Parcel[]): void {
+  #sendDatagrams(unsent: readonly Parcel[]): void {
+    const parcels = unsent.filter(({ route }) => route !== "relayed");
     const keeper = this.#chooseKeeper();
     // Use the gossip format for a single event that is already being gossiped. The event log format would make the
     // receiver notify other members, which is unnecessary here.
-    if (keeper === undefined || parcels.length === 1 && parcels[0]!.isGossiped) {
+    if (
+      keeper === undefined || parcels.length === 1 && parcels[0]!.isGossiped && parcels[0]!.route !== "direct"
+    ) {
       return this.#sendAsGossip(parcels);
     }
     let first = 0;
     for (let count = 0; first < parcels.length && count < DATAGRAMS_MAX; count++) {
       const events = this.#batchOf(parcels, first, (bytes) => this.#fitsPacket(keeper, bytes));
-      if (events.length > 0 && this.#spreader.isDirect) this.#spreader.send(parcels[first]!.log, events);
+      const { log, route } = parcels[first]!;
+      if (events.length > 0 && route === "direct") this.#spreader.send(log, events);
       else if (events.length > 0) this.#peers.sendDatagram([keeper], { events });
       first += Math.max(1, events.length);
     }
@@ -254,6 +267,7 @@ export class Courier {
   #onStuck(): void {
     const failed = this.#keeper;
     this.#isStuck = true;
+    this.#relays.flush();
     this.#keeper = this.#peers.sample(
       1,
       ({ name, isModern }) => isModern && name !== failed && !this.#running.has(name),

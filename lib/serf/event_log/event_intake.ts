@@ -5,7 +5,7 @@
 import { WireError } from "../../base/errors.ts";
 import type { SerfEngine } from "../engine.ts";
 import type { EventVerdict, Logged } from "../events/event_buffer.ts";
-import { decodeUserEvent, type UserEventMessage } from "../events/event_messages.ts";
+import { decodeUserEvent, type EventNumber, type UserEventMessage } from "../events/event_messages.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
 import { type BufferedEvent, Numbered } from "../gossip/push_pull_messages.ts";
 import type { LamportTime } from "../lamport/lamport_clock.ts";
@@ -52,7 +52,7 @@ export class EventIntake {
    *   belongs in a sender's log.
    */
   onGossip(event: UserEventMessage, message: Uint8Array): EventVerdict | undefined {
-    const { broadcasts, table, clock } = this.#engine;
+    const { broadcasts, clock } = this.#engine;
     if (event.id === undefined || message.length > EVENT_BYTES_MAX || !this.isModern) {
       const result = this.#onUnnumbered("gossip", event, false);
       if (result === "new") broadcasts.passOn("event", message);
@@ -60,17 +60,23 @@ export class EventIntake {
     }
     this.#onNumbered(event, message, clock.nowMs(), Infinity);
     // Rebroadcast the event even if this node already fetched it, because older agents cannot fetch and rely on gossip.
-    const log = this.#parts.store.get(event.id.log)!;
-    const logged = log.find(event.id.number);
-    if (logged === undefined || logged.isGossiped) return undefined;
+    this.#gossipOnce(event.id);
+    return undefined;
+  }
+
+  #gossipOnce(id: EventNumber): void {
+    const { broadcasts, table } = this.#engine;
+    const log = this.#parts.store.get(id.log);
+    const logged = log?.find(id.number);
+    if (log === undefined || logged === undefined || logged.isGossiped) return;
+    const { message } = logged;
     logged.isGossiped = true;
     this.#parts.spreader.onGossiped(log);
-    // Long events are announced rather than relayed, so a long event must have come straight from its sender.
+    // Long events are announced rather than passed on, so a long event must have come straight from its sender.
     const isLong = broadcasts.isLong(message.length);
     const hasRoom = broadcasts.depth("event") < QUEUE_DEPTH_MAX && !isLong;
     if (hasRoom || !table.isAllModern) broadcasts.passOn("event", message);
     else this.#parts.spreader.announce(log, isLong ? "sender" : "other");
-    return undefined;
   }
 
   /**
@@ -104,7 +110,9 @@ export class EventIntake {
    * @returns true if the message contained new events.
    * @throws {WireError} when an event is malformed. The preceding events are still stored.
    */
-  onMessage({ from, heads, events, stamp, own }: LogMessage, tookMs: number): boolean {
+  onMessage(received: LogMessage, tookMs: number): boolean {
+    const { from, heads, events, stamp, own, groups } = received;
+    const relayed: EventNumber[] = [];
     const nowMs = this.#engine.clock.nowMs();
     const { fetcher, spreader, newest, floor } = this.#parts;
     const grown: SenderLog[] = [];
@@ -130,17 +138,27 @@ export class EventIntake {
       floor.onDated({ atMs: nowMs - ageMs, lTime: event.lTime });
       const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
       if (log !== undefined && log !== grown.at(-1)) grown.push(log);
+      if (groups > 0 && this.#engine.options.relaysEvents) relayed.push(event.id);
     }
+    if (relayed.length > 0) this.#onRelayed(received, relayed, grown.length > 0);
     if (this.#lacksStamp && stamp > 0) newest.onSkipped(stamp);
     this.#lacksStamp &&= stamp === 0;
     for (const log of grown) {
       if (log.gaps.length > 0) log.source = from;
       // If this node had to fetch these events, other members may be missing them too.
       if (tookMs < Infinity) spreader.announce(log, isSender(log.id) ? "sender" : "other");
-      else spreader.onReceived(log);
+      else if (relayed.length === 0) spreader.onReceived(log);
     }
     if (this.#skipped) this.#askForCopies(this.#skipped, this.#skipped === skippedBefore ? undefined : from);
     return grown.length > 0;
+  }
+
+  #onRelayed(message: LogMessage, ids: readonly EventNumber[], isNew: boolean): void {
+    const { relayReceiver, store } = this.#parts;
+    const last = ids.at(-1)!;
+    const log = store.get(last.log);
+    if (log === undefined || !relayReceiver.onDatagram(message, log, last.number, isNew)) return;
+    for (const id of ids) this.#gossipOnce(id);
   }
 
   /**

@@ -3,7 +3,7 @@
  * See protocol.md D.14.
  *
  * ```
- * event_sender --> gossip or spreader (plus a backup through courier)
+ * event_sender --> routes: spreader, relay_sender or gossip (plus a backup through courier)
  *                         |
  * fetcher, fetch_server <-+-> event_intake --> log_store (sender_log) --> delivery, gap_reports
  *                               |                                           |
@@ -29,6 +29,7 @@ import { createLogId } from "./log_id.ts";
 import { decodeLogMessage, encodeSummary, type LogMessage, NO_LOG, readSummary } from "./log_messages.ts";
 import { createLogParts, type LogParts } from "./log_parts.ts";
 import { type EventJournal, PositionFile } from "./position_file.ts";
+import type { Route } from "./routes.ts";
 
 /** The subset of {@linkcode EventLog} that the agent and the library use. */
 export type EventReports = Pick<
@@ -44,6 +45,7 @@ export type EventReports = Pick<
   | "newestDelivered"
   | "missed"
   | "senderOf"
+  | "sentByRoute"
   | "sizes"
   | "journal"
   | "isBehind"
@@ -182,6 +184,11 @@ export class EventLog {
   get sizes(): { readonly logs: number; readonly bytes: number; readonly lacking: number } {
     const { size, bytes, lacking } = this.#parts.store;
     return { logs: size, bytes, lacking: lacking.size };
+  }
+
+  /** The number of user events that this node has sent by each route. */
+  get sentByRoute(): Readonly<Record<Route, number>> {
+    return this.#parts.routes.counts;
   }
 
   /** True if clients were told that their events were sent, but the events may not have reached another member yet. */

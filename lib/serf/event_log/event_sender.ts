@@ -9,14 +9,6 @@ import type { EventIntake } from "./event_intake.ts";
 import { createLogId } from "./log_id.ts";
 import type { LogParts } from "./log_parts.ts";
 
-/**
- * The gossip queue length that triggers burst mode. In burst mode, this node stops gossiping new events and tells
- * members to fetch them instead. Gossip continues only if some members run an older Serf version that cannot fetch
- * events.
- */
-const QUEUE_DEPTH_MAX = 16;
-/** Burst mode ends when no event has been sent for this long. */
-const BURST_GAP_MS = 50;
 /** The timeout for handing events over to other members. */
 const HAND_OVER_MS = 2_000;
 /**
@@ -34,7 +26,6 @@ export class EventSender {
   readonly #handOvers = new Set<Timer>();
   /** The sequence number of the last event sent. */
   #number = 0;
-  #burstEndMs = -Infinity;
   /** How many of this node's events are in the gossip queue. */
   #queued = 0;
   readonly #onGossiped = () => void this.#queued--;
@@ -130,39 +121,15 @@ export class EventSender {
   }
 
   #sendNumbered(event: UserEventMessage, done: () => void): void {
-    const { broadcasts, table, clock } = this.#engine;
-    const { spreader, courier, fetcher } = this.#parts;
+    const { routes, spreader, courier, fetcher } = this.#parts;
     event.id = this.#nextNumber(event);
     encodeUserEvent(this.#writer.reset(), event);
     const { log, logged } = this.#intake.onOwn(event, this.#writer.view());
     fetcher.ownLog = log;
-    if (spreader.isDirect) {
-      this.#gossipIfCutOff(logged.message);
-      return courier.add(log, logged, false, done);
-    }
-    const nowMs = clock.nowMs();
-    const isBurst = nowMs < this.#burstEndMs || broadcasts.depth("event") >= QUEUE_DEPTH_MAX;
-    const isGossiped = !isBurst || !table.isAllModern;
-    // Gossiping a large event requires a connection to each member, so even one large event triggers burst mode.
-    if (isBurst || broadcasts.isLong(logged.message.length)) this.#burstEndMs = nowMs + BURST_GAP_MS;
-    if (isGossiped) this.#gossip(logged.message);
-    if (isBurst) spreader.announce(log, "own");
-    courier.add(log, logged, isGossiped, done);
-  }
-
-  /**
-   * Gossips the event as a fallback when a member cannot be reached directly, as in a hub-and-spoke network. During a
-   * burst, only the first few events are gossiped. The receivers then tell other members to fetch the rest (see
-   * spreader.ts).
-   */
-  #gossipIfCutOff(message: Uint8Array): void {
-    const { broadcasts, clock, memberlist } = this.#engine;
-    if (!memberlist.missesLiveNode || broadcasts.depth("event") >= QUEUE_DEPTH_MAX) return;
-    if (!broadcasts.isLong(message.length)) return this.#gossip(message);
-    // Gossiping a large event requires a connection to each member, so allow only one large event per gossip round.
-    if (clock.nowMs() < this.#burstEndMs) return;
-    this.#burstEndMs = clock.nowMs() + this.#engine.options.memberlist.gossipIntervalMs;
-    this.#gossip(message);
+    const routing = routes.choose(logged);
+    if (routing.isGossiped) this.#gossip(logged.message);
+    if (routing.route === "announced") spreader.announce(log, "own");
+    courier.add(log, logged, routing, done);
   }
 
   #nextNumber({ name, coalesce }: UserEventMessage): EventNumber {

@@ -6,6 +6,7 @@
  * purpose                transport     fields
  * announce new events    UDP           Heads
  * push events            UDP or TCP    Events
+ * relay events           UDP           Events, Groups and Repeat
  * fetch missing events   TCP           Wants and Buckets
  * reply to a request     TCP           Heads and Events
  * ```
@@ -15,7 +16,7 @@ import { NO_BYTES, readUint, writeUint } from "../../base/bytes.ts";
 import { WireError } from "../../base/errors.ts";
 import { MsgpackReader } from "../../wire/msgpack_reader.ts";
 import type { MsgpackWriter } from "../../wire/msgpack_writer.ts";
-import { bytes, type Codec, uint } from "../../wire/record.ts";
+import { bytes, type Codec, flag, uint } from "../../wire/record.ts";
 import { StructFields } from "../../wire/struct_fields.ts";
 import { NUMBER_MAX } from "../events/event_messages.ts";
 import { SerfMessageType } from "../gossip/message_type.ts";
@@ -31,11 +32,18 @@ export const BATCH_BYTES_MAX = 60_000;
 /** The maximum size of an encoded {@linkcode Head}, and the maximum framing overhead per event in a batch. */
 export const HEAD_BYTES = 51;
 export const EVENT_FRAME_BYTES = 9;
+/** The size of a datagram, excluding its events and heads and the sender and receiver names. */
+export const HEADER_BYTES = 80;
+/** The maximum size of the `Groups` and `Repeat` fields. */
+export const RELAY_BYTES = 18;
 /** The maximum event age that a message can represent, in milliseconds (about 49 days). */
 const AGE_MS_MAX = 0xffffffff;
 
 /** The value of the `Own` field when a member has no log. The value cannot be 0, because the encoder omits zeros. */
 export const NO_LOG = 1;
+
+/** The value of the `Groups` field in a datagram from a relay. Such a datagram is not forwarded again. */
+export const FORWARDED = 1;
 
 /** What a member knows about a log. */
 export interface Head {
@@ -143,6 +151,13 @@ export interface LogMessage {
   stamp: number;
   /** The ID of the sender's current log, or {@linkcode NO_LOG}. Set only in replies, and never by version 1.2.0. */
   own: number;
+  /**
+   * The number of relay groups, if the receiver should forward the events to its group. Otherwise
+   * {@linkcode FORWARDED}, or 0 if the events are not relayed. See relay_groups.ts.
+   */
+  groups: number;
+  /** True if the first copy of these relayed events should already have arrived. */
+  isRepeat: boolean;
   /** Hashes for comparing logs. The sender groups its logs into buckets and sends a four-byte hash per bucket. */
   buckets: Uint8Array;
   heads: readonly Head[];
@@ -152,6 +167,8 @@ export interface LogMessage {
 
 const FIELDS = new StructFields(
   ..."From To Cluster Members LTime JoinedAge JoinedLTime Stamp Own Buckets Heads Wants Events".split(" "),
+  "Groups",
+  "Repeat",
 );
 const reader = new MsgpackReader();
 
@@ -159,16 +176,19 @@ const reader = new MsgpackReader();
 export function encodeLogMessage(writer: MsgpackWriter, message: Readonly<LogMessage>): void {
   const { cluster, members, time, joinedAgeMs, joinedTime, stamp, own, buckets, heads, wants, events } =
     message;
+  const { groups, isRepeat } = message;
   const sizes = [
     buckets.length,
     cluster,
     events.length,
+    groups,
     heads.length,
     joinedAgeMs,
     joinedTime,
     time,
     members,
     own,
+    isRepeat,
     stamp,
     wants.length,
   ];
@@ -177,12 +197,14 @@ export function encodeLogMessage(writer: MsgpackWriter, message: Readonly<LogMes
   if (cluster) writer.string("Cluster").uint(cluster);
   if (events.length) EVENTS.write(writer.string("Events"), events);
   writer.string("From").string(message.from);
+  if (groups) writer.string("Groups").uint(groups);
   if (heads.length) HEADS.write(writer.string("Heads"), heads);
   if (joinedAgeMs) age.write(writer.string("JoinedAge"), joinedAgeMs);
   if (joinedTime) writer.string("JoinedLTime").uint64(joinedTime);
   if (time) writer.string("LTime").uint64(time);
   if (members) writer.string("Members").uint(members);
   if (own) writer.string("Own").uint(own);
+  if (isRepeat) flag.write(writer.string("Repeat"), true);
   if (stamp) writer.string("Stamp").uint(stamp);
   writer.string("To").string(message.to);
   if (wants.length) WANTS.write(writer.string("Wants"), wants);
@@ -209,7 +231,9 @@ export function decodeLogMessage(input: Uint8Array, start: number, end: number):
     else if (field === 9) message.buckets = bytes.read(reader);
     else if (field === 10) message.heads = HEADS.read(reader);
     else if (field === 11) message.wants = WANTS.read(reader);
-    else message.events = EVENTS.read(reader);
+    else if (field === 12) message.events = EVENTS.read(reader);
+    else if (field === 13) message.groups = id.read(reader);
+    else message.isRepeat = flag.read(reader);
   }
   return message;
 }
@@ -226,6 +250,8 @@ export function createLogMessage(): LogMessage {
     joinedTime: 0n,
     stamp: 0,
     own: 0,
+    groups: 0,
+    isRepeat: false,
     buckets: NO_BYTES,
     heads: NO_ROWS,
     wants: NO_ROWS,

@@ -10,6 +10,10 @@ import { LogStore } from "./log_store.ts";
 import { NewestEvents } from "./newest_events.ts";
 import { Peers } from "./peers.ts";
 import { Floor } from "./floor.ts";
+import { RelayGroups } from "./relay_groups.ts";
+import { RelayReceiver } from "./relay_receiver.ts";
+import { RelaySender } from "./relay_sender.ts";
+import { Routes } from "./routes.ts";
 
 export type LogParts = Readonly<ReturnType<typeof createLogParts>>;
 
@@ -17,7 +21,9 @@ export function createLogParts(engine: SerfEngine) {
   const store = new LogStore(engine);
   const floor = new Floor(engine, store);
   const peers = new Peers(engine, floor);
-  const spreader = new Spreader(engine, peers);
+  const groups = new RelayGroups(engine);
+  const routes = new Routes(engine, groups);
+  const spreader = new Spreader(engine, peers, routes);
   const newest = new NewestEvents();
   const delivery = new Delivery(engine, newest);
   const gaps = new GapReports(engine, { store, floor, peers, delivery });
@@ -33,9 +39,11 @@ export function createLogParts(engine: SerfEngine) {
     newest,
     delivery,
     gaps,
+    routes,
     spreader,
+    relayReceiver: new RelayReceiver(engine, peers, groups),
     fetcher: new Fetcher(engine, { store, floor, peers }),
     server: new FetchServer(engine, store),
-    courier: new Courier(engine, peers, spreader),
+    courier: new Courier(engine, peers, spreader, new RelaySender(engine, peers, groups)),
   };
 }

@@ -1,19 +1,15 @@
 /**
- * Decides how user events spread through the cluster, and sends the event log's datagrams. See protocol.md D.14.
+ * Sends the datagrams of the direct route, and announces events. See routes.ts and protocol.md D.14.
  *
- * An event can be sent directly, gossiped or announced. An announcement ("notice") tells members to fetch the event.
- * - In a small cluster, events are sent directly to each member. If the events from one event loop turn do not fit in a
- *   packet, they are announced instead. The sender also gossips if any live member stops answering direct pings.
- * - In a large cluster, events are gossiped. During a burst, they are announced instead.
- * - With older agents, events are gossiped regardless of cluster size. During a burst, they are announced as well.
- *
- * Members also announce the events that they fetch.
+ * An announcement ("notice") tells members to fetch events. Members announce their own events during a burst, and the
+ * events that they had to fetch or could not gossip.
  */
 import { Timer } from "../../base/timer_heap.ts";
 import { transmitLimit } from "../../memberlist/formulas.ts";
 import type { SerfEngine } from "../engine.ts";
 import { type BatchedEvent, type Head, HEAD_BYTES, type LogMessage } from "./log_messages.ts";
 import type { Peers } from "./peers.ts";
+import type { Routes } from "./routes.ts";
 import type { SenderLog } from "./sender_log.ts";
 
 /**
@@ -24,10 +20,10 @@ const OWN_GAP_MS = 30;
 /** The maximum number of logs per announcement. This limit ensures that an announcement fits in one packet. */
 const HEADS_MAX = 32;
 /**
- * In a small cluster, the number of members to notify when this node relays an event. If each member notified all the
- * others, a single forged event could trigger a message between every pair of members.
+ * In a small cluster, the number of members to notify when this node passes an event on. If each member notified all
+ * the others, a single forged event could trigger a message between every pair of members.
  */
-const RELAY_MEMBERS = 2;
+const PASS_ON_MEMBERS = 2;
 /** The minimum time between log comparisons while events are being sent, in probe intervals. */
 const BUSY_INTERVALS = 5;
 /**
@@ -39,6 +35,7 @@ export const RECENT_BYTES: number = 2 * HEAD_BYTES;
 export class Spreader {
   readonly #engine: SerfEngine;
   readonly #peers: Peers;
+  readonly #routes: Routes;
   readonly #timer = new Timer(() => this.#sendNotice());
   /**
    * Sends all members a reminder of the latest event numbers after this node stops sending events. Members normally
@@ -53,22 +50,17 @@ export class Spreader {
   /** True if the next announcement includes an event that originated here or came straight from its sender. */
   #isFirstHand = false;
   /**
-   * When to stop relaying each log's events. This node relays events temporarily if their sender cannot reach every
+   * When to stop announcing each log's events. This node does so temporarily if their sender cannot reach every
    * member. See {@linkcode onGossiped}.
    */
-  readonly #relayUntilMs = new WeakMap<SenderLog, number>();
+  readonly #announceUntilMs = new WeakMap<SenderLog, number>();
   #lastMs = -Infinity;
   #comparedMs = -Infinity;
 
-  constructor(engine: SerfEngine, peers: Peers) {
+  constructor(engine: SerfEngine, peers: Peers, routes: Routes) {
     this.#engine = engine;
     this.#peers = peers;
-  }
-
-  /** True if events are sent directly to every member, so that no one needs to relay them. */
-  get isDirect(): boolean {
-    const { table, memberlist, options } = this.#engine;
-    return table.isAllModern && memberlist.aliveCount <= options.directMembersMax;
+    this.#routes = routes;
   }
 
   /** Sends this node's events to every member. They must fit in a packet with {@linkcode RECENT_BYTES} to spare. */
@@ -79,9 +71,10 @@ export class Spreader {
 
   /** Call this when new events arrive directly from a log's sender. */
   onReceived(log: SenderLog): void {
-    const mayMissMembers = !this.isDirect || this.#engine.clock.nowMs() < (this.#relayUntilMs.get(log) ?? 0);
+    const mayMissMembers = !this.#routes.isDirect ||
+      this.#engine.clock.nowMs() < (this.#announceUntilMs.get(log) ?? 0);
     if (mayMissMembers) this.announce(log, "other");
-    if (this.isDirect && this.#recent[0] !== log) this.#recent = [log, this.#recent[0]];
+    if (this.#routes.isDirect && this.#recent[0] !== log) this.#recent = [log, this.#recent[0]];
   }
 
   /**
@@ -90,7 +83,9 @@ export class Spreader {
    */
   onGossiped(log: SenderLog): void {
     const { clock, options } = this.#engine;
-    if (this.isDirect) this.#relayUntilMs.set(log, clock.nowMs() + options.memberlist.probeIntervalMs);
+    if (this.#routes.isDirect) {
+      this.#announceUntilMs.set(log, clock.nowMs() + options.memberlist.probeIntervalMs);
+    }
   }
 
   /**
@@ -129,7 +124,7 @@ export class Spreader {
   isWorthComparing(): boolean {
     const { clock, options: { memberlist: { gossipIntervalMs, probeIntervalMs } } } = this.#engine;
     const nowMs = clock.nowMs();
-    const isBusy = this.isDirect &&
+    const isBusy = this.#routes.isDirect &&
       [this.#own, this.#recent[0]].some((log) => log && nowMs - log.last.atMs < gossipIntervalMs);
     if (isBusy && nowMs - this.#comparedMs < BUSY_INTERVALS * probeIntervalMs) return false;
     this.#comparedMs = nowMs;
@@ -155,10 +150,10 @@ export class Spreader {
   #sendNotice(): void {
     const { clock, memberlist, options: { memberlist: { retransmitMult, gossipIntervalMs } } } = this.#engine;
     const logs = [...this.#logs].slice(0, HEADS_MAX);
-    const { isDirect } = this;
+    const { isDirect } = this.#routes;
     this.#lastMs = clock.nowMs();
     for (const log of logs) this.#logs.delete(log);
-    const directLimit = this.#isFirstHand ? memberlist.aliveCount : RELAY_MEMBERS;
+    const directLimit = this.#isFirstHand ? memberlist.aliveCount : PASS_ON_MEMBERS;
     const members = this.#peers.sample(
       isDirect ? directLimit : transmitLimit(retransmitMult, memberlist.aliveCount),
     );

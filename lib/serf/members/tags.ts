@@ -25,7 +25,7 @@ const TAGS_PROTOCOL_MIN = 3;
  * The extension level is a byte after the tags that says which protocol extensions a member supports. Each level
  * includes all lower levels. Agents without the extensions ignore everything after the tags, but still forward it.
  */
-export const ExtensionLevel = { eventLog: 1, services: 2 } as const;
+export const ExtensionLevel = { eventLog: 1, services: 2, relays: 3 } as const;
 
 const reader = new MsgpackReader();
 
@@ -50,11 +50,12 @@ export function encodeMeta(
   protocol: number,
   copies: readonly ServiceCopy[] = [],
   failedRuns: readonly string[] = [],
+  relaysEvents = true,
 ): Uint8Array {
   const meta = encodeTags(tags, protocol);
   if (protocol < TAGS_PROTOCOL_MIN || meta.length >= META_BYTES_MAX) return meta;
   const news = encodeNews({ copies, failedRuns }, sorted(tags), META_BYTES_MAX - meta.length - 1);
-  return Uint8Array.of(...meta, ExtensionLevel.services, ...news);
+  return Uint8Array.of(...meta, relaysEvents ? ExtensionLevel.relays : ExtensionLevel.services, ...news);
 }
 
 /** Returns the {@linkcode ExtensionLevel} that the metadata advertises, or 0 if there is none. */

@@ -2,8 +2,11 @@
  * Measures 100 real agents that share this machine: what it costs to form their cluster, to keep it, and to spread one
  * event. On two cores, the agents compete for CPU time as they would on a busy hypervisor.
  */
-import { commandAt, eventually, RunningAgent, sleep } from "../../../tests/lab/agents.ts";
+import { createPlatform } from "../../../lib/platform/deno_platform.ts";
+import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
+import { commandAt, eventually, PATIENCE_MS, RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { median } from "../tables.ts";
+import { numbered } from "./bus.ts";
 import { cpuMicros, networkCounters } from "./measure.ts";
 import { figure, type Group, type Side } from "./meter.ts";
 import { startAgent } from "./subjects.ts";
@@ -20,7 +23,7 @@ const LONE_MS = 3_000;
 const ROUNDS = [3, 1] as const;
 const KEY = "Y3Jvd2QgYmVuY2htYXJrIQ==";
 
-/** The results of one cluster. Except for the first and the last, they are means per agent. */
+/** The results of one cluster. The costs are means per agent. */
 interface Run {
   readonly formingSeconds: number;
   readonly formingCpuMs: number;
@@ -28,6 +31,7 @@ interface Run {
   readonly connections: number;
   readonly idleCpuMsPerSecond: number;
   readonly eventCpuMs: number;
+  readonly eventDelayMs: number;
   /** The sum of all "failed" events during the run. No agent really fails. */
   readonly falseFailures: number;
 }
@@ -41,6 +45,7 @@ const FIGURES = {
   falseFailures: figure("false failures, at all agents together", "", { of: "limit", max: 0 }, ROUNDS),
   idleCpuMsPerSecond: figure("CPU per agent and second, idle", "ms", LIKE_PEER, ROUNDS),
   eventCpuMs: figure("CPU per agent in the 1.5 s after an event", "ms", LIKE_PEER, ROUNDS),
+  eventDelayMs: figure("time until an event has reached all 100", "ms", LIKE_PEER, ROUNDS),
 } satisfies Record<keyof Run, unknown>;
 
 /** Only one cluster runs at a time. The first figure starts the runs, and the other figures reuse their results. */
@@ -86,6 +91,7 @@ async function runCluster(side: Side): Promise<Run> {
       connections: (after.connections - before.connections) / SIZE,
       idleCpuMsPerSecond: await cpuMsDuring(agents, () => sleep(IDLE_MS)) / (IDLE_MS / 1_000),
       eventCpuMs: await eventCpuMs(side, agents),
+      eventDelayMs: await eventDelayMs(agents),
       falseFailures: agents.reduce((sum, agent) => sum + countEvents(agent, "Failed"), 0),
     };
     // A median would hide one bad run.
@@ -124,6 +130,31 @@ async function eventCpuMs({ binary }: Side, agents: readonly RunningAgent[]): Pr
     await sleep(2 * EVENT_MS);
   }
   return median(samples);
+}
+
+/** Call this after measuring CPU time, to which the RPC streams would add. */
+async function eventDelayMs(agents: readonly RunningAgent[]): Promise<number> {
+  const clients: RpcClient[] = [];
+  const samples: number[] = [];
+  let arrivalsMs: number[] = [];
+  try {
+    for (const { rpc } of agents) {
+      clients.push(await RpcClient.connect(createPlatform(), rpc, ""));
+      await clients.at(-1)!.stream("user:timed", () => void arrivalsMs.push(performance.now()));
+    }
+    for (const [index, sender] of clients.slice(0, EVENTS).entries()) {
+      await sleep(EVENT_MS);
+      arrivalsMs = [];
+      const sentMs = performance.now();
+      await sender.event({ name: "timed", payload: numbered(index), coalesce: false });
+      // If gossip misses one of HashiCorp's agents, it gets the event from a push/pull, up to 90 s later.
+      await eventually("all agents have the event", 2 * PATIENCE_MS, () => arrivalsMs.length >= SIZE);
+      samples.push(arrivalsMs.at(-1)! - sentMs);
+    }
+    return median(samples);
+  } finally {
+    for (const client of clients) client.close();
+  }
 }
 
 async function loneCpuMs(side: Side): Promise<number> {

@@ -34,11 +34,24 @@ const MESSAGES: readonly Partial<LogMessage>[] = [
   { events: [eventOf(1, false), eventOf(2, true), eventOf(7, false), eventOf(200, true)] },
   { wants: [{ log: LOG, from: 1, to: 300 }], buckets: new Uint8Array(8), joinedAgeMs: 5_000, joinedTime: 1n },
   { cluster: 7, members: 3, time: 900n },
+  { events: [eventOf(3, false), eventOf(4, false)], groups: 2, isRepeat: true },
 ];
 const SEEDS = MESSAGES.map((fields) =>
   written((writer) => encodeLogMessage(writer, { ...createLogMessage(), from: "n1", to: "n0", ...fields }))
 );
-const WORDS = ["Heads", "Wants", "Events", "Buckets", "Cluster", "Stamp", "ID", "CC", "LTime"].map(
+const WORDS = [
+  "Heads",
+  "Wants",
+  "Events",
+  "Buckets",
+  "Cluster",
+  "Stamp",
+  "Groups",
+  "Repeat",
+  "ID",
+  "CC",
+  "LTime",
+].map(
   encodeText,
 );
 
@@ -72,7 +85,9 @@ const members: Target = {
           encodeUserHeader(writer, Math.max(1, end - start));
           writer.byte(SerfMessageType.eventLog).raw(input.subarray(start + 1, end));
         });
-        const reply = a!.memberlist.onExchange(b!.address, request, { hold: () => ({ close: () => {} }) });
+        const reply = a!.memberlist.onExchange(b!.address, request, {
+          keepOpen: () => ({ close: () => {} }),
+        });
         ok((reply?.length ?? 0) <= REPLY_BYTES_MAX);
         cluster.runFor(5);
         return null;

@@ -27,6 +27,8 @@ export class Host {
   wasSkewed = false;
   /** True if its next process follows the rules of HashiCorp's agents. */
   isOlder = false;
+  /** False if its next process acts like version 1.8.0, which has no relays. */
+  relaysEvents = true;
   wasRolledBack = false;
   rejoinsAfterLeave = false;
   /** The last number of a cluster that it has had. */

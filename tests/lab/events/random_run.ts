@@ -1,6 +1,8 @@
 /**
  * One random run: a few members send events under loss, cuts and pauses, while their hosts restart, leave, lose files,
  * change their version and their clock, rest for days, and merge. The seed decides everything.
+ *
+ * Partitions and restarts make the members disagree about the member list, and so about the route and the relays.
  */
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
@@ -14,6 +16,8 @@ const STEPS = 30;
 const MIXED_EVERY = 5;
 const CALM_EVERY = 4;
 const SKEWED_EVERY = 3;
+/** One of this number of runs has 33 members, so that each departure and return crosses the limit for direct events. */
+const LARGE_EVERY = 50;
 const HOUR_MS = 3_600_000;
 /** A member without an address to join gets one after this time, in case the cluster does not call it. */
 const UNCALLED_MS = 20_000;
@@ -23,6 +27,8 @@ export interface RunResult {
   readonly deliveries: number;
   /** The number of events that members have reported as missed. */
   readonly reported: number;
+  /** The number of events that the members have sent through relays. */
+  readonly relayed: number;
   /** What was done, with the times. */
   readonly story: readonly string[];
 }
@@ -30,6 +36,15 @@ export interface RunResult {
 /** @param isAllOlder true to hold members that follow the old rules to the promise. */
 export function runEvents(seed: number, isAllOlder = false): RunResult {
   return new Run(seed, isAllOlder).run();
+}
+
+/**
+ * Large runs are slow, so half of the small runs lower the limit for direct events: to 0, or to just below their size.
+ * A third of all runs are rolling upgrades from a version without relays.
+ */
+function routingOf(seed: number, size: number): { directMembersMax: number; withoutRelays: number } {
+  const directMembersMax = size > 32 ? 32 : [0, size - 1, 32, 32][seed % 4]!;
+  return { directMembersMax, withoutRelays: [1, 0, 0, Math.min(size, 3), 0, 0, 2, 0, 0][seed % 9]! };
 }
 
 class Run {
@@ -43,17 +58,18 @@ class Run {
   readonly #away = new Set<Node>();
   /** The members that stay down until after the next rest. */
   readonly #parked: Node[] = [];
+  #relayed = 0;
   /** The member that was started last. */
   #latest: Node | undefined = undefined;
 
   constructor(seed: number, isAllOlder: boolean) {
     const random = this.#random = new SeededRandom(seed, "events");
-    const size = 3 + random.below(4);
+    const size = seed % LARGE_EVERY === 0 ? 33 : 3 + random.below(4);
     const older = isAllOlder ? size : random.below(MIXED_EVERY) === 0 ? 1 + random.below(size - 2) : 0;
     this.#isCalm = random.below(CALM_EVERY) === 0;
     this.#isSkewed = random.below(SKEWED_EVERY) === 0;
     this.#changesVersions = older > 0 && !isAllOlder;
-    this.#world = new EventWorld({ seed, size, older, isStrict: isAllOlder });
+    this.#world = new EventWorld({ seed, size, older, isStrict: isAllOlder, ...routingOf(seed, size) });
     for (const node of this.#world.cluster.nodes) this.#world.host(node).rejoinsAfterLeave = this.#oneIn(2);
     this.#tell(`${size} members, ${older} older, ${this.#isCalm ? "healthy" : "faulty"} network`);
   }
@@ -67,13 +83,19 @@ class Run {
     }
     this.#unpark();
     const breaches = this.#world.settle();
-    return { breaches, deliveries: ledger.deliveries, reported: ledger.reported, story: this.#story };
+    return {
+      breaches,
+      deliveries: ledger.deliveries,
+      reported: ledger.reported,
+      relayed: this.#relayed,
+      story: this.#story,
+    };
   }
 
   #act(node: Node): void {
     const die = this.#random.below(60);
     if (die < 28) this.#send(node);
-    else if (die < 38) this.#restart(node);
+    else if (die < 38) this.#restart(this.#nextToUpgrade() ?? node);
     else if (die < 42) this.#restart(this.#isFree(this.#latest) ? this.#latest : node);
     else if (die < 44) this.#rest();
     else if (die < 45) this.#merge();
@@ -99,7 +121,10 @@ class Run {
     this.#tell(
       `${node.name} sends ${count} of ${name} with ${bytes} bytes, from event ${world.ledger.sent.length} on`,
     );
+    const { sentByRoute } = node.life.serf.events;
+    const before = sentByRoute.relayed;
     for (let i = 0; i < count; i++) world.send(node, name, coalesce, bytes);
+    this.#relayed += sentByRoute.relayed - before;
   }
 
   #restart(node: Node): void {
@@ -130,6 +155,7 @@ class Run {
     const joinMs = this.#oneOf(0, 0, 0, 500, UNCALLED_MS);
     if (damage !== undefined) world.damage(node, damage);
     if (this.#changesVersions && this.#oneIn(host.isOlder ? 2 : 8)) host.isOlder = !host.isOlder;
+    host.relaysEvents = true;
     host.wasRolledBack ||= host.isOlder && !host.life.isOlder;
     if (this.#isSkewed && this.#oneIn(2)) this.#setClock(node);
     world.restart(node);
@@ -241,6 +267,12 @@ class Run {
     );
     for (const [from, to] of links) faults.cut(from!, to!, kind);
     this.#world.later(ms, () => links.forEach(([from, to]) => faults.repair(from!, to!, kind)));
+  }
+
+  #nextToUpgrade(): Node | undefined {
+    return this.#world.cluster.nodes.find((node) =>
+      !this.#world.host(node).relaysEvents && this.#isFree(node)
+    );
   }
 
   /** A random member that runs and is not paused. */

@@ -38,6 +38,10 @@ export interface WorldOptions {
   readonly older?: number;
   /** True if the older members are held to the promise too, which they cannot keep. @default {false} */
   readonly isStrict?: boolean;
+  /** A lower limit for direct events lets a small cluster spread events as a large one does. @default {32} */
+  readonly directMembersMax?: number;
+  /** The number of members that begin without support for relays. They are the first ones. @default {0} */
+  readonly withoutRelays?: number;
 }
 
 export class EventWorld {
@@ -52,7 +56,7 @@ export class EventWorld {
 
   /** Starts all members, each with a snapshot, and waits until they know each other. */
   constructor(options: WorldOptions) {
-    const { seed, size, older = 0, isStrict = false } = options;
+    const { seed, size, older = 0, isStrict = false, withoutRelays = 0 } = options;
     this.#options = options;
     this.#random = new SeededRandom(seed, "disks");
     this.ledger = new Ledger(isStrict || older === 0);
@@ -63,6 +67,7 @@ export class EventWorld {
     this.#hosts = new Map(this.cluster.nodes.map((node) => [node, new Host(node.name, this.ledger)]));
     this.cluster.nodes.forEach((node, index) => {
       this.host(node).isOlder = index >= size - older;
+      this.host(node).relaysEvents = index >= withoutRelays;
       node.onHandled = () => {
         this.#noticeJoin(node);
         if (older > 0) this.#noticeMerge(node);
@@ -287,7 +292,8 @@ export class EventWorld {
   }
 
   #configure(node: Node): SerfLifeOptions {
-    const { life, snapshot, positions, skewMs, rejoinsAfterLeave } = this.host(node);
+    const { life, snapshot, positions, skewMs, rejoinsAfterLeave, relaysEvents } = this.host(node);
+    const { directMembersMax = 32 } = this.#options;
     const onHandled = (event: UserEvent) => this.ledger.onHandled(life, serialOf(event));
     const coalescer = new UserCoalescer(this.cluster.world.clock, onHandled);
     this.#coalescers.set(node, coalescer);
@@ -297,8 +303,8 @@ export class EventWorld {
         userEventBytesMax: 9_216,
         replayOnReturn: false,
         rejoinAfterLeave: rejoinsAfterLeave,
-        // A quarter of the runs spread events as a large cluster does.
-        ...this.#options.seed % 4 === 0 && { directMembersMax: 0 },
+        directMembersMax,
+        relaysEvents,
       },
       // With Serf protocol 2, a member cannot tell that it is modern, and follows the old rules.
       memberlist: { compression: false, ...life.isOlder && { delegateProtocol: 2 } },

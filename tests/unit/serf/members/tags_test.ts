@@ -61,7 +61,7 @@ Deno.test("tags are unchanged after encoding and decoding", () => {
 
 Deno.test("announcesExtensions() finds the extension level only after a complete map of tags", () => {
   const announces = (hex: string) => announcesExtensions(makeNode("a", "127.0.0.1", 7946, fromHex(hex)));
-  equal(toHex(encodeMeta(new Map(), 5)), "ff800290");
+  equal(toHex(encodeMeta(new Map(), 5)), "ff800390");
   for (const hex of ["ff8001", "ff81a161a16201", "ff800200"]) equal(announces(hex), true, hex);
   for (const hex of ["", "01", "ff", "ff80", "ff8000", "ff81a161a101", "ff82a161a16201", "77656201"]) {
     equal(announces(hex), false, hex);

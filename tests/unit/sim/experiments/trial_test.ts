@@ -48,7 +48,7 @@ Deno.test("Trial: one member joins a large cluster, and all member lists become 
 
 Deno.test("Trial: many events per second fill the event queues of a cluster that gossips them", () => {
   const [events, durationMs] = sized([100, 5_000], [1_000, 10_000]);
-  const { event } = runTrial({ nodes: 36, kill: 0, events, durationMs }).report.queues;
+  const { event } = runTrial({ nodes: 36, kill: 0, lossRatio: 0.1, events, durationMs }).report.queues;
   ok(event.max > 1 && event.mean > 0 && event.mean < event.max, JSON.stringify(event));
 });
 
