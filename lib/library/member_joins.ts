@@ -70,7 +70,7 @@ export class MemberJoins {
     const member: JoiningMember = {
       serf,
       contact: (contacts, replay, choice) => this.#contact(contacts, replay, choice),
-      onAttempt: (_listed, _configured, all) =>
+      onAttempt: (_listed, _withFallbacks, all) =>
         void all.then(({ failures }) => this.#reportRejections(failures)),
     };
     const snapshotSearch = keepJoining ? "full" : "untilPeer";

@@ -7,7 +7,7 @@ export function ownerAdvice(error: unknown): string | undefined {
   if (uid === undefined) return undefined;
   return `The file belongs to ${
     uid === 0 ? "root" : `user ${uid}`
-  }. Give all state files to the agent's user, and ` +
+  }. Make the agent's user the owner of all state files, and ` +
     "restart the agent. For the packaged service, 'sudo serf validate -config-dir=DIR' prints the command";
 }
 

@@ -168,3 +168,25 @@ Deno.test("reassembly: a snapshot with 500 failed members costs few connections,
   await boot(b);
   equal(site.aliveAt(a), "n0 n1");
 });
+
+Deno.test("reassembly: a failed member that was pruned while a host was down stays out", async () => {
+  const { site, run, shutDown, boot, hosts: [a, b, c] } = await formed(3);
+  site.cutPower(c);
+  await run(MINUTE);
+  await shutDown(a);
+  b.agent.serf.forceLeave("n2", true, () => {});
+  await run(MINUTE);
+  c.disks.clear();
+  await boot(c);
+  await boot(a, 2 * MINUTE);
+  equal(site.aliveAt(a), "n0 n1");
+});
+
+Deno.test("reassembly: a host does not warn after the peer that it found has left", async () => {
+  const { shutDown, boot, hosts: [a, b, c] } = await formed(3);
+  await shutDown(a, b, c);
+  await boot(a);
+  await boot(b);
+  await shutDown(b);
+  equal(statusOf(a), "n0 is healthy.");
+});

@@ -157,3 +157,29 @@ Deno.test("relayed events: a relay forwards a datagram once, and refuses implaus
   const flood = Array.from({ length: 1_000 }, (_, i) => forge(cluster, 7 + i, 7));
   equal(flood.filter((packets) => packets > 0).length, 98);
 });
+
+Deno.test("relayed events: a stream of events is also gossiped when heavy loss begins", () => {
+  const { delayMs } = spread({
+    ...PLAN,
+    seed: 1,
+    condition: "sudden 25 % loss",
+    events: 20,
+    gapMs: 50,
+    senders: 1,
+  });
+  ok(delayMs <= 500, `${delayMs} ms`);
+});
+
+Deno.test("relayed events: a newcomer gets an event before the relays have heard of it", () => {
+  const cluster = new SerfCluster({ seed: 1, size: 106, checked: false, traced: false });
+  cluster.formAtOnce(cluster.nodes.slice(0, 100));
+  for (const node of cluster.nodes.slice(100)) {
+    cluster.runFor(300);
+    node.start();
+    cluster.join(node, cluster.node(0));
+    cluster.runFor(10);
+    cluster.node(0).life.serf.userEvent(node.name, null, false);
+    cluster.runFor(5);
+    equal(node.countEvents("user", node.name), 1, node.name);
+  }
+});

@@ -170,9 +170,17 @@ export function keepEarlierAddress(
   const interfaces = platform.interfaces();
   const label = interfaces.find(({ host }) => host === chosen.host)?.label;
   const bridge = bridgeWith(chosen.ip, interfaces);
-  if (label === undefined && bridge === undefined) return chosen;
-  const earlierHost = earlier()?.host;
+  if (label === undefined && !interfaces.some(isContainerBridge)) return chosen;
+  const { host: earlierHost, ip: earlierIp } = earlier() ?? {};
   if (earlierHost === chosen.host) return chosen;
+  if (label === undefined && bridge === undefined) {
+    const former = earlierIp && bridgeWith(earlierIp, interfaces);
+    const advice = "To stay on that bridge, set 'advertise'";
+    if (former !== undefined) {
+      notice(`Advertising ${chosen.host} instead of ${earlierHost} (${former}). ${advice}`);
+    }
+    return chosen;
+  }
   // Even a public address is better than a bridge. The agent can only have advertised one at the user's request.
   const kept = inOrder(interfaces.filter(({ host }) => normal(host) === earlierHost), undefined)
     .find(({ ip }) => isPrivate(ip) ? isForwardable(ip) : bridge !== undefined)?.host;

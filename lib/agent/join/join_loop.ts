@@ -70,10 +70,10 @@ export interface JoiningMember {
   /**
    * Called when a join attempt begins. The arguments are promises that never reject.
    * @param listed the result of contacting the configured addresses, including any returned by `JoinPlan.command`.
-   * @param configured the same result, combined with the fallback addresses from `whenAlone`.
+   * @param withFallbacks the same result, combined with the fallback addresses from `whenAlone`.
    * @param all the overall result, including the members in the snapshot.
    */
-  onAttempt(listed: Promise<JoinResult>, configured: Promise<JoinResult>, all: Promise<JoinResult>): void;
+  onAttempt(listed: Promise<JoinResult>, withFallbacks: Promise<JoinResult>, all: Promise<JoinResult>): void;
   /**
    * Resolves to true if this member is responsible for searching for new members. When several members use the same DNS
    * names and `join_command`, only one needs to search.
@@ -225,9 +225,11 @@ export class JoinLoop {
     const replay = this.#plan.replay || this.#hasHadOthers && this.isAlone && this.#hasCluster;
     const join = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay);
     const listed = this.#joinEach("listed", addresses, command, join);
-    const configured = Promise.all([listed, this.#joinEach("other", others, undefined, join)]).then(sumOf);
-    const all = withSnapshot ? Promise.all([configured, this.#searchSnapshot()]).then(sumOf) : configured;
-    this.#member.onAttempt(listed, configured, all);
+    const withFallbacks = Promise.all([listed, this.#joinEach("other", others, undefined, join)]).then(sumOf);
+    const all = withSnapshot
+      ? Promise.all([withFallbacks, this.#searchSnapshot()]).then(sumOf)
+      : withFallbacks;
+    this.#member.onAttempt(listed, withFallbacks, all);
     return all;
   }
 

@@ -55,9 +55,10 @@ export class SnapshotSearch {
     return this.#isOver;
   }
 
-  /** Undefined if there is a peer, because hosts routinely disappear while a member is down. */
+  /** Undefined once a peer was found, because hosts routinely disappear while a member is down. */
   get fault(): RejoinFault | undefined {
-    if (this.#error === undefined || this.#serf.memberlist.aliveCount > 1) return undefined;
+    const hasFoundPeer = this.#firstPeerMs !== undefined || this.#serf.memberlist.aliveCount > 1;
+    if (this.#error === undefined || hasFoundPeer) return undefined;
     const names = this.#missing().map(({ name }) => name);
     if (names.length === 0) return undefined;
     return { members: names.slice(0, MISSING_NAMES_MAX), count: names.length, error: this.#error };
@@ -67,7 +68,11 @@ export class SnapshotSearch {
   onTick(isAlone: boolean): void {
     if (this.#isOver) return;
     const nowMs = this.#clock.nowMs();
-    if (!isAlone) this.#firstPeerMs ??= nowMs;
+    if (!isAlone && this.#firstPeerMs === undefined) {
+      this.#firstPeerMs = nowMs;
+      // Failed members are only a last resort, because they may have been pruned while this member was down.
+      this.#serf.missing?.forgetFailed();
+    }
     if (nowMs < this.#endMs) return;
     const names = this.#missing().map(({ name }) => name);
     if (this.#extent === "full" && names.length > 0) {

@@ -78,9 +78,9 @@ export class AgentJoins {
       get retryAtMs() {
         return retry?.dueMs ?? Infinity;
       },
-      onAttempt: (listed, configured) => {
+      onAttempt: (listed, withFallbacks) => {
         retry?.onAttempt(listed);
-        void configured.then(({ failures }) => reporter.onAddressesFailed(failures));
+        void withFallbacks.then(({ failures }) => reporter.onAddressesFailed(failures));
       },
       isInCharge: () => search.isInCharge(),
       onFound: (addresses) => reporter.onJoin(addresses, ""),

@@ -36,7 +36,8 @@ export function findDifferences(settings: readonly Setting[], paths: readonly st
 function findOverlap(settings: readonly Setting[]): FileFinding[] {
   const handlers = handlersIn(settings);
   const isConcurrent = (handler: EventHandler) => accepts(handler, "user") || accepts(handler, "query");
-  // If any earlier handler overlaps, so does one of these three.
+  // Comparing all pairs would take quadratic time. The first overlap always involves the first handler, the first one with
+  // another command, or the first one for user events or queries.
   const candidates = [
     0,
     handlers.findIndex(({ handler }) => handler.script !== handlers[0]!.handler.script),

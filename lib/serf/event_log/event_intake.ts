@@ -26,6 +26,8 @@ const QUEUE_DEPTH_MAX = 32;
  */
 const RELAYED_MS = 60_000;
 
+type RelayedEvent = EventNumber & { readonly isNew: boolean };
+
 export class EventIntake {
   /** Called after events in a log are skipped. */
   onSkipped: (log: SenderLog) => void = () => {};
@@ -112,7 +114,7 @@ export class EventIntake {
    */
   onMessage(received: LogMessage, tookMs: number): boolean {
     const { from, heads, events, stamp, own, groups } = received;
-    const relayed: EventNumber[] = [];
+    const relayed: RelayedEvent[] = [];
     const nowMs = this.#engine.clock.nowMs();
     const { fetcher, spreader, newest, floor } = this.#parts;
     const grown: SenderLog[] = [];
@@ -138,9 +140,11 @@ export class EventIntake {
       floor.onDated({ atMs: nowMs - ageMs, lTime: event.lTime });
       const log = this.#onNumbered(event, message, nowMs - ageMs, slackMs);
       if (log !== undefined && log !== grown.at(-1)) grown.push(log);
-      if (groups > 0 && this.#engine.options.relaysEvents) relayed.push(event.id);
+      if (groups > 0 && this.#engine.options.relaysEvents) {
+        relayed.push({ ...event.id, isNew: log !== undefined });
+      }
     }
-    if (relayed.length > 0) this.#onRelayed(received, relayed, grown.length > 0);
+    if (relayed.length > 0) this.#onRelayed(received, relayed);
     if (this.#lacksStamp && stamp > 0) newest.onSkipped(stamp);
     this.#lacksStamp &&= stamp === 0;
     for (const log of grown) {
@@ -153,11 +157,11 @@ export class EventIntake {
     return grown.length > 0;
   }
 
-  #onRelayed(message: LogMessage, ids: readonly EventNumber[], isNew: boolean): void {
+  #onRelayed(message: LogMessage, ids: readonly RelayedEvent[]): void {
     const { relayReceiver, store } = this.#parts;
     const last = ids.at(-1)!;
     const log = store.get(last.log);
-    if (log === undefined || !relayReceiver.onDatagram(message, log, last.number, isNew)) return;
+    if (log === undefined || !relayReceiver.onDatagram(message, log, last.number, ids[0]!.isNew)) return;
     for (const id of ids) this.#gossipOnce(id);
   }
 

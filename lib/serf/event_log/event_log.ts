@@ -301,7 +301,8 @@ export class EventLog {
 
   #onJoin(name: string): void {
     const { table, localName } = this.#engine;
-    const { floor, store, fetcher } = this.#parts;
+    const { floor, store, fetcher, groups } = this.#parts;
+    groups.onJoin(name);
     const isNew = name !== localName && table.get(name)?.goneMs === 0;
     if (isNew && !this.#remembered()?.has(name)) floor.onNewMember();
     // Retry fetching any missing events, because the member that just joined may have them.

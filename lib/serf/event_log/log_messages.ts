@@ -156,7 +156,7 @@ export interface LogMessage {
    * {@linkcode FORWARDED}, or 0 if the events are not relayed. See relay_groups.ts.
    */
   groups: number;
-  /** True if the first copy of these relayed events should already have arrived. */
+  /** True if an earlier copy of the first relayed event should already have arrived. */
   isRepeat: boolean;
   /** Hashes for comparing logs. The sender groups its logs into buckets and sends a four-byte hash per bucket. */
   buckets: Uint8Array;

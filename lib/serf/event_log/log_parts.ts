@@ -39,6 +39,7 @@ export function createLogParts(engine: SerfEngine) {
     newest,
     delivery,
     gaps,
+    groups,
     routes,
     spreader,
     relayReceiver: new RelayReceiver(engine, peers, groups),

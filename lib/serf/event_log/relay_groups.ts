@@ -5,6 +5,7 @@
  * list, so the sender and the relays need to agree only on the number of groups, which is in the datagram.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
+import { setNewest } from "../../base/newest_entries.ts";
 import { hashText } from "../../base/seeded_random.ts";
 import { TokenBucket } from "../../base/token_bucket.ts";
 import { encodeText } from "../../wire/text.ts";
@@ -29,6 +30,9 @@ export const DATAGRAMS_BURST = 100;
 const BYTES_PER_TOKEN = 400;
 /** How long to use other routes after the rate limit is exceeded. */
 const BUSY_MS = 2_000;
+/** The news of a join reaches every member within this many probe intervals. */
+const NEWCOMER_INTERVALS = 2;
+const NEWCOMERS_MAX = 16;
 
 type Events = readonly Pick<BatchedEvent, "message">[];
 
@@ -44,6 +48,8 @@ interface Roster {
 export class RelayGroups {
   readonly #engine: SerfEngine;
   readonly #rate: TokenBucket;
+  /** When the latest members joined. At most NEWCOMERS_MAX entries. */
+  readonly #joinedMs = new Map<string, number>();
   #busyUntilMs = -Infinity;
   #cached: Roster | undefined = undefined;
 
@@ -65,6 +71,18 @@ export class RelayGroups {
   /** The number of groups for this node's member list. */
   get count(): number {
     return Math.max(FORWARDED + 1, Math.ceil(Math.sqrt(this.#engine.memberlist.aliveCount)));
+  }
+
+  /** The names of the members that have only just joined. */
+  get newcomers(): string[] {
+    const { clock, options } = this.#engine;
+    const sinceMs = clock.nowMs() - NEWCOMER_INTERVALS * options.memberlist.probeIntervalMs;
+    for (const [name, atMs] of this.#joinedMs) if (atMs < sinceMs) this.#joinedMs.delete(name);
+    return [...this.#joinedMs.keys()];
+  }
+
+  onJoin(name: string): void {
+    setNewest(this.#joinedMs, name, this.#engine.clock.nowMs(), NEWCOMERS_MAX);
   }
 
   /** Splits the other members into `count` groups, some of which may be empty. */
@@ -95,7 +113,9 @@ export class RelayGroups {
   get #roster(): Roster {
     const { table, localName } = this.#engine;
     if (this.#cached?.revision === table.revision) return this.#cached;
-    const alive = table.all.filter(({ status, name }) => status === MemberStatus.alive || name === localName);
+    const alive = table.all.filter(({ status }) =>
+      status === MemberStatus.alive || status === MemberStatus.leaving
+    );
     return this.#cached = {
       revision: table.revision,
       peers: alive.filter(({ isModern, name }) => isModern && name !== localName)

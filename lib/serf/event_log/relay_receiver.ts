@@ -35,7 +35,7 @@ export class RelayReceiver {
   /**
    * Call this after the datagram's events have been validated.
    * @param log and `number` identify the last event.
-   * @param isNew true if this node did not have all the events yet.
+   * @param isNew true if this node did not have the first event yet.
    * @returns true if this node should gossip the events.
    */
   onDatagram(message: LogMessage, log: SenderLog, number: number, isNew: boolean): boolean {

@@ -2,7 +2,8 @@
  * Tracks the members that this node knew before it restarted, and has not heard of since. The agent searches for them
  * (lib/agent/join/snapshot_search.ts). See interfaces.md 2.13.
  *
- * Failed members count too. If the network goes down before the hosts do, every snapshot lists all peers as failed.
+ * Failed members count too, until this node finds a peer. If the network goes down before the hosts do, every snapshot
+ * lists all peers as failed.
  */
 import type { Address } from "../../base/address.ts";
 import type { PingTarget } from "../../memberlist/ping/stream_ping.ts";
