@@ -4,7 +4,7 @@
  */
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import { RpcClient } from "../../../lib/rpc/rpc_client.ts";
-import { commandAt, eventually, PATIENCE_MS, RunningAgent, sleep } from "../../../tests/lab/agents.ts";
+import { eventually, PATIENCE_MS, RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { median } from "../tables.ts";
 import { numbered } from "./bus.ts";
 import { cpuMicros, networkCounters } from "./measure.ts";
@@ -17,7 +17,7 @@ const FORMING_MS_MAX = 600_000;
 /** After the cluster has formed, the remaining gossip ends within this time. */
 const SETTLE_MS = 45_000;
 const IDLE_MS = 30_000;
-const EVENTS = 5;
+const EVENTS = 7;
 const EVENT_MS = 1_500;
 const LONE_MS = 3_000;
 const ROUNDS = [3, 1] as const;
@@ -90,7 +90,7 @@ async function runCluster(side: Side): Promise<Run> {
       datagrams: (after.datagrams - before.datagrams) / SIZE,
       connections: (after.connections - before.connections) / SIZE,
       idleCpuMsPerSecond: await cpuMsDuring(agents, () => sleep(IDLE_MS)) / (IDLE_MS / 1_000),
-      eventCpuMs: await eventCpuMs(side, agents),
+      eventCpuMs: await eventCpuMs(agents),
       eventDelayMs: await eventDelayMs(agents),
       falseFailures: agents.reduce((sum, agent) => sum + countEvents(agent, "Failed"), 0),
     };
@@ -122,12 +122,15 @@ function countEvents({ output }: RunningAgent, type: "Join" | "Failed"): number 
   return output.split(`EventMember${type}: `).length - 1;
 }
 
-async function eventCpuMs({ binary }: Side, agents: readonly RunningAgent[]): Promise<number> {
+/** Sends over RPC, because the run time of `serf event` would lengthen the measured period. */
+async function eventCpuMs(agents: readonly RunningAgent[]): Promise<number> {
   const samples: number[] = [];
-  for (const sender of agents.slice(0, EVENTS)) {
-    const send = () => commandAt(binary, sender, "event", "-coalesce=false", "news", "x".repeat(100));
-    samples.push(await cpuMsDuring(agents, () => send().then(() => sleep(EVENT_MS))));
-    await sleep(2 * EVENT_MS);
+  for (const [index, { rpc }] of agents.slice(0, EVENTS).entries()) {
+    const client = await RpcClient.connect(createPlatform(), rpc, "");
+    const event = { name: "news", payload: numbered(index), coalesce: false };
+    await sleep(EVENT_MS);
+    samples.push(await cpuMsDuring(agents, () => Promise.all([client.event(event), sleep(EVENT_MS)])));
+    client.close();
   }
   return median(samples);
 }
