@@ -6,7 +6,7 @@ import { Capability, capabilityOf } from "../../deploy/model/capability.ts";
 import { causeOf } from "../../deploy/model/failure.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { absentTexts, hasNothingToDo, type Outcome } from "../../deploy/model/outcome.ts";
-import type { HostResult, RolloutPlan, WayBack } from "../../deploy/model/progress.ts";
+import type { HostResult, RollbackPlan, RolloutPlan } from "../../deploy/model/progress.ts";
 import { presentText, versionText } from "../../deploy/model/run_text.ts";
 import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
@@ -30,7 +30,7 @@ export interface RollbackPreview {
 }
 
 /** Such as `Taking back v2, which ci rolled out 4 min ago. Going to v1`, and a line with the files that change. */
-export function takingBackText(wayBack: WayBack): string {
+export function takingBackText(wayBack: RollbackPlan): string {
   const { from, changedFiles } = wayBack;
   const { by, from: sender, ageMs } = from[0]!;
   const which = from.length > 1 ? "" : `, which ${by || sender || "someone"} rolled out ${ageText(ageMs)}`;
@@ -50,7 +50,7 @@ export function autoRollbackText(plan: RolloutPlan): string {
 }
 
 /** Such as `v1`, or `v1, and to v0 on web3`. */
-function destinationsText({ to, others = [] }: WayBack): string {
+function destinationsText({ to, others = [] }: RollbackPlan): string {
   const rest = others.map((other) => `to ${versionText(other)} on ${listNames(other.members)}`);
   return [versionText(to), ...rest].join(", and ");
 }

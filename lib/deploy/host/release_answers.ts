@@ -10,7 +10,7 @@ import {
   isValidRelease,
   type Release,
   type Role,
-  type TakeBack,
+  type RollbackMark,
 } from "../model/release.ts";
 import { isValidOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
@@ -84,7 +84,7 @@ export class ReleaseAnswers {
     this.#host.records.releases.add(name, release, role, this.#host.clock.wallMs());
   }
 
-  #mark(name: string, mark: TakeBack): void {
+  #mark(name: string, mark: RollbackMark): void {
     const { records, history } = this.#host;
     if (!isValidName(name) || !isValidMark(mark)) return;
     this.#cluster.order.observeStamp(name, mark.until!.stamp);

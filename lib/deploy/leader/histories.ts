@@ -14,7 +14,7 @@ import { HISTORY, type HostFacts, PAYLOAD, RUNS } from "../peers/calls.ts";
 import { isCallable } from "../peers/cluster.ts";
 import { askTwice } from "../peers/peer_calls.ts";
 import { withIntents, withLastRelease } from "../records/older_runs.ts";
-import { type ClusterHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
+import { type DeploymentHistory, type MemberHistory, quoted, withLateCatchUps } from "../rollback/history.ts";
 import type { Fleet } from "./fleet.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { withLostFiles } from "./lost_files.ts";
@@ -29,7 +29,7 @@ export async function askHistory(
   { facts }: Fleet,
   settings: Settings,
   members: SelectedMembers,
-): Promise<ClusterHistory> {
+): Promise<DeploymentHistory> {
   const { cluster, retained } = leader;
   const { name } = settings;
   const ask = (member: string) => askMember(leader, member, name, facts.get(member));
@@ -106,7 +106,7 @@ export async function askMember(
 /** The payload of a version in base64. @throws {Error} if no host has it. */
 export async function payloadOf(
   { cluster: { calls }, retained }: LeaderContext,
-  { name, hosts }: ClusterHistory,
+  { name, hosts }: DeploymentHistory,
   identity: VersionIdentity,
 ): Promise<string> {
   const { version } = identity;

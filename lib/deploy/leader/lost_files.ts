@@ -4,7 +4,7 @@
  */
 import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model/release.ts";
 import { isSameRevision } from "../model/revision.ts";
-import type { ClusterHistory, MemberHistory } from "../rollback/history.ts";
+import type { DeploymentHistory, MemberHistory } from "../rollback/history.ts";
 
 /** Stands for one of several sets of a version. No member has it, so a rollback to it is refused. */
 const UNKNOWN_SET = "unknown";
@@ -16,7 +16,7 @@ interface Witnesses {
   readonly releases: readonly KnownRelease[];
 }
 
-export function withLostFiles(history: ClusterHistory): ClusterHistory {
+export function withLostFiles(history: DeploymentHistory): DeploymentHistory {
   const members = [...history.hosts.values(), ...history.others];
   if (!members.some(({ runs }) => runs.some((run) => run.mayLackFiles))) return history;
   const witnesses = {

@@ -9,7 +9,7 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base } from "../file_sets/command_upload.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
 import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../model/version_identity.ts";
-import { type ClusterHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
+import { type DeploymentHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
 import { leftOutTest, unselectedDownHosts } from "../rollback/left_out.ts";
 
 /** What the earlier releases of a payload mean for a command with `-keep-files`. */
@@ -27,7 +27,7 @@ export interface PayloadFiles {
  * @param named the files that the command names.
  */
 export function payloadFilesOf(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   releases: readonly KnownRelease[],
   version: string,
   named: readonly string[],
@@ -54,7 +54,11 @@ export function payloadFilesOf(
  * host for that.
  * @returns the absent hosts that the release of this base has left out, if a target would newly get its files.
  */
-export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelease[], base: Base): string[] {
+export function leftOutBy(
+  history: DeploymentHistory,
+  releases: readonly KnownRelease[],
+  base: Base,
+): string[] {
   const targets = releases.findLast((release) => isSameIdentity(identityOf(release), base))?.targets;
   if (targets === undefined || history.hosts.keys().every((member) => targets.includes(member))) return [];
   const isSelective = releases.every((release) =>
@@ -72,7 +76,7 @@ export function leftOutBy(history: ClusterHistory, releases: readonly KnownRelea
  * @param retains true for `-retain`.
  */
 export function leftOutReceivers(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   releases: readonly KnownRelease[],
   base: Base,
   retains: boolean,
@@ -92,7 +96,7 @@ export function leftOutReceivers(
  * @param named the files that the command replaces.
  */
 export function downWithoutKeptFile(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   releases: readonly KnownRelease[],
   base: Base,
   named: readonly string[],
@@ -128,7 +132,7 @@ export interface UnfinishedChange {
  * @param named the files that the command names.
  */
 export function unfinishedChange(
-  { hosts }: ClusterHistory,
+  { hosts }: DeploymentHistory,
   releases: readonly KnownRelease[],
   base: Base,
   named: readonly string[],

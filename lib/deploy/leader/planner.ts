@@ -7,7 +7,7 @@ import { identityOf, labelField } from "../model/version_identity.ts";
 import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { releasedAgainText } from "../rollback/guard.ts";
-import { repeatsRelease } from "../rollback/take_back.ts";
+import { repeatsRelease } from "../rollback/scope.ts";
 import type { Target } from "./evidence.ts";
 import type { Fleet } from "./fleet.ts";
 import { askHistory } from "./histories.ts";
@@ -21,7 +21,7 @@ import {
 } from "./member_selection.ts";
 import { skipOf, unguarded } from "./next_step.ts";
 import { isRelease } from "./release_recorder.ts";
-import { chooseFallback, planWayBack } from "./rollback_plan.ts";
+import { chooseFallback, planRollback } from "./rollback_plan.ts";
 import type { RollbackRole } from "./target_tracker.ts";
 
 const REPAIR_WARNING =
@@ -56,7 +56,7 @@ export async function planRollout(
     warnings,
   };
   const specific = isRollback(settings)
-    ? await planWayBack(leader, fleet, settings, members, plan, firstTurn)
+    ? await planRollback(leader, fleet, settings, members, plan, firstTurn)
     : await planForward(leader, fleet, settings, members, plan);
   const retains = retainsWith(settings, specific) && targets.length > 0;
   return {

@@ -2,8 +2,8 @@
 import { listNames } from "../../base/human_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";
-import type { Origin, RolloutPlan, WayBack } from "../model/progress.ts";
-import type { TakeBack } from "../model/release.ts";
+import type { Origin, RollbackPlan, RolloutPlan } from "../model/progress.ts";
+import type { RollbackMark } from "../model/release.ts";
 import { markOf, type Settings } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
 import {
@@ -16,12 +16,12 @@ import {
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import { presentVersions } from "../rollback/alternatives.ts";
-import { checkDestinations, givenUpWarning } from "../rollback/guard.ts";
-import { type ClusterHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
+import { checkDestinations, markedBadWarning } from "../rollback/guard.ts";
+import { type DeploymentHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
 import { leftOutHosts } from "../rollback/left_out.ts";
 import { decideRetention } from "../rollback/retention.ts";
 import { brokenByRollback, fallbacksOf, routesOf } from "../rollback/routes.ts";
-import { knownVersions, takeBackOwn } from "../rollback/take_back.ts";
+import { knownVersions, markOwnRelease } from "../rollback/scope.ts";
 import { changedFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { askHistory, payloadOf } from "./histories.ts";
@@ -31,11 +31,11 @@ import { behindOutside, type SelectedMembers } from "./member_selection.ts";
 /** Finds where `-auto-rollback` would go, or says why it cannot. */
 export async function chooseFallback(
   leader: LeaderContext,
-  history: ClusterHistory,
+  history: DeploymentHistory,
   settings: Settings,
 ): Promise<{ readonly fallback?: RolloutPlan["fallback"]; readonly warning?: string }> {
   const own = identityOf(settings);
-  const fallbacks = fallbacksOf(history, takeBackOwn(history, own));
+  const fallbacks = fallbacksOf(history, markOwnRelease(history, own));
   const [main, ...others] = fallbacks.filter((version) => !isSameIdentity(version, own));
   const cannot = (why: string) => ({ warning: `-auto-rollback will do nothing, because ${why}` });
   if (main === undefined) return cannot(whyNoFallback(history, fallbacks.length > 0));
@@ -55,7 +55,7 @@ export async function chooseFallback(
   };
 }
 
-function whyNoFallback({ unanswered }: ClusterHistory, haveOwnVersion: boolean): string {
+function whyNoFallback({ unanswered }: DeploymentHistory, haveOwnVersion: boolean): string {
   if (unanswered.length > 0) {
     return `the earlier version of ${listNames(unanswered)} is unknown without an answer`;
   }
@@ -68,7 +68,7 @@ function whyNoFallback({ unanswered }: ClusterHistory, haveOwnVersion: boolean):
  * Adds to a plan which targets go back, where they go, and whether the rollback retains.
  * @param until the revision of the rollback; undefined before its first turn.
  */
-export async function planWayBack(
+export async function planRollback(
   leader: LeaderContext,
   fleet: Fleet,
   settings: Settings,
@@ -105,7 +105,7 @@ export async function planWayBack(
   const staying = targets.filter((name) => !running.has(name));
   const changed = await changedFiles(leader.cluster, settings.name, routes.destinations, fleet.facts);
   const broken = brokenByRollback(history, mark, routes);
-  const wayBack: WayBack = {
+  const wayBack: RollbackPlan = {
     ...await describeRoutes(leader, history, settings, mark, routes.destinations),
     retains,
     ...changed.length > 0 && { changedFiles: changed },
@@ -122,7 +122,7 @@ export async function planWayBack(
     current: staying,
     outside: [...staying.filter(hasMain), ...members.outside],
     ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },
-    warnings: [...plan.warnings, givenUpWarning(history, mark, routes), warning].filter((text) =>
+    warnings: [...plan.warnings, markedBadWarning(history, mark, routes), warning].filter((text) =>
       text !== undefined
     ),
     wayBack,
@@ -145,11 +145,11 @@ function withoutUnanswered(plan: RolloutPlan, { facts }: Fleet, targets: readonl
 /** What the client shows of the versions, and what the hosts get that do not go to the version of the settings. */
 async function describeRoutes(
   leader: LeaderContext,
-  history: ClusterHistory,
+  history: DeploymentHistory,
   settings: Settings,
-  mark: TakeBack,
+  mark: RollbackMark,
   destinations: ReadonlyMap<string, VersionIdentity>,
-): Promise<Omit<WayBack, "retains" | "running">> {
+): Promise<Omit<RollbackPlan, "retains" | "running">> {
   const main = identityOf(settings);
   const releases = releasesOf(history);
   const known = [...knownVersions(history, releases), ...mark.versions];

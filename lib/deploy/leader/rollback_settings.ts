@@ -7,7 +7,7 @@ import { errorText } from "../../base/error_text.ts";
 import { listNames } from "../../base/human_text.ts";
 import { rollbackToCommand } from "../model/advised_command.ts";
 import type { RolloutPlan } from "../model/progress.ts";
-import type { TakeBack } from "../model/release.ts";
+import type { RollbackMark } from "../model/release.ts";
 import {
   type RollbackRequest,
   type Settings,
@@ -26,9 +26,9 @@ import {
   whereWorkedText,
 } from "../rollback/alternatives.ts";
 import { checkRoutes } from "../rollback/guard.ts";
-import { type ClusterHistory, quoted, Refusal, releasesOf } from "../rollback/history.ts";
+import { type DeploymentHistory, quoted, Refusal, releasesOf } from "../rollback/history.ts";
 import { routesOf } from "../rollback/routes.ts";
-import { knownVersions, takeBackLast, takeBackOwn, takeBackTo } from "../rollback/take_back.ts";
+import { knownVersions, markLastRelease, markOwnRelease, markReleasesAfter } from "../rollback/scope.ts";
 import { hasWholeSet } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { askHistory, payloadOf } from "./histories.ts";
@@ -57,7 +57,9 @@ export async function planRequestedRollback<Planned>(
   const history = await askForRollback(leader, settings);
   const hasStopped = await stop(history.selected && [...history.selected]);
   try {
-    const mark = request.version === undefined ? takeBackLast(history) : takeBackTo(history, request.version);
+    const mark = request.version === undefined
+      ? markLastRelease(history)
+      : markReleasesAfter(history, request.version);
     return await plan(await rollbackSettings(leader, settings, history, mark));
   } catch (cause) {
     const stopped = hasStopped ? ["The running roll-out is stopped"] : [];
@@ -87,7 +89,7 @@ export async function autoRollbackSettings(
       leader,
       settings,
       history,
-      takeBackOwn(history, identityOf(settings), revision),
+      markOwnRelease(history, identityOf(settings), revision),
     );
   } catch (cause) {
     if (!(cause instanceof Refusal) || isRepeat) throw cause;
@@ -96,7 +98,7 @@ export async function autoRollbackSettings(
 }
 
 /** Asks all members for their records. @throws {Error} if the selection has no target. */
-async function askForRollback(leader: LeaderContext, settings: Settings): Promise<ClusterHistory> {
+async function askForRollback(leader: LeaderContext, settings: Settings): Promise<DeploymentHistory> {
   const fleet = new Fleet(leader.cluster, settings);
   const members = await findMembers(leader.cluster, fleet, settings, true);
   if (members.targets.length > 0) return await askHistory(leader, fleet, settings, members);
@@ -113,8 +115,8 @@ async function askForRollback(leader: LeaderContext, settings: Settings): Promis
 async function rollbackSettings(
   leader: LeaderContext,
   settings: Settings,
-  history: ClusterHistory,
-  mark: TakeBack,
+  history: DeploymentHistory,
+  mark: RollbackMark,
 ): Promise<Settings> {
   const routes = routesOf(history, mark);
   checkRoutes(history, mark, routes, settings.isAutomatic ?? false);
@@ -134,7 +136,7 @@ function keepingHosts(settings: Settings, members: Iterable<string>): Settings {
 async function adviceAfterRefusal(
   leader: LeaderContext,
   settings: Settings,
-  history: ClusterHistory,
+  history: DeploymentHistory,
   named?: string,
 ): Promise<string> {
   const state = presentText(presentVersions(history));
@@ -182,7 +184,7 @@ async function hasFilesOf(
 async function wayOut(
   leader: LeaderContext,
   settings: Settings,
-  history: ClusterHistory,
+  history: DeploymentHistory,
   versions: readonly VersionIdentity[],
   isNamed: boolean,
 ): Promise<string | undefined> {
@@ -191,7 +193,7 @@ async function wayOut(
   const selection = settings.alsoNodes ? { filterNodes: settings.alsoNodes, filterTags: {} } : settings;
   const suitable = versions.values().flatMap((version) => {
     const word = labelOf(version, known);
-    const mark = attempt(() => takeBackTo(history, word));
+    const mark = attempt(() => markReleasesAfter(history, word));
     const routes = mark && attempt(() => routesOf(history, mark));
     return routes && suitsAllHosts(history, routes) ? [{ word, mark, routes }] : [];
   });
@@ -209,8 +211,8 @@ async function wayOut(
 async function isAccepted(
   leader: LeaderContext,
   settings: Settings,
-  history: ClusterHistory,
-  mark: TakeBack,
+  history: DeploymentHistory,
+  mark: RollbackMark,
 ): Promise<boolean> {
   const back = await rollbackSettings(leader, settings, history, mark).catch(() => undefined);
   return back !== undefined && await hasFilesOf(leader, settings, mark.to!);

@@ -26,7 +26,7 @@ export type Origin = Of<typeof ORIGIN>;
 const PRESENT_VERSION = objectOf({ version: TEXT, hasFailed: FLAG, members: NAMES });
 export type PresentVersion = Of<typeof PRESENT_VERSION>;
 
-const WAY_BACK = objectOf({
+const ROLLBACK_PLAN = objectOf({
   /** The versions that the rollback takes back, the newest first. */
   from: listOf(ORIGIN),
   /** The version that most targets go to. */
@@ -48,7 +48,7 @@ const WAY_BACK = objectOf({
   /** What the targets have. Only if none of them must run. */
   present: listOf(PRESENT_VERSION),
 }, ["others", "stranded", "broken", "keepsBadValue", "changedFiles", "present"]);
-export type WayBack = Of<typeof WAY_BACK>;
+export type RollbackPlan = Of<typeof ROLLBACK_PLAN>;
 
 /** The files that `-keep-files` has kept, and their version. That is "" if there was none with files. */
 export const KEPT_FILES = objectOf({ from: TEXT, names: NAMES });
@@ -84,7 +84,7 @@ export const ROLLOUT_PLAN = objectOf({
   /** The capability of the leader. See capability.ts. */
   capability: NUMBER,
   /** Only for a rollback. */
-  wayBack: WAY_BACK,
+  wayBack: ROLLBACK_PLAN,
   /** Where `-auto-rollback` would take most targets, with the whole payload, and the labels of the other versions. */
   fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT, label: LABEL, others: NAMES }, [
     "files",

@@ -108,7 +108,7 @@ export type PastRun = Of<typeof PAST_RUN>;
 const IDENTITY = objectOf({ version: TEXT, files: TEXT });
 
 /** The mark that a rollback leaves on a host. It says which runs are taken back, also those that have yet to end. */
-export const TAKE_BACK = objectOf({
+export const ROLLBACK_MARK = objectOf({
   versions: listOf(IDENTITY),
   /** The version that the user has named. With it, all other versions are taken back, whatever `versions` says. */
   to: IDENTITY,
@@ -117,7 +117,7 @@ export const TAKE_BACK = objectOf({
   /** The revision of the rollback; missing until it has its turn. */
   until: REVISION,
 }, ["to", "since", "until"]);
-export type TakeBack = Of<typeof TAKE_BACK>;
+export type RollbackMark = Of<typeof ROLLBACK_MARK>;
 
 /** True if a record can name these members. */
 export function areFew(members: readonly string[]): boolean {
@@ -132,7 +132,7 @@ export function isValidRelease(release: Release): boolean {
     [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
 
-export function isValidMark({ versions, to, since, until }: TakeBack): boolean {
+export function isValidMark({ versions, to, since, until }: RollbackMark): boolean {
   return until !== undefined && [since ?? until, until].every(isValidRevision) &&
     versions.length <= MARK_VERSIONS_MAX &&
     [...versions, ...to ? [to] : []].every((each) => identityKey(each).length <= IDENTITY_LENGTH_MAX);
@@ -154,7 +154,7 @@ function isBefore(a: Revision, b: Revision): boolean {
 type Markable = Pick<PastRun, "version" | "files" | "revision" | "intent">;
 
 /** True if the mark applies to a run. It applies to none without a revision. */
-export function isMarkedBy({ versions, to, since, until }: TakeBack, run: Markable): boolean {
+export function isMarkedBy({ versions, to, since, until }: RollbackMark, run: Markable): boolean {
   const { revision, version, files } = run;
   if (revision === undefined || version === undefined) return false;
   if (since && isBefore(revision, since) || until && !isNewer(until, revision)) return false;

@@ -4,7 +4,7 @@
  * used.
  */
 import { FLAG, listOf, objectOf, type Of, oneOf, TEXT } from "../../base/schema.ts";
-import { areFew, isValidMark, TAKE_BACK, type TakeBack } from "./release.ts";
+import { areFew, isValidMark, ROLLBACK_MARK, type RollbackMark } from "./release.ts";
 import type { Revision } from "./revision.ts";
 import type { VersionIdentity } from "./version_identity.ts";
 
@@ -17,7 +17,7 @@ const KINDS = ["succeeded", "failed", "rollback", "auto-rollback", "not-begun"] 
 export const RELEASE_OUTCOME = objectOf({
   kind: oneOf(...KINDS),
   /** For a roll-out, this has its version, and both revisions are that of its request. */
-  mark: TAKE_BACK,
+  mark: ROLLBACK_MARK,
   /**
    * The selected members; missing for all. If they are many, each member is told only of itself, and of those that are
    * away.
@@ -31,7 +31,7 @@ export const RELEASE_OUTCOME = objectOf({
 export type ReleaseOutcome = Of<typeof RELEASE_OUTCOME>;
 
 /** The field `mark` for a roll-out. */
-export function markOfRollout(version: VersionIdentity, revision: Revision): TakeBack {
+export function markOfRollout(version: VersionIdentity, revision: Revision): RollbackMark {
   return { versions: [version], since: revision, until: revision };
 }
 

@@ -6,7 +6,7 @@ import { userOf } from "./labels.ts";
 import { AUTO, type CheckedOptions, type Option, OPTIONS, type SentOptions } from "./options.ts";
 import { versionOf } from "./payload_version.ts";
 import { KEPT_FILES } from "./progress.ts";
-import type { TakeBack } from "./release.ts";
+import type { RollbackMark } from "./release.ts";
 import { REVISION, type Revision } from "./revision.ts";
 import { decodeIdentityKey, identityKey, identityOf } from "./version_identity.ts";
 
@@ -58,7 +58,7 @@ export const SETTINGS = objectOf({
   alsoNodes: listOf(TEXT),
   /** The keys (see `identityKey`) of the versions that a rollback takes back. Any other roll-out has none. */
   takesBack: listOf(TEXT),
-  /** For a rollback: its first release, and whether the user has named the version. See `TAKE_BACK`. */
+  /** For a rollback: its first release, and whether the user has named the version. See `ROLLBACK_MARK`. */
   since: REVISION,
   hasNamedVersion: FLAG,
   /** True for the rollback that `-auto-rollback` has started. */
@@ -104,7 +104,7 @@ export function hasSelection({ filterNodes, filterTags }: Settings): boolean {
 }
 
 /** Makes a rollback of these settings. If the mark has a named version, that must be the version of the settings. */
-export function withMark(settings: Settings, { versions, to, since }: TakeBack): Settings {
+export function withMark(settings: Settings, { versions, to, since }: RollbackMark): Settings {
   return {
     ...settings,
     takesBack: versions.map(identityKey),
@@ -114,7 +114,7 @@ export function withMark(settings: Settings, { versions, to, since }: TakeBack):
 }
 
 /** What a rollback takes back. @param until its revision; undefined before its first turn. */
-export function markOf(settings: Settings, until: Revision | undefined): TakeBack {
+export function markOf(settings: Settings, until: Revision | undefined): RollbackMark {
   const { takesBack, since, hasNamedVersion } = settings;
   return {
     versions: takesBack.map(decodeIdentityKey),

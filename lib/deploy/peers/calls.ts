@@ -17,7 +17,7 @@ import {
   type Release,
   RELEASE_FIELDS,
   ROLE,
-  TAKE_BACK,
+  ROLLBACK_MARK,
 } from "../model/release.ts";
 import { RELEASE_OUTCOME } from "../model/release_outcome.ts";
 import { REVISION, REVISION_FIELD } from "../model/revision.ts";
@@ -363,7 +363,7 @@ export const RECORD_RELEASE = {
  */
 export const MARK_RUNS = {
   kind: "release-take-back",
-  request: objectOf({ name: TEXT, mark: TAKE_BACK }),
+  request: objectOf({ name: TEXT, mark: ROLLBACK_MARK }),
   reply: objectOf({}),
 };
 

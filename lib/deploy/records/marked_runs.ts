@@ -1,5 +1,5 @@
 /** Works out which deployments in this host's history were rolled back. Also trims the history when it is full. */
-import { isGoodRun, isMarkedBy, type PastRun, type TakeBack } from "../model/release.ts";
+import { isGoodRun, isMarkedBy, type PastRun, type RollbackMark } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
 import { isSameVersion, type RecordedRun } from "./record.ts";
 import { withIntents } from "./older_runs.ts";
@@ -35,7 +35,7 @@ function describe(recorded: RecordedRun): Described {
 }
 
 /** The runs that have begun a version, the oldest first. */
-export function markRuns(runs: readonly RecordedRun[], marks: readonly TakeBack[]): MarkedRun[] {
+export function markRuns(runs: readonly RecordedRun[], marks: readonly RollbackMark[]): MarkedRun[] {
   const isMarked = (run: Described) => marks.some((mark) => isMarkedBy(mark, { intent: "release", ...run }));
   const read = withIntents(runs.filter(({ hasNotBegun }) => !hasNotBegun).map(describe), isMarked);
   for (const run of read) run.isTakenBack ||= isMarked(run);
@@ -48,7 +48,7 @@ export function markRuns(runs: readonly RecordedRun[], marks: readonly TakeBack[
  */
 export function withinLimit(
   runs: readonly RecordedRun[],
-  marks: readonly TakeBack[],
+  marks: readonly RollbackMark[],
 ): readonly RecordedRun[] {
   if (runs.length <= RUNS_MAX) return runs;
   const marked = markRuns(runs, marks);

@@ -18,8 +18,8 @@ import {
   ROLE,
   type Role,
   ROLES,
-  TAKE_BACK,
-  type TakeBack,
+  ROLLBACK_MARK,
+  type RollbackMark,
 } from "../model/release.ts";
 import {
   markOfRollout,
@@ -47,7 +47,7 @@ export type LoggedRelease = Of<typeof ENTRY>;
 const NAME_LOG = objectOf({
   releases: listOf(ENTRY),
   outcomes: listOf(RELEASE_OUTCOME),
-  marks: listOf(TAKE_BACK),
+  marks: listOf(ROLLBACK_MARK),
 });
 export type NameLog = Of<typeof NAME_LOG>;
 
@@ -137,7 +137,7 @@ export class ReleaseLog {
   }
 
   /**
-   * Records that a restart of this member has stopped a release that it led. That gives the version up, unless it has
+   * Records that a restart of this member has stopped a release that it led. That marks the version bad, unless it has
    * succeeded before. Only this member knows, because it has no contact to the others yet.
    * @param self the name of this member.
    */
@@ -180,7 +180,7 @@ export class ReleaseLog {
   }
 
   /** Adds the mark of a rollback. @param isInUse tells whether an earlier mark still applies to a run. */
-  mark(name: string, mark: TakeBack, isInUse: (mark: TakeBack) => boolean): void {
+  mark(name: string, mark: RollbackMark, isInUse: (mark: RollbackMark) => boolean): void {
     const log = this.of(name);
     const others = log.marks.filter(({ until }) => !isSameRevision(until, mark.until));
     const kept = others.filter((each, index) => index > others.length - NEWEST_MARKS || isInUse(each));

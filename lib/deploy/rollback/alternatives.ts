@@ -17,8 +17,8 @@ import {
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import {
-  type ClusterHistory,
   concerning,
+  type DeploymentHistory,
   hasTargetIn,
   lastRunOf,
   quoted,
@@ -28,13 +28,13 @@ import {
 
 import { hasEndedWell, hasNotBegun, reasonsToAvoid } from "./outcomes.ts";
 import type { Routes } from "./routes.ts";
-import { knownVersions } from "./take_back.ts";
+import { knownVersions } from "./scope.ts";
 
 /** A version, and the revision of its release. */
 type Released = VersionIdentity & { readonly revision: Revision };
 
 /** The hosts, grouped by the version that they have begun last. */
-export function presentVersions(history: ClusterHistory): PresentVersion[] {
+export function presentVersions(history: DeploymentHistory): PresentVersion[] {
   const known = knownVersions(history, releasesOf(history));
   const states = [...history.hosts].flatMap(([member, host]) => {
     const run = lastRunOf(host);
@@ -49,8 +49,8 @@ export function presentVersions(history: ClusterHistory): PresentVersion[] {
   }));
 }
 
-/** The versions that have worked, are not given up, and are older than the newest one that runs. The newest first. */
-export function earlierVersions(history: ClusterHistory): VersionIdentity[] {
+/** The versions that have worked, are not marked bad, and are older than the newest one that runs. The newest first. */
+export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
   const releases = releasesOf(history);
   const released = (run: PastRun | undefined): Released[] => {
     if (run?.version === undefined) return [];
@@ -69,12 +69,12 @@ export function earlierVersions(history: ClusterHistory): VersionIdentity[] {
 }
 
 /** True if the version of these routes is meant for every host that would get it, and is known to work. */
-export function suitsAllHosts(history: ClusterHistory, routes: Routes): boolean {
+export function suitsAllHosts(history: DeploymentHistory, routes: Routes): boolean {
   return routes.leftOut.length === 0 && isProven(history, routes) && !failsEverywhere(history, routes.main);
 }
 
 /** True if some members have the version now, and it has failed on all of them. It may have stopped working. */
-function failsEverywhere({ hosts, others }: ClusterHistory, version: VersionIdentity): boolean {
+function failsEverywhere({ hosts, others }: DeploymentHistory, version: VersionIdentity): boolean {
   const runs = [...hosts.values(), ...others].flatMap((member) => lastRunOf(member) ?? []).filter((run) =>
     isCompatible(identityOf(run), version)
   );
@@ -82,7 +82,7 @@ function failsEverywhere({ hosts, others }: ClusterHistory, version: VersionIden
 }
 
 /** A release whose leader has died for good has no outcome. Its version is offered only to the hosts on which it has worked. */
-function isProven(history: ClusterHistory, { main, destinations, value }: Routes): boolean {
+function isProven(history: DeploymentHistory, { main, destinations, value }: Routes): boolean {
   const isMain = (each: Versioned) => isCompatible(identityOf(each), main);
   const releases = releasesOf(history).filter(isMain);
   if (releases.length === 0 || releases.some(hasEndedWell)) return true;
@@ -91,8 +91,8 @@ function isProven(history: ClusterHistory, { main, destinations, value }: Routes
   return [...destinations.keys(), ...value === "taken-back" ? history.absent : []].every(hasWorkedOn);
 }
 
-/** True if a host would leave a version that works there, and is neither the last release nor given up. */
-export function movesBystander(history: ClusterHistory, { destinations }: Routes): boolean {
+/** True if a host would leave a version that works there, and is neither the last release nor marked bad. */
+export function movesBystander(history: DeploymentHistory, { destinations }: Routes): boolean {
   const last = concerning(history, releasesOf(history)).findLast((release) => !hasNotBegun(history, release));
   if (last === undefined) return false;
   const others = [...destinations.keys()].flatMap((member) => {
@@ -108,7 +108,7 @@ export function movesBystander(history: ClusterHistory, { destinations }: Routes
 }
 
 /** Such as `v1 on web1 and web2; v0 on web3`: the hosts on which these versions have worked. */
-export function whereWorkedText(history: ClusterHistory, versions: readonly VersionIdentity[]): string {
+export function whereWorkedText(history: DeploymentHistory, versions: readonly VersionIdentity[]): string {
   const known = knownVersions(history, releasesOf(history));
   return versions.map((version) => {
     const hasWorked = (run: PastRun) => run.state === "ok" && isCompatible(identityOf(run), version);
@@ -122,7 +122,7 @@ export function whereWorkedText(history: ClusterHistory, versions: readonly Vers
 
 /** The successful releases of which no host has a run any more, as after a rebuild of all hosts. */
 function withoutRecords(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   releases: readonly KnownRelease[],
   runs: readonly PastRun[],
 ): Released[] {

@@ -1,11 +1,11 @@
 /** Runs the final safety checks on a rollback plan. The checks can reject the plan, but never change it. */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { KnownRelease, TakeBack } from "../model/release.ts";
+import type { KnownRelease, RollbackMark } from "../model/release.ts";
 import { isRollbackOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, isRunning, lastRunOf, quoted, Refusal, takenBackBy } from "./history.ts";
+import { type DeploymentHistory, isRunning, lastRunOf, quoted, Refusal, undoneBy } from "./history.ts";
 import { leftOutHosts } from "./left_out.ts";
 import {
   getsNoOutcome,
@@ -23,8 +23,8 @@ import { hasVersion, type Routes } from "./routes.ts";
  * @throws {Refusal} if the rollback would not do what the user expects of it.
  */
 export function checkRoutes(
-  history: ClusterHistory,
-  mark: TakeBack,
+  history: DeploymentHistory,
+  mark: RollbackMark,
   routes: Routes,
   isAutomatic: boolean,
 ): void {
@@ -42,20 +42,20 @@ export function checkRoutes(
  * @throws {Refusal} if a host would get a version that is not meant for it.
  */
 export function checkDestinations(
-  history: ClusterHistory,
-  mark: TakeBack,
+  history: DeploymentHistory,
+  mark: RollbackMark,
   routes: Routes,
   isAutomatic: boolean,
 ): void {
   const isPlain = mark.to === undefined && !isAutomatic;
-  if (isPlain) refuseIf(whyGivenUp(history, mark, routes) ?? whyNotAsNamed(history, mark, routes));
+  if (isPlain) refuseIf(whyMarkedBad(history, mark, routes) ?? whyNotAsNamed(history, mark, routes));
   refuseIf(whyLeftOut(history, routes, isPlain));
 }
 
-/** The warning for a rollback that names a version which was given up; undefined for none. */
-export function givenUpWarning(
-  history: ClusterHistory,
-  { to }: TakeBack,
+/** The warning for a rollback that names a version which was marked bad; undefined for none. */
+export function markedBadWarning(
+  history: DeploymentHistory,
+  { to }: RollbackMark,
   routes: Routes,
 ): string | undefined {
   if (to === undefined) return undefined;
@@ -81,7 +81,11 @@ function failureText(reasons: readonly KnownOutcome[]): string {
     : "has failed in its roll-out";
 }
 
-function whyGivenUp(history: ClusterHistory, mark: TakeBack, { destinations }: Routes): string | undefined {
+function whyMarkedBad(
+  history: DeploymentHistory,
+  mark: RollbackMark,
+  { destinations }: Routes,
+): string | undefined {
   const isOwn = (outcome: KnownOutcome) =>
     outcome.kind === "rollback" && isSameRevision(outcome.mark.since, mark.since);
   for (const same of Map.groupBy(destinations, ([, version]) => identityKey(version)).values()) {
@@ -97,11 +101,11 @@ function whyGivenUp(history: ClusterHistory, mark: TakeBack, { destinations }: R
 
 /** A plain rollback may finish one that named a version, but must not send a working host to a different version. */
 function whyNotAsNamed(
-  history: ClusterHistory,
-  mark: TakeBack,
+  history: DeploymentHistory,
+  mark: RollbackMark,
   { destinations }: Routes,
 ): string | undefined {
-  const last = takenBackBy(history, mark).at(-1);
+  const last = undoneBy(history, mark).at(-1);
   const earlier = outcomesOf(history).filter((each) =>
     isRollbackOutcome(each) && last !== undefined && isNewer(revisionOfOutcome(each), last.revision)
   );
@@ -117,7 +121,7 @@ function whyNotAsNamed(
 }
 
 /** The user may name a canary's version, but no rollback spreads its files, which can hold another group's secrets. */
-function whyLeftOut(history: ClusterHistory, routes: Routes, isPlain: boolean): string | undefined {
+function whyLeftOut(history: DeploymentHistory, routes: Routes, isPlain: boolean): string | undefined {
   for (const { version, members } of routes.leftOut) {
     const takers = members.filter((member) =>
       version.files && history.hosts.get(member)?.takesFiles !== false
@@ -139,8 +143,8 @@ function refuseIf(reason: string | undefined): void {
 
 /** A rollback moves no host forward. If no host runs, one must have the named version, and none a taken-back one. */
 function whyNobodyGets(
-  { hosts }: ClusterHistory,
-  { to, versions }: TakeBack,
+  { hosts }: DeploymentHistory,
+  { to, versions }: RollbackMark,
   routes: Routes,
 ): string | undefined {
   const isPresent = (version: VersionIdentity | undefined) =>
@@ -149,7 +153,11 @@ function whyNobodyGets(
   return `No host would get ${quoted(to!)}, because those that lack it have had no later version`;
 }
 
-function whyAllStay({ hosts }: ClusterHistory, { versions }: TakeBack, routes: Routes): string | undefined {
+function whyAllStay(
+  { hosts }: DeploymentHistory,
+  { versions }: RollbackMark,
+  routes: Routes,
+): string | undefined {
   const last = versions.at(-1)!;
   const stays = ([member, { version, files }]: [string, VersionIdentity]) =>
     version === last.version && (files === last.files || !hosts.get(member)!.takesFiles);
@@ -160,8 +168,8 @@ function whyAllStay({ hosts }: ClusterHistory, { versions }: TakeBack, routes: R
 
 /** Only a named rollback undoes another rollback. Without this check, a plain one would claim that its work is done. */
 function whyHostsKeepIt(
-  { hosts }: ClusterHistory,
-  { versions }: TakeBack,
+  { hosts }: DeploymentHistory,
+  { versions }: RollbackMark,
   routes: Routes,
 ): string | undefined {
   const last = versions.at(-1)!;
@@ -176,12 +184,12 @@ function whyHostsKeepIt(
 }
 
 /** If no host has the last release, the user probably wants to take back the version that runs. */
-function whyNoHostHasIt(history: ClusterHistory, mark: TakeBack, routes: Routes): string | undefined {
-  const releases = takenBackBy(history, mark);
+function whyNoHostHasIt(history: DeploymentHistory, mark: RollbackMark, routes: Routes): string | undefined {
+  const releases = undoneBy(history, mark);
   const last = releases.at(-1);
   if (last === undefined || getsNoOutcome(last)) return undefined;
   // It is enough for a rollback to stop a release, or to repeat an earlier rollback.
-  if (releases.some((each) => isRunning(history, each)) || wasTakenBack(history, last, "rollback")) {
+  if (releases.some((each) => isRunning(history, each)) || wasRolledBack(history, last, "rollback")) {
     return undefined;
   }
   const version = quoted(identityOf(last));
@@ -190,13 +198,17 @@ function whyNoHostHasIt(history: ClusterHistory, mark: TakeBack, routes: Routes)
   }
   const mayHaveIt = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
     routes.value === "taken-back" && !history.hasOtherTargets || history.absent.length > 0;
-  return mayHaveIt || wasTakenBack(history, last, "auto-rollback")
+  return mayHaveIt || wasRolledBack(history, last, "auto-rollback")
     ? undefined
     : `No host has the last release, ${version}`;
 }
 
 /** True if a rollback of this kind has taken the release back on all selected hosts. */
-function wasTakenBack(history: ClusterHistory, release: KnownRelease, kind: KnownOutcome["kind"]): boolean {
+function wasRolledBack(
+  history: DeploymentHistory,
+  release: KnownRelease,
+  kind: KnownOutcome["kind"],
+): boolean {
   return rollbacksOf(history, release).some((rollback) =>
     rollback.kind === kind && history.hosts.keys().every(rollback.hasSelected)
   );

@@ -1,6 +1,6 @@
 /**
  * The code in this folder decides what a rollback does. Its functions are pure: they take the members' recorded history
- * as input and send no requests. This file defines that input. take_back.ts chooses which releases to undo, routes.ts
+ * as input and send no requests. This file defines that input. scope.ts chooses which releases to undo, routes.ts
  * chooses the version to restore on each host, and guard.ts rejects questionable plans. The rules are documented in
  * deploy-rules.md.
  */
@@ -13,7 +13,7 @@ import {
   isMarkedBy,
   type KnownRelease,
   type PastRun,
-  type TakeBack,
+  type RollbackMark,
 } from "../model/release.ts";
 import type { ReleaseOutcome } from "../model/release_outcome.ts";
 import { hashRevision, isSameRevision, type Revision } from "../model/revision.ts";
@@ -52,7 +52,7 @@ export interface MemberHistory {
   readonly isSaved?: boolean;
 }
 
-export interface ClusterHistory {
+export interface DeploymentHistory {
   readonly name: string;
   /** The selected members with a handler that have answered. */
   readonly hosts: ReadonlyMap<string, MemberHistory>;
@@ -73,7 +73,7 @@ export interface ClusterHistory {
 }
 
 /** The releases that any member knows, the oldest first. `isTarget` is true if a selected host was a target. */
-export function releasesOf({ hosts, others }: ClusterHistory): KnownRelease[] {
+export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[] {
   const runs = [...hosts.values(), ...others].flatMap((member) => member.runs);
   const collect = (listOf: (member: MemberHistory) => readonly KnownRelease[]) =>
     merged([
@@ -123,7 +123,7 @@ export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): Know
  * the version was released again without `-retain` before the host came. The host has then not heard of it.
  * Releases that concern only other hosts do not count, so that one in staging does not claim a host in production.
  */
-export function withLateCatchUps(history: ClusterHistory): ClusterHistory {
+export function withLateCatchUps(history: DeploymentHistory): DeploymentHistory {
   const releases = concerning(history, releasesOf(history));
   const corrected = (host: MemberHistory): MemberHistory => {
     const last = host.runs.findLastIndex(({ intent }) => intent !== "rollback");
@@ -139,7 +139,7 @@ export function withLateCatchUps(history: ClusterHistory): ClusterHistory {
 }
 
 /** The releases that concern the selected hosts, the oldest first. That includes those which a host has missed. */
-export function concerning(history: ClusterHistory, releases: readonly KnownRelease[]): KnownRelease[] {
+export function concerning(history: DeploymentHistory, releases: readonly KnownRelease[]): KnownRelease[] {
   const { hosts, selected } = history;
   if (selected === undefined) return [...releases];
   const runs = [...hosts.values()].flatMap((host) => host.runs).filter(({ intent }) => intent !== "rollback");
@@ -153,14 +153,14 @@ export function concerning(history: ClusterHistory, releases: readonly KnownRele
 
 /** True if one of the selected members was a target of the release. */
 export function hasTargetIn(
-  selected: ClusterHistory["selected"],
+  selected: DeploymentHistory["selected"],
   { isTarget, targets = [] }: KnownRelease,
 ): boolean {
   return selected === undefined || isTarget || targets.some((member) => selected.has(member));
 }
 
 /** The releases that a mark takes back on the selected hosts, the oldest first. */
-export function takenBackBy(history: ClusterHistory, mark: TakeBack): KnownRelease[] {
+export function undoneBy(history: DeploymentHistory, mark: RollbackMark): KnownRelease[] {
   return concerning(history, releasesOf(history)).filter((release) =>
     isMarkedBy(mark, { ...release, intent: "release" })
   );
@@ -178,7 +178,7 @@ export function wasTarget(member: string, { releases }: MemberHistory, release: 
 }
 
 /** True if a release still runs or waits, and nobody has stopped it. */
-export function isRunning({ hosts, others }: ClusterHistory, { revision }: KnownRelease): boolean {
+export function isRunning({ hosts, others }: DeploymentHistory, { revision }: KnownRelease): boolean {
   return [...hosts.values(), ...others].some(({ running }) =>
     running.some((each) => isSameRevision(each, revision))
   );

@@ -4,7 +4,7 @@
  */
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, knows, releasesOf, wasTarget } from "./history.ts";
+import { type DeploymentHistory, knows, releasesOf, wasTarget } from "./history.ts";
 import { hasNotBegun } from "./outcomes.ts";
 
 export interface LeftOut {
@@ -15,7 +15,7 @@ export interface LeftOut {
 
 /** @param retained the version with which the rollback would replace the retained value; undefined for none. */
 export function leftOutHosts(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   destinations: ReadonlyMap<string, VersionIdentity>,
   retained: VersionIdentity | undefined,
 ): LeftOut[] {
@@ -29,7 +29,7 @@ export function leftOutHosts(
 
 /** The hosts that can catch up with a version once it is retained, even if the rollback does not run them. */
 function catchingUp(
-  { hosts, away }: ClusterHistory,
+  { hosts, away }: DeploymentHistory,
   version: VersionIdentity,
 ): [string, VersionIdentity][] {
   return [...away, ...hosts.keys().filter((member) => hosts.get(member)!.hasRetained)].map((
@@ -41,7 +41,7 @@ function catchingUp(
  * Returns the hosts that are down and were never selected for this version. Such a host cannot say when it joined, so
  * it may have been left out on purpose.
  */
-export function unselectedDownHosts(history: ClusterHistory, version: VersionIdentity): string[] {
+export function unselectedDownHosts(history: DeploymentHistory, version: VersionIdentity): string[] {
   const own = limitedReleases(history, version, releasesOf(history));
   const selected = new Set(own.flatMap(({ targets = [], away = [] }) => [...targets, ...away]));
   return own.length === 0 ? [] : history.away.filter((member) => !selected.has(member));
@@ -49,7 +49,7 @@ export function unselectedDownHosts(history: ClusterHistory, version: VersionIde
 
 /** Returns the version's releases, or an empty list if any of them was meant for every host. */
 function limitedReleases(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   version: VersionIdentity,
   all: readonly KnownRelease[],
 ): KnownRelease[] {
@@ -61,7 +61,10 @@ function limitedReleases(
 }
 
 /** @returns a test that is true for a host that was a member when the version was released, and was not selected. */
-export function leftOutTest(history: ClusterHistory, version: VersionIdentity): (member: string) => boolean {
+export function leftOutTest(
+  history: DeploymentHistory,
+  version: VersionIdentity,
+): (member: string) => boolean {
   const all = releasesOf(history);
   const own = limitedReleases(history, version, all);
   if (own.length === 0) return () => false;

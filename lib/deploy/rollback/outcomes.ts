@@ -2,15 +2,13 @@
  * Determines which versions are _marked bad_, based on how past rollouts and rollbacks ended. A version is marked bad
  * if its rollout failed, was stopped partway, or was rolled back by the user. The mark applies only to the hosts that
  * the rollout or rollback targeted.
- *
- * In the code, a version that is marked bad is called "given up".
  */
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";
 import { isRollbackOutcome, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityOf, isCompatible, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, concerning, releasesOf } from "./history.ts";
+import { concerning, type DeploymentHistory, releasesOf } from "./history.ts";
 
 /** An outcome, joined from what the members tell of it. */
 export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
@@ -18,15 +16,15 @@ export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
 }
 
 /** A cache, because each member of a large fleet tells the same outcomes. */
-const known = new WeakMap<ClusterHistory, readonly KnownOutcome[]>();
+const known = new WeakMap<DeploymentHistory, readonly KnownOutcome[]>();
 
-export function outcomesOf(history: ClusterHistory): readonly KnownOutcome[] {
+export function outcomesOf(history: DeploymentHistory): readonly KnownOutcome[] {
   const outcomes = known.get(history) ?? joinOutcomes(history);
   known.set(history, outcomes);
   return outcomes;
 }
 
-function joinOutcomes({ hosts, others }: ClusterHistory): KnownOutcome[] {
+function joinOutcomes({ hosts, others }: DeploymentHistory): KnownOutcome[] {
   const told = [...hosts.values(), ...others].flatMap(({ outcomes = [] }) => outcomes);
   const keyOf = (outcome: ReleaseOutcome) => {
     const { stamp, log } = revisionOfOutcome(outcome);
@@ -50,20 +48,20 @@ export function hasEndedWell(release: KnownRelease): boolean {
 }
 
 /** True if its leader has recorded that no host has begun the release. */
-export function hasNotBegun(history: ClusterHistory, { revision }: KnownRelease): boolean {
+export function hasNotBegun(history: DeploymentHistory, { revision }: KnownRelease): boolean {
   return outcomesOf(history).some((each) =>
     each.kind === "not-begun" && isSameRevision(revisionOfOutcome(each), revision)
   );
 }
 
 /** The rollbacks that have taken a release back. */
-export function rollbacksOf(history: ClusterHistory, release: KnownRelease): KnownOutcome[] {
-  return outcomesOf(history).filter((each) => isRollbackOutcome(each) && takesBack(each, release));
+export function rollbacksOf(history: DeploymentHistory, release: KnownRelease): KnownOutcome[] {
+  return outcomesOf(history).filter((each) => isRollbackOutcome(each) && undoes(each, release));
 }
 
 /** True if the user has overruled a rollback, by naming this version in a later rollback that selected the member. */
 export function wasNamedAfter(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   rollback: KnownOutcome,
   version: VersionIdentity,
   member: string,
@@ -74,18 +72,18 @@ export function wasNamedAfter(
   );
 }
 
-function takesBack({ mark }: KnownOutcome, release: KnownRelease): boolean {
+function undoes({ mark }: KnownOutcome, release: KnownRelease): boolean {
   return isMarkedBy(mark, { ...release, intent: "release" });
 }
 
-/** Why a version is given up for some of these hosts; empty if it is not. */
+/** Why a version is marked bad for some of these hosts; empty if it is not. */
 export function reasonsToAvoid(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   version: VersionIdentity,
   members: readonly string[],
 ): KnownOutcome[] {
   const outcomes = outcomesOf(history);
-  const bad = outcomes.filter((outcome) => givesUp(outcome, version));
+  const bad = outcomes.filter((outcome) => marksBad(outcome, version));
   if (bad.length === 0) return [];
   const releases = concerning(history, releasesOf(history)).filter((each) =>
     isCompatible(identityOf(each), version)
@@ -94,7 +92,7 @@ export function reasonsToAvoid(
   return bad.filter((outcome) => {
     const revision = revisionOfOutcome(outcome);
     // A named rollback can also undo an earlier rollback. That says nothing against the version which that one has chosen.
-    if (outcome.mark.to !== undefined && !releases.some((release) => takesBack(outcome, release))) {
+    if (outcome.mark.to !== undefined && !releases.some((release) => undoes(outcome, release))) {
       return false;
     }
     if (unjudged.some((release) => isNewer(release.revision, revision))) return false;
@@ -108,7 +106,7 @@ export function reasonsToAvoid(
   });
 }
 
-function givesUp({ kind, mark: { versions } }: KnownOutcome, version: VersionIdentity): boolean {
+function marksBad({ kind, mark: { versions } }: KnownOutcome, version: VersionIdentity): boolean {
   return (kind === "failed" || kind === "rollback") && versions.some((each) => isSameIdentity(each, version));
 }
 

@@ -4,7 +4,7 @@
  */
 import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import { type ClusterHistory, quoted } from "./history.ts";
+import { type DeploymentHistory, quoted } from "./history.ts";
 import { unselectedDownHosts } from "./left_out.ts";
 import type { Routes } from "./routes.ts";
 
@@ -33,7 +33,7 @@ export interface Retention {
 
 const NONE: Retention = { retains: false, offered: [] };
 
-export function decideRetention(history: ClusterHistory, routes: Routes, fleet: FleetState): Retention {
+export function decideRetention(history: DeploymentHistory, routes: Routes, fleet: FleetState): Retention {
   if (!isDue(history, routes, fleet)) return NONE;
   if (!routes.isAgreed || !isCompatible(routes.main, fleet.main)) {
     const warning = "nothing will be retained, because the hosts go to different versions";
@@ -62,7 +62,7 @@ export function decideRetention(history: ClusterHistory, routes: Routes, fleet: 
  * because a host that returns with the bad version would otherwise not catch up.
  */
 function isDue(
-  { value, hosts, others }: ClusterHistory,
+  { value, hosts, others }: DeploymentHistory,
   routes: Routes,
   { lastStamps }: FleetState,
 ): boolean {

@@ -4,11 +4,17 @@
  */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { isGoodRun, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
+import {
+  isGoodRun,
+  isMarkedBy,
+  type KnownRelease,
+  type PastRun,
+  type RollbackMark,
+} from "../model/release.ts";
 import { isRollbackOutcome } from "../model/release_outcome.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import {
-  type ClusterHistory,
+  type DeploymentHistory,
   knows,
   lastRunOf,
   type MemberHistory,
@@ -16,7 +22,7 @@ import {
   Refusal,
   releaseOf,
   releasesOf,
-  takenBackBy,
+  undoneBy,
 } from "./history.ts";
 import { type LeftOut, leftOutHosts, leftOutTest } from "./left_out.ts";
 import { type KnownOutcome, outcomesOf, rollbacksOf, wasNamedAfter } from "./outcomes.ts";
@@ -56,14 +62,14 @@ interface MarkedHost {
   readonly kept: VersionIdentity | undefined;
 }
 
-/** @throws {Refusal} if no host has a way back, or if the retained value must be replaced and the hosts would differ. */
-export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
+/** @throws {Refusal} if no host has a rollback target, or if the retained value must be replaced and the hosts would differ. */
+export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes {
   const hosts = withFollowers(history, markHosts(history, mark));
   const returning = hosts.filter(({ mustReturn }) => mustReturn);
   const stranded = returning.filter(({ good }) => good === undefined);
   const concerned = hosts.filter((host) => host.isConcerned || host.mustReturn);
   const ends = endsOf(concerned.length > 0 ? concerned : hosts);
-  if (ends.size === 0) throw noWayBack(history, mark, endsOf(hosts));
+  if (ends.size === 0) throw noRollbackTarget(history, mark, endsOf(hosts));
 
   const all = agreed([...ends.values()]);
   const destinations = endsOf(
@@ -87,7 +93,7 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
         ? all
         : undefined,
     ),
-    forgotten: forgottenHosts(history, takenBackBy(history, mark)),
+    forgotten: forgottenHosts(history, undoneBy(history, mark)),
     main,
     isAgreed: all !== undefined,
     value,
@@ -99,11 +105,11 @@ export function routesOf(history: ClusterHistory, mark: TakeBack): Routes {
  * The version itself may be broken then, so a repeated rollback must not try it on the healthy hosts as well.
  */
 export function brokenByRollback(
-  history: ClusterHistory,
-  mark: TakeBack,
+  history: DeploymentHistory,
+  mark: RollbackMark,
   { destinations }: Routes,
 ): string[] {
-  const last = takenBackBy(history, mark).at(-1);
+  const last = undoneBy(history, mark).at(-1);
   const isAttempt = ({ intent, revision }: PastRun) =>
     intent === "rollback" && !(revision && last && isNewer(last.revision, revision));
   // The last run can also be the user's attempt to repair the host.
@@ -134,7 +140,7 @@ export function brokenByRollback(
 
 /** True if a host that stays would deploy the version at once, so that retention.ts will most likely not retain it. */
 function hasLaggingHost(
-  { hosts, others }: ClusterHistory,
+  { hosts, others }: DeploymentHistory,
   destinations: Routes["destinations"],
   { version }: VersionIdentity,
 ): boolean {
@@ -145,13 +151,13 @@ function hasLaggingHost(
 }
 
 /** Where the hosts would go if a release failed on all of them, the most common version first. */
-export function fallbacksOf(history: ClusterHistory, mark: TakeBack): VersionIdentity[] {
+export function fallbacksOf(history: DeploymentHistory, mark: RollbackMark): VersionIdentity[] {
   const versions = markHosts(history, mark).flatMap(({ good }) => good ?? []);
   const all = agreed(versions);
   return all === undefined ? byFrequency(versions) : [all];
 }
 
-function markHosts(history: ClusterHistory, mark: TakeBack): MarkedHost[] {
+function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[] {
   const releases = releasesOf(history);
   const isLeftOver = leftOverTest(history, mark);
   return Array.from(history.hosts, ([member, host]) => {
@@ -182,9 +188,12 @@ function markHosts(history: ClusterHistory, mark: TakeBack): MarkedHost[] {
  * which release it was about, so the marks of older leaders still count.
  * @returns a test for a run that was taken back. It is true if the run's mark moves no host.
  */
-function leftOverTest(history: ClusterHistory, mark: TakeBack): (member: string, run: PastRun) => boolean {
+function leftOverTest(
+  history: DeploymentHistory,
+  mark: RollbackMark,
+): (member: string, run: PastRun) => boolean {
   const rollbacks = outcomesOf(history).filter(isRollbackOutcome);
-  const last = takenBackBy(history, mark).at(-1);
+  const last = undoneBy(history, mark).at(-1);
   const repeated = last === undefined ? [] : rollbacksOf(history, last);
   return (member, run) => {
     const hasMarked = (rollback: KnownOutcome) =>
@@ -213,7 +222,7 @@ function successBefore(
 }
 
 /** Without revisions, the mark applies to the runs of its versions since the last success of another version. */
-function markedRuns(runs: readonly PastRun[], mark: TakeBack): Set<PastRun> {
+function markedRuns(runs: readonly PastRun[], mark: RollbackMark): Set<PastRun> {
   // A run without files cannot be told from the named version if their payloads are equal.
   const isRunOf = (run: PastRun, version: VersionIdentity) =>
     isCompatible(version, identityOf(run)) && (Boolean(run.files) || version.version !== mark.to?.version);
@@ -232,7 +241,7 @@ function markedRuns(runs: readonly PastRun[], mark: TakeBack): Set<PastRun> {
  * A host without a success follows the others, if they agree. It does not follow them to files that were meant only for
  * them, and that must not keep them from going back. If nobody else goes back, guard.ts refuses instead.
  */
-function withFollowers(history: ClusterHistory, hosts: readonly MarkedHost[]): readonly MarkedHost[] {
+function withFollowers(history: DeploymentHistory, hosts: readonly MarkedHost[]): readonly MarkedHost[] {
   const common = agreed(hosts.flatMap(({ good }) => good ?? []));
   if (common === undefined) return hosts;
   const hasOthers = hosts.some(({ good, mustReturn }) => good !== undefined && mustReturn);
@@ -257,8 +266,8 @@ export function hasVersion(host: MemberHistory, wanted: VersionIdentity | undefi
 }
 
 function judgeValue(
-  { value }: ClusterHistory,
-  mark: TakeBack,
+  { value }: DeploymentHistory,
+  mark: RollbackMark,
   hosts: readonly MarkedHost[],
   main: VersionIdentity,
   isAgreed: boolean,
@@ -279,7 +288,7 @@ function judgeValue(
 }
 
 /** A target that has no run, and no longer knows the release, has lost its records. */
-function forgottenHosts({ hosts }: ClusterHistory, taken: readonly KnownRelease[]): string[] {
+function forgottenHosts({ hosts }: DeploymentHistory, taken: readonly KnownRelease[]): string[] {
   const hasForgotten = (member: string, host: MemberHistory) =>
     host.runs.length === 0 && host.isSaved !== undefined &&
     taken.some((release) => !knows(host, release) && (release.targets?.includes(member) ?? !host.isSaved));
@@ -297,9 +306,9 @@ function byFrequency(versions: readonly VersionIdentity[]): VersionIdentity[] {
   return groups.sort((a, b) => b.length - a.length).map(([version]) => version!);
 }
 
-function noWayBack(
-  { unanswered }: ClusterHistory,
-  { versions }: TakeBack,
+function noRollbackTarget(
+  { unanswered }: DeploymentHistory,
+  { versions }: RollbackMark,
   others: ReadonlyMap<string, VersionIdentity>,
 ): Refusal {
   const bad = quoted(versions.at(-1)!);

@@ -48,7 +48,7 @@ export class HostReport {
         name,
         services: countedServices(this.#host.services, targets).slice(0, SERVICES_MAX),
         takesFiles: handlers.some(({ files }) => files),
-        hasWayBack: this.#hasWayBack(name),
+        hasWayBack: this.#hasRollbackTarget(name),
         ...failure && { failure },
         ...last?.state === "ok" && { succeededAtMs: last.changedAtMs },
       };
@@ -72,7 +72,7 @@ export class HostReport {
     return this.#state.names.filter(isInstalled).slice(0, NAMES_MAX);
   }
 
-  #hasWayBack(name: string): boolean {
+  #hasRollbackTarget(name: string): boolean {
     const runs = this.#host.records.markedRuns(name);
     const last = runs.at(-1)?.recorded;
     return last !== undefined && runs.some((run) => isGoodRun(run) && !isSameVersion(run.recorded, last));
@@ -111,10 +111,10 @@ export class HostReport {
     if (sets === undefined) return [];
     const uses = usesOf(records.markedRuns(name));
     const retained = uses.findLast(({ set }) => set.id === files.retainedOf(name)?.files);
-    const wayBack = uses.findLast(({ set, isOk, isTakenBack }) =>
+    const rollbackTarget = uses.findLast(({ set, isOk, isTakenBack }) =>
       isOk && !isTakenBack && set.id !== uses.at(-1)!.set.id
     );
-    const wanted = [retained, wayBack?.set.id === retained?.set.id ? undefined : wayBack];
+    const wanted = [retained, rollbackTarget?.set.id === retained?.set.id ? undefined : rollbackTarget];
     return await Promise.all(
       wanted.filter((use) => use !== undefined).map(async (use) => ({
         name,

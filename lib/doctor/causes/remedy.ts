@@ -224,7 +224,7 @@ function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remed
   const comparison = other.serving.length === 0
     ? ""
     : `, while another version serves on ${listNames(other.serving)}`;
-  const advice = hasWayBack(fault, spread, facts)
+  const advice = hasRollbackTarget(fault, spread, facts)
     ? advise`Take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`
     : "There is no earlier version to go back to. Roll out a corrected one.";
   return {
@@ -280,7 +280,7 @@ function rollbackAlternative(
   spread: Spread,
   facts: ReportIndex,
 ): string {
-  if (!isReleaseAtFault(fault, spread) || !hasWayBack(fault, spread, facts)) return "";
+  if (!isReleaseAtFault(fault, spread) || !hasRollbackTarget(fault, spread, facts)) return "";
   return ` ${condition}, ` + advise`take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`;
 }
 
@@ -314,7 +314,7 @@ function thenText(fault: HostFault): string {
 }
 
 /** A host without an earlier version follows the others. */
-function hasWayBack({ deployment }: HostFault, { other }: Spread, { reports }: ReportIndex): boolean {
+function hasRollbackTarget({ deployment }: HostFault, { other }: Spread, { reports }: ReportIndex): boolean {
   return other.serving.length > 0 ||
     reports.some((report) => installationOn(report, deployment!.name)?.hasWayBack);
 }

@@ -4,7 +4,7 @@ import { ReleaseLog } from "../../../lib/deploy/records/release_log.ts";
 import { earlierVersions } from "../../../lib/deploy/rollback/alternatives.ts";
 import { checkRoutes } from "../../../lib/deploy/rollback/guard.ts";
 import { routesOf } from "../../../lib/deploy/rollback/routes.ts";
-import { takeBackLast } from "../../../lib/deploy/rollback/take_back.ts";
+import { markLastRelease } from "../../../lib/deploy/rollback/scope.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
 import { ExtraFile } from "../../../lib/support/extra_file.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
@@ -25,7 +25,7 @@ const takenBack = (version, since, until, hosts?) => ({
 function decide(given): string {
   const history = historyOf(given);
   try {
-    const mark = takeBackLast(history);
+    const mark = markLastRelease(history);
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
     return Array.from(routes.destinations, ([name, version]) => `${name} ${text(version)}`).join(", ");

@@ -10,7 +10,7 @@ import { withIntents } from "../../../lib/deploy/records/older_runs.ts";
 import { withLateCatchUps } from "../../../lib/deploy/rollback/history.ts";
 import { decideRetention } from "../../../lib/deploy/rollback/retention.ts";
 import { fallbacksOf, routesOf } from "../../../lib/deploy/rollback/routes.ts";
-import { takeBackLast, takeBackOwn, takeBackTo } from "../../../lib/deploy/rollback/take_back.ts";
+import { markLastRelease, markOwnRelease, markReleasesAfter } from "../../../lib/deploy/rollback/scope.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { at, historyOf, identity, runsOf, text } from "./histories.ts";
 
@@ -18,7 +18,7 @@ import { at, historyOf, identity, runsOf, text } from "./histories.ts";
 function decide({ word, ...given }): string {
   const history = withLateCatchUps(historyOf(given));
   try {
-    const mark = word === undefined ? takeBackLast(history) : takeBackTo(history, word);
+    const mark = word === undefined ? markLastRelease(history) : markReleasesAfter(history, word);
     const { destinations, stranded, forgotten, value } = routesOf(history, mark);
     const routes = [
       ...Array.from(destinations, ([name, version]) => `${name} ${text(version)}`),
@@ -108,9 +108,9 @@ for (const [title, given, expected] of DOUBTS) {
 
 Deno.test("-auto-rollback takes back its own series, also if a later release waits", () => {
   const history = historyOf({ hosts: { a: "v1@10 v2@20", b: "v0@5 v2@30:failed" }, known: "v3@40" });
-  deepEqual(takeBackOwn(history, identity("v2"), at(30)), { versions: [identity("v2")], since: at(20) });
+  deepEqual(markOwnRelease(history, identity("v2"), at(30)), { versions: [identity("v2")], since: at(20) });
   const before = historyOf({ hosts: { a: "v1@10 v2@20", b: "v1@10", c: "v0@5" } });
-  deepEqual(fallbacksOf(before, takeBackOwn(before, identity("v2"))).map(text), ["v1", "v0"]);
+  deepEqual(fallbacksOf(before, markOwnRelease(before, identity("v2"))).map(text), ["v1", "v0"]);
 });
 
 Deno.test("A mark does not apply to what runs after its rollback", () => {
@@ -165,7 +165,7 @@ for (
 ) {
   Deno.test(`The retention of a rollback with ${title}`, () => {
     const history = historyOf(given);
-    const routes = routesOf(history, takeBackLast(history));
+    const routes = routesOf(history, markLastRelease(history));
     const fleet = { main: main ?? routes.main, failing: new Set(failing), current: new Set(current) };
     const { retains, offered, warning } = decideRetention(history, routes, {
       ...fleet,

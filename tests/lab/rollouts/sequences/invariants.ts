@@ -51,7 +51,7 @@ export class Judge {
 }
 
 const INVARIANTS: Readonly<Record<string, Invariant>> = {
-  "1 given-up": installsGivenUp,
+  "1 given-up": installsMarkedBad,
   "1 retained": leavesTakenBackRetained,
   "2 passed-over": passesOver,
   "3 bystander": movesBystander,
@@ -77,15 +77,15 @@ function isUnasked({ step, named }: Act): boolean {
 }
 
 /** 1. A rollback without a version installs no given-up version, and neither does a suggested one. */
-function* installsGivenUp(act: Act, _order: Order, past: Past): Findings {
+function* installsMarkedBad(act: Act, _order: Order, past: Past): Findings {
   if (!isPlainRollback(act) && !act.isPasted) return;
   for (const { host, version } of act.runs) {
     // A broken host may catch up with what the others go back to, even if a rollback of its own had taken that back.
     const isCatchUp = !act.before.get(host)!.isWorking && act.retained === version.payload &&
-      act.selected.some((other) => !past.givenUp.has(version.text, other));
+      act.selected.some((other) => !past.markedBad.has(version.text, other));
     // Trying again what a host already has installs nothing new.
     const isRetry = act.before.get(host)!.version?.text === version.text;
-    if (past.givenUp.has(version.text, host) && !isCatchUp && !isRetry) {
+    if (past.markedBad.has(version.text, host) && !isCatchUp && !isRetry) {
       yield `${host} gets the given-up ${version.text}`;
     }
   }
@@ -106,14 +106,14 @@ function* catchesUpWithTakenBack({ runs, step }: Act, past: Past): Findings {
   // A rollback of some hosts leaves the retained value alone, and a host with a new disk is a new host.
   if (step.kind === "lose" && hasSelection(last.step as Order)) return;
   for (const { host, version: { text } } of runs) {
-    if (past.givenUp.has(text, host) && leftBy(last).some((left) => left.text === text)) {
+    if (past.markedBad.has(text, host) && leftBy(last).some((left) => left.text === text)) {
       yield `${host} catches up with ${text}`;
     }
   }
 }
 
 /**
- * 2. It passes over no version that has worked and is not given up. A suggestion names one version for all hosts, so it
+ * 2. It passes over no version that has worked and is not marked bad. A suggestion names one version for all hosts, so it
  * may pass over one that is wrong for any of them, and over those that the user did not ask for.
  */
 function* passesOver(act: Act, _order: Order, past: Past): Findings {
@@ -147,7 +147,7 @@ function* movesBystander(act: Act, _order: Order, past: Past): Findings {
       continue;
     }
     // A suggestion may also take a host off a version that has failed elsewhere.
-    if (had !== undefined && (isPlainRollback(act) ? past.takenBack : past.givenUp).has(had.text, host)) {
+    if (had !== undefined && (isPlainRollback(act) ? past.takenBack : past.markedBad).has(had.text, host)) {
       continue;
     }
     yield `${host} goes from ${had?.text} to ${version.text}, but the last change is ${
@@ -355,7 +355,9 @@ function* advisesBadly(act: Act, order: Order, past: Past): Findings {
   const oldestRank = Math.min(...live.flatMap(([, { version }]) => version ? past.rankOf(version) : []));
   const isGood = (version: Version) =>
     past.rankOf(version) < oldestRank &&
-    live.every(([host]) => !past.givenUp.has(version.text, host) && !past.leftBehind.has(version.text, host));
+    live.every(([host]) =>
+      !past.markedBad.has(version.text, host) && !past.leftBehind.has(version.text, host)
+    );
   const good = live.flatMap(([host]) => past.workedOn(host)).filter(isGood);
   const named = good.filter(({ payload }) => payload === act.named);
   if (act.isPasted && isUnasked(act) && named.length > 0) yield `the advice is not about ${act.named}`;
@@ -393,7 +395,7 @@ function isDoubtful(text: string, { before, selected }: Act, past: Past): boolea
 
 function isWrongFor(text: string, host: string, past: Past): boolean {
   return past.wasLeftOut(text, host) ||
-    [past.givenUp, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
+    [past.markedBad, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
 }
 
 /** What the host had before this roll-out, and before each of its canaries. */

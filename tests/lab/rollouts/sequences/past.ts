@@ -47,13 +47,13 @@ export class Past {
   /** The versions that hosts have begun, in the order of their first runs. */
   readonly versions: Version[] = [];
   /**
-   * By the text of a version. It is _given up_ for a host if a rollback that selected the host has taken it back, or
+   * By the text of a version. It is _marked bad_ for a host if a rollback that selected the host has taken it back, or
    * if a roll-out that selected the host has stopped on failures while it was not yet on all hosts.
    */
-  readonly givenUp = new HostSets();
-  /** The part of {@linkcode givenUp} that rollbacks have caused. */
+  readonly markedBad = new HostSets();
+  /** The part of {@linkcode markedBad} that rollbacks have caused. */
   readonly takenBack = new HostSets();
-  /** An older version that a command has installed again after one that a rollback has named. It may count as given up. */
+  /** An older version that a command has installed again after one that a rollback has named. It may count as marked bad. */
   readonly leftBehind = new HostSets();
   /** The hosts that a rollback has taken off a version, and on which that has not worked again. */
   readonly takenOff = new HostSets();
@@ -196,7 +196,7 @@ export class Past {
     // Installing a host's own good version again is a repair, whose failure says nothing new about the version.
     const isRepair = act.selected.every((host) => this.lastGoodOn(host)?.text === version.text);
     if (exitCode === 1 && version.text !== this.#common?.text && !isRepair) {
-      this.givenUp.add(version.text, scopeOf(act, order));
+      this.markedBad.add(version.text, scopeOf(act, order));
     }
     if (exitCode === 0 && !hasSelection(order)) {
       for (const { env } of this.versions) if (env !== undefined) this.replacedSecrets.add(env);
@@ -253,7 +253,9 @@ export class Past {
   }
 
   #takeBack(versions: readonly Version[], hosts: readonly string[]): void {
-    for (const { text } of versions) for (const sets of [this.givenUp, this.takenBack]) sets.add(text, hosts);
+    for (const { text } of versions) {
+      for (const sets of [this.markedBad, this.takenBack]) sets.add(text, hosts);
+    }
   }
 
   /** Trying a version again on some hosts does not overrule its rollback on the others. */
@@ -261,7 +263,7 @@ export class Past {
     const others = [...before.keys()].filter((host) =>
       !selected.includes(host) && this.takenBack.has(version.text, host)
     );
-    for (const sets of [this.givenUp, this.takenBack, this.leftBehind]) sets.delete(version.text);
+    for (const sets of [this.markedBad, this.takenBack, this.leftBehind]) sets.delete(version.text);
     this.#takeBack([version], others);
   }
 }

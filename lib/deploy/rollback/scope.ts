@@ -1,7 +1,13 @@
 /** Chooses which releases a rollback undoes. Throws a `Refusal` if the choice is ambiguous. */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import { byRevision, isMarkedBy, type KnownRelease, type PastRun, type TakeBack } from "../model/release.ts";
+import {
+  byRevision,
+  isMarkedBy,
+  type KnownRelease,
+  type PastRun,
+  type RollbackMark,
+} from "../model/release.ts";
 import type { Revision } from "../model/revision.ts";
 import {
   distinct,
@@ -12,8 +18,8 @@ import {
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import {
-  type ClusterHistory,
   concerning,
+  type DeploymentHistory,
   isRunning,
   knows,
   type MemberHistory,
@@ -25,30 +31,34 @@ import {
 import { hasEndedWell } from "./outcomes.ts";
 
 /** For `serf rollback NAME`: the last release that concerns the hosts, and those that the rollback stops. */
-export function takeBackLast(history: ClusterHistory): TakeBack {
+export function markLastRelease(history: DeploymentHistory): RollbackMark {
   const all = releasesOf(history);
   const releases = concerning(history, all);
   const last = lastVersion(history, releases);
   checkKnown(history, all, releases.at(-1), last);
   if (!releases.some((release) => isCompatible(identityOf(release), last))) return { versions: [last] };
   const stopped = releases.filter((release) => isRunning(history, release));
-  return takeBackOf([...stopped, releases.at(-1)!].flatMap((release) => seriesOf(release, releases)));
+  return markReleases([...stopped, releases.at(-1)!].flatMap((release) => seriesOf(release, releases)));
 }
 
 /**
  * For `-auto-rollback`: the roll-out's own release, and its canaries.
  * @param revision undefined while the roll-out is planned. The result then has only its canaries.
  */
-export function takeBackOwn(history: ClusterHistory, own: VersionIdentity, revision?: Revision): TakeBack {
+export function markOwnRelease(
+  history: DeploymentHistory,
+  own: VersionIdentity,
+  revision?: Revision,
+): RollbackMark {
   const earlier = releasesBefore(history, revision);
   const isOwnCanary = (release: KnownRelease) =>
     isSameIdentity(identityOf(release), own) && isCanary(history, release, earlier);
   const canaries = earlier.slice(earlier.findLastIndex((release) => !isOwnCanary(release)) + 1);
-  return takeBackOf([...canaries, ...revision ? [{ ...own, revision }] : []]);
+  return markReleases([...canaries, ...revision ? [{ ...own, revision }] : []]);
 }
 
 /** True if an earlier release has brought a version to all its targets, and was no canary of the planned roll-out. */
-export function repeatsRelease(history: ClusterHistory, own: VersionIdentity): boolean {
+export function repeatsRelease(history: DeploymentHistory, own: VersionIdentity): boolean {
   const earlier = releasesBefore(history, undefined);
   return earlier.some((release) =>
     isSameIdentity(identityOf(release), own) && !isCanary(history, release, earlier) &&
@@ -57,7 +67,7 @@ export function repeatsRelease(history: ClusterHistory, own: VersionIdentity): b
 }
 
 /** @param revision undefined for all releases that have ended. */
-function releasesBefore(history: ClusterHistory, revision: Revision | undefined): KnownRelease[] {
+function releasesBefore(history: DeploymentHistory, revision: Revision | undefined): KnownRelease[] {
   return concerning(history, releasesOf(history)).filter((release) =>
     revision === undefined ? !isRunning(history, release) : isNewer(revision, release.revision)
   );
@@ -70,7 +80,11 @@ function releasesBefore(history: ClusterHistory, revision: Revision | undefined)
  * Hosts before version 1.6.0 don't remember releases, so only the list of targets is checked. Every release by a leader
  * that old counts as a canary.
  */
-function isCanary({ hosts }: ClusterHistory, release: KnownRelease, all: readonly KnownRelease[]): boolean {
+function isCanary(
+  { hosts }: DeploymentHistory,
+  release: KnownRelease,
+  all: readonly KnownRelease[],
+): boolean {
   const { isSelection, targets, away } = release;
   if (isSelection !== true) return isSelection === undefined;
   const earlier = targets && away ? all.slice(0, all.indexOf(release)) : [];
@@ -88,7 +102,7 @@ function isCanary({ hosts }: ClusterHistory, release: KnownRelease, all: readonl
 }
 
 /** For `serf rollback NAME VERSION`: all other versions since the first release of that one. */
-export function takeBackTo(history: ClusterHistory, word: string): TakeBack {
+export function markReleasesAfter(history: DeploymentHistory, word: string): RollbackMark {
   const all = releasesOf(history);
   const to = versionMeantBy(word, knownVersions(history, all));
   const isWanted = (run: Pick<PastRun, "version" | "files">) =>
@@ -111,7 +125,7 @@ export function takeBackTo(history: ClusterHistory, word: string): TakeBack {
 
 /** The versions of the runs of the selected hosts, and of all releases. */
 export function knownVersions(
-  { hosts }: ClusterHistory,
+  { hosts }: DeploymentHistory,
   releases: readonly KnownRelease[],
 ): VersionIdentity[] {
   const runsOf = (takesFiles: boolean) =>
@@ -141,7 +155,9 @@ function seriesOf(release: KnownRelease, releases: readonly KnownRelease[]): Kno
   return earlier.slice(other + 1);
 }
 
-function takeBackOf(releases: readonly Pick<KnownRelease, "version" | "files" | "revision">[]): TakeBack {
+function markReleases(
+  releases: readonly Pick<KnownRelease, "version" | "files" | "revision">[],
+): RollbackMark {
   const sorted = releases.toSorted(byRevision);
   return { versions: distinct(sorted.map(identityOf)), ...sorted[0] && { since: sorted[0].revision } };
 }
@@ -150,7 +166,7 @@ function takeBackOf(releases: readonly Pick<KnownRelease, "version" | "files" | 
  * The version of the last release. A host before version 1.6.0 reports no revisions, and tells only the order of its
  * own versions. So a version is the last one if no host, and no list of releases, has another one after it.
  */
-function lastVersion({ name, hosts }: ClusterHistory, releases: readonly KnownRelease[]): VersionIdentity {
+function lastVersion({ name, hosts }: DeploymentHistory, releases: readonly KnownRelease[]): VersionIdentity {
   const isForward = ({ intent }: PastRun) => intent === "release" || intent === "catch-up";
   const older = [...hosts.values()].map(({ runs }) => runs.filter(isForward))
     .filter((runs) => runs.at(-1)?.revision === undefined);
@@ -179,7 +195,7 @@ function lastVersion({ name, hosts }: ClusterHistory, releases: readonly KnownRe
 
 /** @throws {Refusal} if a newer version has come as a retained value, and no member knows its release. */
 function checkKnown(
-  history: ClusterHistory,
+  history: DeploymentHistory,
   releases: readonly KnownRelease[],
   lastRelease: KnownRelease | undefined,
   last: VersionIdentity,
@@ -201,7 +217,7 @@ function checkKnown(
 }
 
 /** The runs of the selected hosts that have a revision, the oldest first. */
-function orderedRuns({ hosts }: ClusterHistory): (PastRun & { readonly revision: Revision })[] {
+function orderedRuns({ hosts }: DeploymentHistory): (PastRun & { readonly revision: Revision })[] {
   const runs = [...hosts.values()].flatMap((host) => host.runs);
   return runs.flatMap((run) => run.revision ? { ...run, revision: run.revision } : []).sort(byRevision);
 }
