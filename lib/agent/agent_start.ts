@@ -101,6 +101,7 @@ export async function startSerf(
           label: options.memberlist.label,
           directory: files.isUsable ? `${config.snapshotPath}.files` : undefined,
           setBytesMax: config.filesSizeLimit,
+          versionsKept: config.filesVersionsKept,
         };
         return { tags, recordStorage, extras, fileSupport, ...files.forDeploy, ...launched };
       } catch (error) {

@@ -24,7 +24,7 @@ import { type VerificationPlatform, verifyVersion } from "./signatures/verificat
 const LINES_MAX = 10;
 
 /** `isRefused` is true if the command did not start, because the version is not verified. */
-type CommandOutcome = ScriptOutcome & { readonly isRefused?: boolean };
+type CommandOutcome = ScriptOutcome & Pick<RunEnd, "isSignatureRejected"> & { readonly isRefused?: boolean };
 type HandlerOutcome = ScriptOutcome & { readonly end: RunEnd };
 
 export interface RunContext {
@@ -63,7 +63,8 @@ async function prepare(context: RunContext, run: ScriptRun): Promise<HandlerOutc
   const outcome = refusal ??
     (script === "" ? withoutCommand("") : await runCommand(context, run, command, run.watcher));
   const { failure, lines } = endOf(outcome, script);
-  const end = { failure: failure && prepareFailure(failure), lines, hasNotBegun: true };
+  const isSignatureRejected = refusal?.isSignatureRejected ?? false;
+  const end = { failure: failure && prepareFailure(failure), lines, hasNotBegun: true, isSignatureRejected };
   return { ...outcome, end };
 }
 
@@ -86,8 +87,9 @@ async function verify(
     context.logger.log(LogLevel.info, `agent: Verified a version of '${event.name}'. Signed by ${signer}`);
     return undefined;
   } catch (error) {
-    const prefix = error instanceof SignatureError ? "" : "its signature could not be checked: ";
-    return refuse(context, run, prefix + errorText(error));
+    const isSignatureRejected = error instanceof SignatureError;
+    const prefix = isSignatureRejected ? "" : "its signature could not be checked: ";
+    return { ...refuse(context, run, prefix + errorText(error)), isSignatureRejected };
   }
 }
 

@@ -18,6 +18,8 @@ export interface RunEnd {
   readonly isRestarting?: boolean;
   /** True if the run has ended before the script of the handler. */
   readonly hasNotBegun?: boolean;
+  /** True if the version has no signature that this host accepts. */
+  readonly isSignatureRejected?: boolean;
 }
 
 export type Admission = "start" | "wait" | "skip";

@@ -2,6 +2,7 @@
  * The table of agent options. The flags, config file keys, defaults, help text, manual and docs/configuration.md are
  * derived from it. This file imports no other part of the agent, because `serf agent -h` needs only the table.
  */
+import { VERSIONS_KEPT_DEFAULT, VERSIONS_KEPT_MAX } from "../../deploy/model/kept_versions.ts";
 import { SET_BYTES_DEFAULT, SET_BYTES_MAX } from "../../transfer/file_set.ts";
 import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
@@ -313,6 +314,17 @@ const EVENTS = {
     },
     "The maximum total size of the files in one deployed version. The limit applies to files that this " +
       "agent receives from 'serf rollout -file' or from other members.",
+  ),
+  filesVersionsKept: option(
+    {
+      key: "files_versions_kept",
+      type: "positive",
+      default: VERSIONS_KEPT_DEFAULT,
+      range: [1, VERSIONS_KEPT_MAX],
+      since: false,
+    },
+    "The number of earlier versions of each deployment whose files this host keeps for 'serf rollback'. " +
+      "Keeping more uses more disk space, and leaves old secrets on the disk for longer.",
   ),
   querySizeLimit: option(
     {

@@ -1,12 +1,13 @@
 /** Builds the messages that describe a rollback, and the advice shown when a rollout or rollback fails. */
 import { printableLine } from "../../base/printable.ts";
 import { shellWord } from "../../base/shell_command.ts";
+import { SIGNATURE_FILE } from "../../base/signature_name.ts";
 import { rolloutCommand } from "../../deploy/model/advised_command.ts";
 import { Capability, capabilityOf } from "../../deploy/model/capability.ts";
 import { causeOf } from "../../deploy/model/failure.ts";
 import type { RetainedValue } from "../../deploy/model/inventory.ts";
-import { absentTexts, hasNothingToDo, type Outcome } from "../../deploy/model/outcome.ts";
-import type { HostResult, RollbackPlan, RolloutPlan } from "../../deploy/model/progress.ts";
+import { absentTexts, hasNothingToDo, isRejected, type Outcome } from "../../deploy/model/outcome.ts";
+import type { HostResult, RollbackPlan, RolloutEnd, RolloutPlan } from "../../deploy/model/progress.ts";
 import { presentText, versionText } from "../../deploy/model/run_text.ts";
 import { isPrepareFailure } from "../../handlers/prepare_failure.ts";
 import { rollbackCommand } from "../../report/deployments.ts";
@@ -21,6 +22,13 @@ interface Typed {
   readonly hasPayload: boolean;
   /** The second argument of `serf rollback`. */
   readonly version?: string | undefined;
+  /** False for `serf rollout`, even during its automatic rollback. */
+  readonly isRollback: boolean;
+}
+
+interface Ended {
+  readonly plan: RolloutPlan;
+  readonly end: RolloutEnd | undefined;
 }
 
 /** The plan of a dry run, or why the agent has refused it. Both are missing if the agent has not told. */
@@ -62,7 +70,7 @@ export function nothingLeftText(plan: RolloutPlan): string {
     : plan.forgotten
     ? "no host with records"
     : "no host that has answered";
-  const { from, present } = plan.wayBack!;
+  const { from, present, advice } = plan.wayBack!;
   const text = `Nothing is left to do: ${who} has ${listNames(from.map(versionText))}`;
   return printableLine(
     [
@@ -70,6 +78,7 @@ export function nothingLeftText(plan: RolloutPlan): string {
       ...present ? [presentText(present)] : [],
       ...absent,
       "To go further back, add a version that 'serf deployed -history' shows",
+      ...advice ? [advice] : [],
     ].join(". "),
   );
 }
@@ -80,7 +89,7 @@ export function nothingLeftText(plan: RolloutPlan): string {
  */
 export async function failureText(
   { results, notStarted }: Outcome,
-  plan: RolloutPlan,
+  { plan, end }: Ended,
   typed: Typed,
   preview: () => Promise<RollbackPreview>,
 ): Promise<string> {
@@ -99,16 +108,14 @@ export async function failureText(
       [...rest, "A newer deployment has begun. 'serf deployed' shows the versions"].join(". "),
     );
   }
-  const hosts = listNames(failed.map(({ member }) => member));
   if (plan.wayBack?.stranded !== undefined) {
     const advice = `Roll out a version to ${listNames(plan.wayBack.stranded)}, or add one to the rollback`;
     return printableLine([...rest, advice].join(". "));
   }
   if (plan.wayBack !== undefined) {
-    const isBlocked = plan.wayBack.broken !== undefined && notStarted.length > 0;
-    return printableLine(
-      [...rest, `Repair ${hosts}`, await finishAdvice(typed, isBlocked, preview)].join(". "),
-    );
+    const advice = signAdvice(plan.wayBack, results) ??
+      await finishAdvice(results, { plan, end }, typed, preview);
+    return printableLine([...rest, advice].join(". "));
   }
   const state = [...rest, ...typed.hasPayload ? [] : ["The payload was empty"], "Nothing is undone"].join(
     ". ",
@@ -117,24 +124,40 @@ export async function failureText(
   return [state, ...advice].map((line) => printableLine(line)).join("\n");
 }
 
-/**
- * Says how to finish a rollback that failed.
- * @param isBlocked true if a host that an earlier attempt broke has kept the others from starting.
- */
+/** Repeating a rollback does not help if hosts rejected the signature of its version. */
+function signAdvice({ to, others = [] }: RollbackPlan, results: readonly HostResult[]): string | undefined {
+  const hosts = results.filter(({ isSignatureRejected }) => isSignatureRejected).map(({ member }) => member);
+  if (hosts.length === 0) return undefined;
+  const versionOn = (host: string) => versionText(others.find(({ members }) => members.includes(host)) ?? to);
+  const versions = listNames([...new Set(hosts.map(versionOn))]);
+  return (isRejected(results) ? "The rollback changed nothing. " : "") +
+    `To go back, sign ${versions} with a key that is trusted on ${listNames(hosts)}, ` +
+    `and roll it out with all its files and -file=${SIGNATURE_FILE}`;
+}
+
+/** Says how to finish a rollback that failed. */
 async function finishAdvice(
-  { name, flags, version }: Typed,
-  isBlocked: boolean,
+  results: readonly HostResult[],
+  { plan, end }: Ended,
+  { name, flags, version, isRollback }: Typed,
   preview: () => Promise<RollbackPreview>,
 ): Promise<string> {
-  const command = rollbackCommand(name, flags) +
+  const failed = results.filter(({ status }) => status !== "ok");
+  const hosts = listNames(failed.map(({ member }) => member));
+  const target = versionText(plan.wayBack!.to);
+  const commandWith = (...more: string[]) =>
+    rollbackCommand(name, [...more, ...flags]) +
     (version === undefined ? "" : ` ${shellWord(version) ?? version}`);
   // `-auto-rollback` can restore a version that is marked bad, but a plain `serf rollback` refuses to.
-  const refusal = version === undefined ? (await preview()).refusal : undefined;
-  if (refusal !== undefined) return `'${command}' would refuse: ${refusal}`;
-  const passing = isBlocked
-    ? "If the version is not at fault, -max-failures goes on past a broken host. "
-    : "";
-  return `${passing}To finish the rollback, run: ${command}`;
+  const refusal = isRollback ? undefined : (await preview()).refusal;
+  if (refusal !== undefined) return `Repair ${hosts}. '${commandWith()}' would refuse: ${refusal}`;
+  if (end?.canPassFailure) {
+    return `Repair ${hosts}, or continue past it. If ${target} itself is broken, continuing breaks one more host. ` +
+      `To finish the rollback, run: ${commandWith("-max-failures=1")}`;
+  }
+  const isInDoubt = plan.wayBack!.broken !== undefined && failed.length === results.length;
+  const doubt = isInDoubt ? `If ${target} itself is broken, roll out another version instead. ` : "";
+  return `Repair ${hosts}. ${doubt}To finish the rollback, run: ${commandWith()}`;
 }
 
 /** If a build fails, the fault is more often in the version than on the host. */

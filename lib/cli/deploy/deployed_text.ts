@@ -46,7 +46,8 @@ function rowsOf({ name, runs, retained, withoutRun }: Deployment): string[][] {
       name,
       versionText(run),
       membersText(run.members),
-      runText(run) + (run.isTakenBack ? ". Taken back" : "") + (run.isRetained ? ". Retained" : ""),
+      runText(run) + (run.isTakenBack ? ". Taken back" : "") + (run.isRetained ? ". Retained" : "") +
+      (run.areFilesGone ? ". No live host has its files" : ""),
     ]),
     ...isUnused ? [[name, retained.version || "(no payload)", "-", "Retained"]] : [],
     ...withoutRun.length > 0 ? [[name, "-", membersText(withoutRun), "no run so far"]] : [],

@@ -154,8 +154,13 @@ async function report(
       ? { ...request, filterNodes: plan.targets, filterTags: new Map<string, string>() }
       : request;
     const selection = { filterNodes: back.filterNodes, filterTags: Object.fromEntries(back.filterTags) };
-    const typed = { ...request, flags: selectionFlags(selection), hasPayload };
-    ui.err(`${await failureText(outcome, plan, typed, () => follower.previewRollback(back))}\n`);
+    const typed = {
+      ...request,
+      flags: selectionFlags(selection),
+      hasPayload,
+      isRollback: request.payload === undefined,
+    };
+    ui.err(`${await failureText(outcome, { plan, end }, typed, () => follower.previewRollback(back))}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
   return outcome.exitCode;

@@ -39,7 +39,7 @@ import { SetRetention } from "./set_retention.ts";
 import { SetSearch } from "./set_search.ts";
 import { ValueSets } from "./value_sets.ts";
 
-/** A reply about one version has at most this many sets. */
+/** A reply about one version has this many of its newest sets, and the older ones that the host still keeps. */
 const KNOWN_MAX = 8;
 
 export interface LocalSetManagerOptions {
@@ -84,6 +84,7 @@ export class LocalSetManager {
       extras,
       records: options.records,
       retained: options.retained,
+      versionsKept: support.versionsKept,
       retainedSet: (name) => this.#retainedSet(name),
       takesFiles: (name) => this.#copiesFor(name) > 0,
       review: () => this.#claims.review(),
@@ -118,6 +119,12 @@ export class LocalSetManager {
     const value = this.#options.retained.table.valueOf(name);
     const set = this.#retainedSet(name);
     return set && { version: versionIn(value!).version, files: set.id };
+  }
+
+  /** The ids of the sets that this host has recorded for a name, and still has. Undefined until the store is open. */
+  storedSets(name: string): string[] | undefined {
+    const sets = this.#options.records.of(name).runs.flatMap(({ files }) => files ?? []);
+    return this.sets && [...new Set(sets.filter((set) => this.#hasWhole(set)).map(({ id }) => id))];
   }
 
   /** Begins to receive the files of one client. @param name of the roll-out. Clients before version 1.7.0 tell none. */
@@ -292,7 +299,9 @@ export class LocalSetManager {
     const match = id === undefined
       ? this.#setAt(name, revision)
       : this.#claims.claimed(id) ?? uses.find(({ set }) => set.id === id)?.set;
-    const sets = firstOfEachSet(uses.reverse()).slice(0, KNOWN_MAX)
+    const sets = firstOfEachSet(uses.reverse()).filter(({ set }, index) =>
+      index < KNOWN_MAX || this.#hasWhole(set)
+    )
       .map(({ set, stamp, isTakenBack }) => ({ set, stamp, isTakenBack, isWhole: this.#hasWhole(set) }));
     return { ...match && { match }, sets };
   }

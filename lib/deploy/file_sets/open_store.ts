@@ -23,6 +23,8 @@ export interface FileSupport {
   /** Undefined without a snapshot. */
   readonly directory: string | undefined;
   readonly setBytesMax: number;
+  /** The number of earlier versions whose files stay, for each name. */
+  readonly versionsKept: number;
 }
 
 interface StoreOwner {

@@ -3,9 +3,6 @@ import type { FileSet } from "../../transfer/file_set.ts";
 import type { MarkedRun } from "../records/marked_runs.ts";
 import type { KnownSet } from "./calls.ts";
 
-/** This many good sets stay besides the present one, so that a rollback needs no upload. */
-const EARLIER_KEPT = 2;
-
 /** A recorded run with files. */
 export interface SetUse {
   readonly set: FileSet;
@@ -35,12 +32,13 @@ export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
  * The sets that a host keeps for a name: that of the last run, and the newest ones that have succeeded and were not
  * taken back.
  * @param uses of one name, the oldest first.
+ * @param versionsKept how many sets stay besides that of the last run.
  */
-export function keptSets(uses: readonly SetUse[]): FileSet[] {
+export function keptSets(uses: readonly SetUse[], versionsKept: number): FileSet[] {
   const present = uses.at(-1);
   if (present === undefined) return [];
   const good = uses.filter(({ isOk, isTakenBack }) => isOk && !isTakenBack).reverse();
-  return firstOfEachSet([present, ...good]).slice(0, 1 + EARLIER_KEPT).map(({ set }) => set);
+  return firstOfEachSet([present, ...good]).slice(0, 1 + versionsKept).map(({ set }) => set);
 }
 
 /** Those of {@linkcode keptSets} that stay on a full disk too: the set of the last run, and the last good one. */

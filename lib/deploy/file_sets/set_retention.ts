@@ -27,6 +27,7 @@ export interface RetentionHost {
   readonly extras: ExtraFile;
   readonly records: Records;
   readonly retained: RetainedValues;
+  readonly versionsKept: number;
   /** The set of the retained value of a name, if this host knows it. */
   retainedSet(name: string): FileSet | undefined;
   takesFiles(name: string): boolean;
@@ -44,7 +45,7 @@ export class SetRetention {
 
   /** The sets of the retained values, and those that a rollback may need. It also notes which handlers are gone. */
   update(): KeptSets {
-    const { records, retained, extras } = this.#host;
+    const { records, retained, extras, versionsKept } = this.#host;
     const names = new Set([...retained.table.values, ...records.all].map(({ name }) => name));
     const required: FileSet[] = [];
     const spare: SetUse[] = [];
@@ -53,7 +54,11 @@ export class SetRetention {
       const retainedSet = this.#host.retainedSet(name);
       if (uses.length === 0 && retainedSet === undefined || this.#hasExpired(name, uses)) continue;
       required.push(...requiredSets(uses), ...retainedSet === undefined ? [] : [retainedSet]);
-      spare.push(...keptSets(uses).map(({ digest }) => uses.findLast(({ set }) => set.digest === digest)!));
+      spare.push(
+        ...keptSets(uses, versionsKept).map(({ digest }) =>
+          uses.findLast(({ set }) => set.digest === digest)!
+        ),
+      );
     }
     for (const key of extras.keys(PREFIX)) {
       if (!names.has(key.slice(PREFIX.length))) extras.set(key, undefined);

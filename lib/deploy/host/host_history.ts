@@ -106,6 +106,8 @@ export class HostHistory {
       namedFiles: _namedFiles,
       retains: _retains,
       away: _away,
+      keptFrom: _keptFrom,
+      isPromoted: _isPromoted,
       isTarget: _isTarget,
       hasSucceeded: _hasSucceeded,
       ...release

@@ -3,7 +3,7 @@
  * are used to plan later rollouts.
  */
 import { isTextWithin } from "../../base/byte_text.ts";
-import { NAME_BYTES_MAX } from "../model/entry.ts";
+import { NAME_BYTES_MAX, versionIn } from "../model/entry.ts";
 import {
   isMarkedBy,
   isValidMark,
@@ -13,7 +13,7 @@ import {
   type RollbackMark,
 } from "../model/release.ts";
 import { isValidOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
-import type { VersionIdentity } from "../model/version_identity.ts";
+import { identityOf, type VersionIdentity } from "../model/version_identity.ts";
 import {
   type HostFacts,
   type LeaseMessage,
@@ -81,7 +81,11 @@ export class ReleaseAnswers {
   record(name: string, release: Release, role: Role): void {
     if (!isValidName(name) || !isValidRelease(release)) return;
     this.#cluster.order.observeStamp(name, release.revision.stamp);
-    this.#host.records.releases.add(name, release, role, this.#host.clock.wallMs());
+    const { records: { releases }, retained, files, clock } = this.#host;
+    // The new release may replace the retained value. A rollback then still needs to know that it was for every host.
+    const value = retained.table.valueOf(name);
+    if (value !== undefined) releases.promote(name, files.retainedOf(name) ?? identityOf(versionIn(value)));
+    releases.add(name, release, role, clock.wallMs());
   }
 
   #mark(name: string, mark: RollbackMark): void {

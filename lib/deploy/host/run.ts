@@ -200,9 +200,10 @@ export class Run {
       ...this.#withFiles(() => copy),
       onOutput: (chunk) => this.output.write(chunk, prepare),
     });
-    const { failure, lines } = await this.#preparation.end;
+    const { failure, lines, isSignatureRejected = false } = await this.#preparation.end;
     if (failure !== "") this.output.lastLines = lines();
-    return this.#interruption ?? (failure === "" ? undefined : { ...failureOf(failure), isRefusal: true });
+    return this.#interruption ??
+      (failure === "" ? undefined : { ...failureOf(failure), isRefusal: true, isSignatureRejected });
   }
 
   /** Adds a handler to the run. @returns what its queue needs. */

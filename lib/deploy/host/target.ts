@@ -138,6 +138,7 @@ export class RolloutTarget {
       reboots: handlers.some(({ restarts }) => restarts === "host"),
       checkMs: checkMsOf(handlers),
       ...handlers.some(({ files }) => files) && { takesFiles: true },
+      ...handlers.some(({ signers }) => signers !== undefined) && { needsSignature: true },
       ...retained && { retained },
       ...last && { lastStamp: last.revision.stamp },
       ...current !== undefined && { current },
@@ -260,6 +261,7 @@ export class RolloutTarget {
         {
           cause: failure!.cause,
           hasNotBegun: run.hasNotBegun,
+          ...failure!.isSignatureRejected && { isSignatureRejected: true },
           isExplaining: this.#deployer.explanations.isDue(run),
         },
       ...failure && explanation.length > 0 && { explanation },

@@ -14,6 +14,9 @@ import { Refusal } from "../rollback/history.ts";
 /** A rollback asks at most this many hosts which files change. */
 const COMPARED_MAX = 8;
 
+export const KEEP_MORE_ADVICE =
+  "To keep more versions in the future, raise the agent option files_versions_kept";
+
 type Facts = ReadonlyMap<string, HostFacts>;
 
 /** The targets that need the files of the roll-out. */
@@ -48,7 +51,7 @@ export async function chooseFiles(
     throw new Refusal(
       `No live member has the files of ${
         versionText(needed)
-      } any more, so only a roll-out with -file can bring it back`,
+      } any more, so only a roll-out with -file can bring it back. ${KEEP_MORE_ADVICE}`,
     );
   }
   return files;

@@ -79,7 +79,7 @@ export async function askMember(
   const capability = facts === undefined ? Capability.releases : capabilityOf(facts);
   if (capability >= Capability.releases) {
     const reply = await calls.ask(member, HISTORY, { name });
-    return reply && { ...reply, outcomes: reply.outcomes.filter(isValidOutcome), takesFiles };
+    return reply && { ...reply, member, outcomes: reply.outcomes.filter(isValidOutcome), takesFiles };
   }
   const reply = capability < Capability.records
     ? undefined
@@ -92,6 +92,7 @@ export async function askMember(
   const heard = reply.heard.findLast(({ isTarget }) => isTarget);
   const isLogged = (run: RunSummary) => [logged, heard].every((each) => each?.version === run.version);
   return {
+    member,
     runs: withIntents(withLastRelease(runs.toReversed(), isLogged)),
     releases: [],
     heard: reply.heard,

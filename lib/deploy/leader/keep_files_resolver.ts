@@ -4,22 +4,21 @@
  */
 import { attempt } from "../../base/attempt.ts";
 import { listNames } from "../../base/human_text.ts";
+import { shellCommand } from "../../base/shell_command.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base, CommandUpload } from "../file_sets/command_upload.ts";
-import { versionIn } from "../model/entry.ts";
-import { goodVersionOf } from "../model/release.ts";
+import { type RetainedEntry, versionIn } from "../model/entry.ts";
+import { goodVersionOf, type KnownRelease } from "../model/release.ts";
 import type { Settings } from "../model/request.ts";
-import type { Revision } from "../model/revision.ts";
+import { originOf, type Revision } from "../model/revision.ts";
 import { distinct, identityKey, identityOf, isSameIdentity } from "../model/version_identity.ts";
 import { quoted, releasesOf } from "../rollback/history.ts";
 import { Fleet } from "./fleet.ts";
+import { foreignFilesText } from "./foreign_files.ts";
 import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { findMembers } from "./member_selection.ts";
 import {
-  downWithoutKeptFile,
-  leftOutBy,
-  leftOutReceivers,
   missingFilesText,
   otherFilesWarning,
   type PayloadFiles,
@@ -27,6 +26,7 @@ import {
   type UnfinishedChange,
   unfinishedChange,
   unfinishedChangeText,
+  unnamedFiles,
 } from "./payload_files.ts";
 
 /** An error lists at most this many versions. */
@@ -36,8 +36,8 @@ interface BaseOptions {
   /** The good versions of the targets. */
   readonly candidates: readonly Base[];
   readonly own: PayloadFiles;
-  /** See {@linkcode leftOutBy}. */
-  leftOutBy(base: Base): string[];
+  /** Why the files of the candidates must not be kept, even if they all agree. See {@linkcode foreignFilesText}. */
+  readonly refusal: string | undefined;
   /** See {@linkcode unfinishedChange}. */
   changeUndoneBy(base: Base): UnfinishedChange | undefined;
 }
@@ -104,20 +104,28 @@ export class KeepFilesResolver {
     const earlier = releasesOf(history).filter(({ revision }) =>
       requested === undefined || isNewer(requested, revision)
     );
+    const candidates = await this.#candidates(fleet, settings.name, members.targets);
+    const [base] = candidates;
+    const kept = base &&
+      { base, names: await this.#keptNames(settings, base, earlier), retains: settings.retain };
     return {
-      candidates: await this.#candidates(fleet, settings.name, members.targets),
+      candidates,
       own: payloadFilesOf(history, earlier, settings.version, settings.namedFiles),
-      leftOutBy: (
-        base,
-      ) => [
-        ...new Set([
-          ...leftOutBy(history, earlier, base),
-          ...leftOutReceivers(history, earlier, base, settings.retain),
-          ...downWithoutKeptFile(history, earlier, base, settings.namedFiles),
-        ]),
-      ],
+      refusal: kept && foreignFilesText(history, earlier, kept),
       changeUndoneBy: (base) => unfinishedChange(history, earlier, base, settings.namedFiles),
     };
+  }
+
+  async #keptNames(
+    { name, namedFiles }: Settings,
+    { version, files, holder }: Base,
+    releases: readonly KnownRelease[],
+  ): Promise<string[]> {
+    if (files === "") return [];
+    const set = await this.#leader.files.search.byId({ name, version, id: files }, holder);
+    // A lost reply must not turn the check off, so assume that the base has every file that was ever sent.
+    if (set === undefined) return unnamedFiles(releases, namedFiles);
+    return set.files.map((file) => file.name).filter((file) => !namedFiles.includes(file));
   }
 
   async #withBase(
@@ -147,12 +155,8 @@ export class KeepFilesResolver {
     const answers = await calls.askEach(takers, (member) => this.#goodVersion(fleet, name, member));
     const good = [...answers.values()].filter((answer) => typeof answer !== "string");
     const unknown = takers.filter((member) => answers.get(member) === "unknown");
-    if (good.length === 0 && unknown.length > 0) {
-      throw new Error(
-        `The files of ${listNames(unknown)} are not known yet. Check 'serf doctor', and repeat it`,
-      );
-    }
     const value = retained.table.valueOf(name);
+    if (good.length === 0 && unknown.length > 0) throw new Error(unknownFilesText(unknown, value));
     const withValue = good.filter((base) =>
       value !== undefined && base.version === versionIn(value).version &&
       base.files === fleet.facts.get(base.holder)!.retained?.files
@@ -187,12 +191,19 @@ function chooseBase({ version }: Settings, options: BaseOptions): Base | undefin
   if (base === undefined) return undefined;
   const change = options.changeUndoneBy(base);
   if (change !== undefined) throw new Error(unfinishedChangeText(change, base));
-  const leftOut = options.leftOutBy(base);
-  if (leftOut.length === 0) return base;
-  throw new Error(
-    `${quoted(base)} has not gone to ${listNames(leftOut)}, so it is not clear whose files to keep. ` +
-      "Select hosts with one version, or name all files without -keep-files",
-  );
+  if (options.refusal !== undefined) throw new Error(options.refusal);
+  return base;
+}
+
+/** An event brings no files, so hosts wait forever for those of a payload that only an event has retained. */
+function unknownFilesText(members: readonly string[], value: RetainedEntry | undefined): string {
+  const text = `The files of ${listNames(members)} are not known yet`;
+  if (value === undefined || originOf(value.revision) === "rollout") {
+    return `${text}. Check 'serf doctor', and repeat it`;
+  }
+  return `${text}, because an event retained ${quoted(identityOf(versionIn(value)))}. ` +
+    "Name all files without -keep-files. " +
+    `Or, if that event was a mistake, first run: ${shellCommand("serf retained -delete", value)}`;
 }
 
 /** @returns undefined if no target has had a version. @throws {Error} if they differ. */

@@ -80,7 +80,9 @@ export function nextStep(rollout: RolloutEvidence): LeaderStep {
     targets.some(({ phase, stamp, presence }) =>
       stamp !== undefined || phase === "skipped" && presence !== "left"
     );
-  const retains = settings.retain && failures.length === 0 && hasPayload;
+  // A failure within `-max-failures` must not leave the bad version retained, if the restored one works on another host.
+  const isTolerated = isRollback(settings) && targets.some(({ phase }) => phase === "ok");
+  const retains = settings.retain && hasPayload && (failures.length === 0 || isTolerated);
   return retains ? { action: "retain" } : { action: "end", isFailure: false, isBusy };
 }
 
@@ -88,6 +90,29 @@ export function nextStep(rollout: RolloutEvidence): LeaderStep {
 export function canStart(fleet: FleetEvidence): boolean {
   const { hosts, shortage } = choose(fleet);
   return hosts.length > 0 || shortage === undefined;
+}
+
+/**
+ * True if a rollback that one failure has stopped can afford to try one more host. That is the only way to tell a broken
+ * host from a broken version, but it must not put the last healthy host of a service at risk.
+ */
+export function canPassFailedHost({ targets, services }: FleetEvidence): boolean {
+  const [failed, ...more] = targets.filter(({ phase, wasBrokenByRollback }) =>
+    phase !== "pending" && phase !== "skipped" || wasBrokenByRollback
+  );
+  // After a success on any host, a plain repeat gets past the failed one.
+  if (failed?.phase !== "failed" || more.length > 0) return false;
+  const healthy = targets.filter((target) =>
+    target !== failed && target.presence === "alive" && !isFailing(target)
+  );
+  const hasSpare = ({ name, serves }: Target) =>
+    serves.length === 0
+      ? healthy.some((other) => other.name !== name)
+      : serves.every((service) =>
+        services.get(service)!.serving.values().some((other) => other !== name && other !== failed.name)
+      );
+  const pending = targets.filter(({ phase }) => phase === "pending");
+  return pending.length > 0 && pending.every(hasSpare);
 }
 
 /** Why a target that has not started needs no run. */

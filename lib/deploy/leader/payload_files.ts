@@ -10,7 +10,7 @@ import type { Base } from "../file_sets/command_upload.ts";
 import { belongsTo, byRevision, isGoodRun, type KnownRelease } from "../model/release.ts";
 import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
-import { leftOutTest, unselectedDownHosts } from "../rollback/left_out.ts";
+import { hasVersion } from "../rollback/routes.ts";
 
 /** What the earlier releases of a payload mean for a command with `-keep-files`. */
 export interface PayloadFiles {
@@ -49,73 +49,6 @@ export function payloadFilesOf(
   };
 }
 
-/**
- * The targets seem to agree on the version of a canary while the other hosts are away. Its files must not spread to a new
- * host for that.
- * @returns the absent hosts that the release of this base has left out, if a target would newly get its files.
- */
-export function leftOutBy(
-  history: DeploymentHistory,
-  releases: readonly KnownRelease[],
-  base: Base,
-): string[] {
-  const targets = releases.findLast((release) => isSameIdentity(identityOf(release), base))?.targets;
-  if (targets === undefined || history.hosts.keys().every((member) => targets.includes(member))) return [];
-  const isSelective = releases.every((release) =>
-    release.isSelection || !isSameIdentity(identityOf(release), base)
-  );
-  const wasDeployedTo = (member: string) => releases.some((release) => release.targets?.includes(member));
-  return isSelective
-    ? history.absent.filter((member) => !targets.includes(member) && wasDeployedTo(member))
-    : [];
-}
-
-/**
- * The hosts that had files of their own, and would now get those of a base that went only to other hosts. That can be a
- * target that has lost its disk, or an absent host that would catch up.
- * @param retains true for `-retain`.
- */
-export function leftOutReceivers(
-  history: DeploymentHistory,
-  releases: readonly KnownRelease[],
-  base: Base,
-  retains: boolean,
-): string[] {
-  const deployedTo = new Set(releases.flatMap(({ targets = [] }) => targets));
-  const empty = [...history.hosts].filter(([, { takesFiles, runs }]) => takesFiles && runs.length === 0).map((
-    [member],
-  ) => member);
-  return [...empty, ...retains ? history.away : []].filter((member) => deployedTo.has(member)).filter(
-    leftOutTest(history, base),
-  );
-}
-
-/**
- * Returns the selected hosts that are down, if the command would keep a file that was sent only to other hosts. The new
- * release would be meant for the down hosts too, so repeating it later would give them that file.
- * @param named the files that the command replaces.
- */
-export function downWithoutKeptFile(
-  history: DeploymentHistory,
-  releases: readonly KnownRelease[],
-  base: Base,
-  named: readonly string[],
-): string[] {
-  const sources = new Map<string, KnownRelease>();
-  for (const release of releases.filter(({ targets }) => targets?.includes(base.holder) ?? true)) {
-    for (const file of release.namedFiles ?? []) if (!named.includes(file)) sources.set(file, release);
-  }
-  const wasLeftOut = (member: string) =>
-    sources.values().some(({ isSelection, targets, away }) =>
-      isSelection && targets?.includes(member) === false && away?.includes(member) === false
-    );
-  const deployedTo = new Set(releases.flatMap(({ targets = [] }) => targets));
-  const selected = new Set(history.absent);
-  return unselectedDownHosts(history, base).filter((member) =>
-    selected.has(member) && deployedTo.has(member) && wasLeftOut(member)
-  );
-}
-
 /** A change of files that hosts have begun, but that is not part of the base. */
 export interface UnfinishedChange {
   readonly release: KnownRelease;
@@ -132,21 +65,26 @@ export interface UnfinishedChange {
  * @param named the files that the command names.
  */
 export function unfinishedChange(
-  { hosts }: DeploymentHistory,
+  { hosts, value }: DeploymentHistory,
   releases: readonly KnownRelease[],
   base: Base,
   named: readonly string[],
 ): UnfinishedChange | undefined {
   const isBase = (each: Versioned) => isCompatible(identityOf(each), base);
   const baseRelease = releases.findLast(isBase);
-  const changes = [...hosts].filter(([, { takesFiles }]) => takesFiles).flatMap(([member, { runs }]) => {
+  // Once the cluster is back on the base, a broken host that could not follow must not block the others.
+  const isRestored = value !== undefined && isSameIdentity(value, base) ||
+    hosts.values().some((host) => host.takesFiles && hasVersion(host, base));
+  const takers = [...hosts.values()].filter(({ takesFiles }) => takesFiles);
+  const changes = takers.flatMap(({ member, runs, isCurrent }) => {
     const [lastGood, lastBase] = [
       runs.findLastIndex(isGoodRun),
       runs.findLastIndex((run) => isGoodRun(run) && isBase(run)),
     ];
     return runs.flatMap((run, index) => {
       const release = releaseOf(run, releases);
-      const isUndone = run.intent === "rollback" || run.isTakenBack && index < lastGood;
+      const isUndone = run.intent === "rollback" ||
+        run.isTakenBack && (index < lastGood || isRestored && !isCurrent);
       if (release === undefined || index <= lastBase || isUndone || isBase(run)) return [];
       // A successful release stops being a canary once the host moves on, unless a rollback brings the release back.
       const hasMovedOn = index < lastGood && !isSameIdentity(identityOf(runs[lastGood]!), identityOf(run));
@@ -172,7 +110,7 @@ export function unfinishedChangeText(
   base: Base,
 ): string {
   const [version, hosts, what] = [quoted(identityOf(release)), listNames(members), filesText(files)];
-  const flags = files.map((name) => `-file=${name}`).join(" ");
+  const flags = fileFlags(files);
   return isTakenBack
     ? `The rollback of ${version}, which was sent with the ${what}, is unfinished on ${hosts}, so it is not clear ` +
       `what to keep. Add ${flags}, or finish the rollback first`
@@ -184,7 +122,7 @@ export function unfinishedChangeText(
 
 export function missingFilesText(version: string, missing: readonly string[]): string {
   const [payload, files] = [quoted({ version, files: "" }), filesText(missing)];
-  const flags = missing.map((name) => `-file=${name}`).join(" ");
+  const flags = fileFlags(missing);
   return `${payload} was sent with its own ${files}, which -keep-files would take from another version. Add ${flags}`;
 }
 
@@ -196,12 +134,17 @@ export function otherFilesWarning(version: string, missing: readonly string[], b
 }
 
 /** The files that these releases named, and that the command does not name. */
-function unnamedFiles(releases: readonly KnownRelease[], named: readonly string[]): string[] {
+export function unnamedFiles(releases: readonly KnownRelease[], named: readonly string[]): string[] {
   const names = new Set(releases.flatMap(({ namedFiles = [] }) => namedFiles));
   return [...names].filter((name) => isFileName(name) && !named.includes(name)).sort();
 }
 
 /** Such as `files app and env`. */
-function filesText(names: readonly string[]): string {
+export function filesText(names: readonly string[]): string {
   return `${names.length === 1 ? "file" : "files"} ${listNames(names)}`;
+}
+
+/** Such as `-file=app -file=env`. */
+export function fileFlags(names: readonly string[]): string {
+  return names.map((name) => `-file=${name}`).join(" ");
 }

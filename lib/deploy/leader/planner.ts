@@ -6,9 +6,10 @@ import { amountOf, isRollback, type Settings } from "../model/request.ts";
 import { identityOf, labelField } from "../model/version_identity.ts";
 import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
-import { releasedAgainText } from "../rollback/guard.ts";
+import { releasedAgainText } from "../rollback/warnings.ts";
 import { repeatsRelease } from "../rollback/scope.ts";
 import type { Target } from "./evidence.ts";
+import { chooseFallback } from "./fallback.ts";
 import type { Fleet } from "./fleet.ts";
 import { askHistory } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -21,7 +22,7 @@ import {
 } from "./member_selection.ts";
 import { skipOf, unguarded } from "./next_step.ts";
 import { isRelease } from "./release_recorder.ts";
-import { chooseFallback, planRollback } from "./rollback_plan.ts";
+import { planRollback } from "./rollback_plan.ts";
 import type { RollbackRole } from "./target_tracker.ts";
 
 const REPAIR_WARNING =
@@ -155,7 +156,7 @@ async function planFailure(
   const history = await askHistory(leader, fleet, settings, members);
   return {
     isRepeat: isPresent && repeatsRelease(history, identityOf(settings)),
-    ...autoRollback && await chooseFallback(leader, history, settings),
+    ...autoRollback && await chooseFallback(leader, fleet, history, settings),
   };
 }
 

@@ -32,6 +32,7 @@ import {
 import { peersOf } from "../peers/cluster.ts";
 import { askTwice } from "../peers/peer_calls.ts";
 import { isRunning, lastRunOf, releasesOf } from "../rollback/history.ts";
+import { receiversOf } from "./file_plan.ts";
 import type { Fleet } from "./fleet.ts";
 import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -132,6 +133,8 @@ export class ReleaseRecorder {
   #release: Release | undefined = undefined;
   /** After a restart of the leader, this revision stands in for that of the request. */
   #restoredTurn: Revision | undefined = undefined;
+  /** The revision with which a rollback is yet to be recorded. See {@linkcode recordRollback}. */
+  #postponed: Revision | undefined = undefined;
 
   constructor(leader: LeaderContext, fleet: Fleet, settings: Settings, onRelease: () => void) {
     this.#onRelease = onRelease;
@@ -168,8 +171,8 @@ export class ReleaseRecorder {
   }
 
   /** For `-keep-files`. The members hear of it with the next {@linkcode record}. */
-  setFiles(files: string): void {
-    this.#settings = { ...this.#settings, files };
+  setFiles({ files, kept }: Settings): void {
+    this.#settings = { ...this.#settings, files, ...kept && { kept } };
   }
 
   /** Continues with the release from before a restart of the leader. */
@@ -185,7 +188,7 @@ export class ReleaseRecorder {
   record({ isRepair, targets, down, silent, left }: RolloutPlan): void {
     const away = [...down, ...silent, ...left];
     const { roster } = this.#leader.cluster;
-    const { version, files, namedFiles, retain, by } = this.#settings;
+    const { version, files, namedFiles, kept, retain, by } = this.#settings;
     const isAmended = this.#release !== undefined && identityOf(this.#release).files !== files;
     const isNew = this.#release === undefined && !isRepair;
     if (this.#requested === undefined || !isNew && !isAmended) return;
@@ -195,6 +198,7 @@ export class ReleaseRecorder {
       version,
       ...files && { files },
       namedFiles,
+      keptFrom: kept?.from.split("@").at(-1) ?? "",
       retains: retain,
       by,
       from,
@@ -224,6 +228,7 @@ export class ReleaseRecorder {
 
   /** Lets the targets of a rollback mark what it takes back. @param until the revision of its first turn. */
   async sendMarks({ targets }: RolloutPlan, until: Revision): Promise<void> {
+    if (this.#postponed !== undefined) return;
     const { calls, roster } = this.#leader.cluster;
     const mark = markOf(this.#settings, until);
     const request = {
@@ -239,9 +244,26 @@ export class ReleaseRecorder {
     await calls.askEach(targets, (member) => askTwice(() => calls.ask(member, MARK_RUNS, request)));
   }
 
-  /** Lets the targets mark what a rollback takes back, and all members record it. Call it once, after its plan. */
+  /**
+   * Lets the targets mark what a rollback undoes, and all members record it. Call it once, after its plan.
+   *
+   * A mark cannot be withdrawn, and a rollback whose signature is rejected can never be finished. So if hosts check
+   * signatures, a manual rollback is not recorded until {@linkcode confirmRollback} is called.
+   */
   async recordRollback(plan: RolloutPlan): Promise<void> {
-    const until = this.nextRevision();
+    const { facts } = this.#fleet;
+    this.#postponed = this.nextRevision();
+    const mayBeRejected = receiversOf(plan, facts).some((member) => facts.get(member)!.needsSignature);
+    if (!mayBeRejected || this.#settings.isAutomatic) await this.confirmRollback(plan);
+  }
+
+  get isPostponed(): boolean {
+    return this.#postponed !== undefined;
+  }
+
+  /** Records a rollback that was postponed. @param until the revision of its first turn, if it has had one. */
+  async confirmRollback(plan: RolloutPlan, until = this.#postponed!): Promise<void> {
+    this.#postponed = undefined;
     const mark = markOf(this.#settings, until);
     const outcome: ReleaseOutcome = {
       kind: this.#settings.isAutomatic ? "auto-rollback" : "rollback",
@@ -262,7 +284,13 @@ export class ReleaseRecorder {
     const revision = this.#release?.revision ?? this.#requested ?? this.#restoredTurn;
     if (revision === undefined || isRollback(this.#settings) || this.#release?.isWithdrawn) return;
     const mark = markOfRollout(identityOf(this.#settings), revision);
-    if (exitCode !== 1) return await this.#tellOutcome(plan, { kind: "succeeded", mark });
+    if (exitCode !== 1) {
+      return await this.#tellOutcome(plan, {
+        kind: "succeeded",
+        mark,
+        isForAll: !hasSelection(this.#settings),
+      });
+    }
     if (this.#release === undefined) return;
     if (results.every(({ hasNotBegun }) => hasNotBegun)) {
       return await this.#tellOutcome(plan, { kind: "not-begun", mark });

@@ -48,6 +48,7 @@ export class RemoteRun {
   explanation: readonly string[] = [];
   /** True if the host has failed before its handlers. */
   hasNotBegun = false;
+  isSignatureRejected = false;
   readonly #cluster: Cluster;
   readonly #rollout: RolloutStatus;
   readonly #member: string;
@@ -134,6 +135,7 @@ export class RemoteRun {
     const { step, phase = step, failure } = state;
     this.#takeOutput(state);
     this.hasNotBegun = state.hasNotBegun ?? isPrepareFailure(failure);
+    this.isSignatureRejected = state.isSignatureRejected ?? false;
     if (step === "failed") return failed(failure, causeOf(state));
     if (step === "ok" || phase === "returning") return phase === "skipped" ? { status: phase } : OK;
     if (!isAtWork(step)) {

@@ -1,5 +1,4 @@
 /** Builds the plan for a manual or automatic rollback, using the decision logic in lib/deploy/rollback. */
-import { listNames } from "../../base/human_text.ts";
 import { Capability, capabilityOf } from "../model/capability.ts";
 import { versionIn } from "../model/entry.ts";
 import type { Origin, RollbackPlan, RolloutPlan } from "../model/progress.ts";
@@ -10,59 +9,23 @@ import {
   identityKey,
   identityOf,
   isCompatible,
-  isSameIdentity,
-  labelField,
   labelOf,
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import { presentVersions } from "../rollback/alternatives.ts";
-import { checkDestinations, markedBadWarning } from "../rollback/guard.ts";
-import { type DeploymentHistory, lastRunOf, quoted, releasesOf } from "../rollback/history.ts";
-import { leftOutHosts } from "../rollback/left_out.ts";
-import { decideRetention } from "../rollback/retention.ts";
-import { brokenByRollback, fallbacksOf, routesOf } from "../rollback/routes.ts";
-import { knownVersions, markOwnRelease } from "../rollback/scope.ts";
+import { checkDestinations } from "../rollback/guard.ts";
+import { type DeploymentHistory, lastRunOf, releasesOf } from "../rollback/history.ts";
+import { knownVersions } from "../rollback/named_version.ts";
+import { decideRetention, leftOutBy } from "../rollback/retention.ts";
+import { brokenByRollback, routesOf } from "../rollback/routes.ts";
+import { rollbackWarnings } from "../rollback/warnings.ts";
 import { changedFiles } from "./file_plan.ts";
 import { Fleet } from "./fleet.ts";
 import { askHistory, payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
-import { behindOutside, type SelectedMembers } from "./member_selection.ts";
-
-/** Finds where `-auto-rollback` would go, or says why it cannot. */
-export async function chooseFallback(
-  leader: LeaderContext,
-  history: DeploymentHistory,
-  settings: Settings,
-): Promise<{ readonly fallback?: RolloutPlan["fallback"]; readonly warning?: string }> {
-  const own = identityOf(settings);
-  const fallbacks = fallbacksOf(history, markOwnRelease(history, own));
-  const [main, ...others] = fallbacks.filter((version) => !isSameIdentity(version, own));
-  const cannot = (why: string) => ({ warning: `-auto-rollback will do nothing, because ${why}` });
-  if (main === undefined) return cannot(whyNoFallback(history, fallbacks.length > 0));
-  const payload = await payloadOf(leader, history, main).catch(() => undefined);
-  if (payload === undefined) return cannot(`no host has the payload of ${quoted(main)}`);
-  const { version, files } = main;
-  const all = [main, ...others, identityOf(settings)];
-  const labels = others.map((other) => labelOf(other, all));
-  return {
-    fallback: {
-      version,
-      payload,
-      ...files && { files },
-      ...labelField(main, all),
-      ...labels.length > 0 && { others: labels },
-    },
-  };
-}
-
-function whyNoFallback({ unanswered }: DeploymentHistory, haveOwnVersion: boolean): string {
-  if (unanswered.length > 0) {
-    return `the earlier version of ${listNames(unanswered)} is unknown without an answer`;
-  }
-  return haveOwnVersion
-    ? "the targets that have a version have this one"
-    : "no target has had an earlier version";
-}
+import type { SelectedMembers } from "./member_selection.ts";
+import { RollbackAdvice } from "./rollback_advice.ts";
+import { fleetStateOf } from "./rollback_facts.ts";
 
 /**
  * Adds to a plan which targets go back, where they go, and whether the rollback retains.
@@ -81,50 +44,43 @@ export async function planRollback(
   const routes = routesOf(history, mark);
   const { isAutomatic = false } = settings;
 
-  const main = identityOf(settings);
+  const facts = { fleet, members, history };
+  const state = fleetStateOf(facts, identityOf(settings), isAutomatic);
+  const retention = decideRetention(history, routes, state);
+  checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
+
+  const { retains, offered, warning } = retention;
   const targets = [...history.hosts.keys()];
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
-  const failing = targets.filter((name) => fleet.facts.get(name)!.isFailing || lastState(name) !== "ok");
-  const hasMain = (name: string) => fleet.facts.get(name)!.current === main.version;
-  const { retains, offered, warning } = decideRetention(history, routes, {
-    main,
-    failing: new Set(failing),
-    current: new Set(targets.filter(hasMain)),
-    behindOutside: behindOutside(fleet, members, main.version),
-    lastStamps: Array.from(fleet.facts.values(), ({ lastStamp = 0 }) => lastStamp),
-    isAutomatic,
-  });
-  // Only now is it certain whether the rollback retains its version.
-  const leftOut = leftOutHosts(
-    history,
-    routes.destinations,
-    retains && routes.value === "taken-back" ? routes.main : undefined,
-  );
-  checkDestinations(history, mark, { ...routes, leftOut }, isAutomatic);
   const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
   const changed = await changedFiles(leader.cluster, settings.name, routes.destinations, fleet.facts);
   const broken = brokenByRollback(history, mark, routes);
+  const isDone = running.size === 0 && !retains && !isAutomatic;
+  const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);
   const wayBack: RollbackPlan = {
     ...await describeRoutes(leader, history, settings, mark, routes.destinations),
     retains,
     ...changed.length > 0 && { changedFiles: changed },
     running: [...routes.destinations.keys()].filter((name) => lastState(name) === "running"),
     ...running.size === 0 && { present: presentVersions(history) },
+    ...advice && { advice },
     ...routes.stranded.length > 0 && { stranded: routes.stranded },
     ...broken.length > 0 && { broken },
     ...routes.value === "taken-back" && !retains && !history.hasOtherTargets && { keepsBadValue: true },
   };
   return {
     ...withoutUnanswered(plan, fleet, targets),
-    failing: [...new Set([...failing, ...routes.stranded])],
+    failing: [...new Set([...state.failing, ...routes.stranded])],
     // The plan lists the hosts that it skips as `current`.
     current: staying,
-    outside: [...staying.filter(hasMain), ...members.outside],
+    outside: [...staying.filter((name) => state.current.has(name)), ...members.outside],
     ...routes.forgotten.length > 0 && { forgotten: routes.forgotten },
-    warnings: [...plan.warnings, markedBadWarning(history, mark, routes), warning].filter((text) =>
-      text !== undefined
-    ),
+    warnings: [
+      ...plan.warnings,
+      ...rollbackWarnings(history, mark, routes, changed),
+      ...warning ? [warning] : [],
+    ],
     wayBack,
   };
 }

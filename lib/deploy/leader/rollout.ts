@@ -22,9 +22,10 @@ import { Fleet } from "./fleet.ts";
 import { type HeldLeases, leasesOf } from "./held_leases.ts";
 import { KeepFilesResolver } from "./keep_files_resolver.ts";
 import type { LeaderContext } from "./leader_context.ts";
+import { canPassFailedHost } from "./next_step.ts";
 import { planRollout } from "./planner.ts";
 import { ReleaseRecorder } from "./release_recorder.ts";
-import { autoRollbackSettings, planRequestedRollback, type StopOthers } from "./rollback_settings.ts";
+import { planAutoRollback, planRequestedRollback, type StopOthers } from "./rollback_settings.ts";
 import { RolloutController } from "./rollout_controller.ts";
 import { RolloutSetSender } from "./rollout_set_sender.ts";
 import { RolloutState } from "./rollout_state.ts";
@@ -331,12 +332,14 @@ export class Rollout {
     const state = this.#state;
     for (const target of state.trackers) target.abandon("the roll-out has ended before its result");
     await Promise.all(state.trackers.map(({ reported }) => reported));
+    await this.#controller.confirmRollback();
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
     const rollback = rollsBack ? await this.#planOwnRollback() : undefined;
     if (rollback === undefined) await Promise.all([lease.giveBack(), batchLease.giveBack()]);
     if (this.#saved !== undefined && roster.state !== "shutdown") await saveRollout(this.#leader, undefined);
 
     const hasChangedTags = state.outcome.hasFailure && await state.hasLostTargets(this.#leader.cluster);
+    const canPassFailure = isFailure && state.plan.wayBack && canPassFailedHost(state.collectEvidence());
     const isRetained = event !== undefined && retained.table.valueOf(event.name)?.revision === event.revision;
     deadline.reset();
     this.#files.end();
@@ -346,6 +349,7 @@ export class Rollout {
       retainFault: this.#fault,
       skipped: state.skipped,
       ...hasChangedTags && { hasChangedTags },
+      ...canPassFailure && { canPassFailure },
       ...rollback && { rollbackId: rollback.plan.id },
     };
     this.#sinceMs = clock.nowMs();
@@ -360,8 +364,8 @@ export class Rollout {
     try {
       // A roll-out that a leader of version 1.5.0 has saved has no release.
       const revision = this.#recorder.release?.revision ?? this.#controller.event!.revision;
-      const back = await autoRollbackSettings(this.#leader, this.#state.settings, this.plan, revision);
-      const rollback = await Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
+      const plan = (back: Settings) => Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
+      const rollback = await planAutoRollback(this.#leader, this.#state.settings, this.plan, revision, plan);
       if (this.#isDismissed) return undefined;
       await rollback.#recorder.recordRollback(rollback.plan);
       return rollback;
@@ -380,6 +384,8 @@ export class Rollout {
     const { settings } = this.#state;
     batchLease.onStarted();
     if (restarts && member === selfOf(this.#leader.cluster)) {
+      // The next process would not know that the rollback has yet to be recorded.
+      await this.#controller.confirmRollback();
       const fault = await this.#save(this.#snapshot());
       if (fault !== "") return `it leads the roll-out, which would not survive its restart: ${fault}`;
       await Promise.all([lease.extend(settings.restartMs), batchLease.extend(settings.restartMs)]);

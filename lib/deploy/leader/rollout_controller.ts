@@ -4,6 +4,7 @@ import { sleep, waitAtMost } from "../../support/timing.ts";
 import type { BatchLease } from "../leases/batch_lease.ts";
 import type { RolloutLease } from "../leases/rollout_lease.ts";
 import type { OrderedEvent } from "../model/entry.ts";
+import { isRejected } from "../model/outcome.ts";
 import type { RolloutPlan, SkippedHost } from "../model/progress.ts";
 import { isRollback } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
@@ -70,6 +71,13 @@ export class RolloutController {
   /** True if failures have ended the roll-out, and it has kept its lease for `-auto-rollback`. */
   get mustRollBack(): boolean {
     return this.#isFailure && this.#context.state.plan.fallback !== undefined;
+  }
+
+  /** Records a rollback that was postponed, unless the hosts rejected its signature. */
+  async confirmRollback(): Promise<void> {
+    const { state, recorder } = this.#context;
+    const isDue = recorder.isPostponed && (state.hasChangedHost || !isRejected(state.results));
+    if (isDue) await recorder.confirmRollback(state.plan, this.#firstTurn);
   }
 
   /** Makes the next decision at once. */
@@ -156,7 +164,8 @@ export class RolloutController {
       await recorder.withdraw();
       throw refusal;
     }
-    for (const each of [fleet, lease, recorder]) each.setFiles(state.settings.files);
+    for (const each of [fleet, lease]) each.setFiles(state.settings.files);
+    recorder.setFiles(state.settings);
     await this.#planAgain();
     await files.deliver(isStopped);
     return true;
@@ -205,6 +214,9 @@ export class RolloutController {
   /** The main loop: it decides on a step and takes it, until the roll-out is over. */
   async #lead(): Promise<void> {
     for (;;) {
+      if (this.#context.recorder.isPostponed && this.#context.state.hasChangedHost) {
+        await this.confirmRollback();
+      }
       await this.#context.lease.confirmAfterPause();
       this.#wakeUp = Promise.withResolvers();
       const step = this.#decide();
@@ -318,6 +330,10 @@ export class RolloutController {
     const { state, lease, recorder } = this.#context;
     // A rollback also includes the hosts that have caught up with the bad version meanwhile.
     if (isRollback(state.settings)) {
+      await Promise.all(state.trackers.map(({ reported }) => reported));
+      // Hosts that were already failing don't stop a rollback, but new hosts would reject the version just as they did.
+      if (isRejected(state.results)) return "over";
+      await this.confirmRollback();
       await this.#planAgain();
       if (!state.plan.wayBack!.retains) {
         throw new Error(state.plan.warnings.at(-1) ?? "The retained value has changed meanwhile");

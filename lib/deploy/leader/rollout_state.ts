@@ -2,7 +2,7 @@
 import type { OrderedEvent } from "../model/entry.ts";
 import { excerptOf } from "../model/log_lines.ts";
 import { type Outcome, outcomeOf } from "../model/outcome.ts";
-import { isAtWork, isOpen } from "../model/phases.ts";
+import { isAtWork, isOpen, type TargetPhase } from "../model/phases.ts";
 import type {
   HostResult,
   RolloutEnd,
@@ -24,6 +24,14 @@ import type { RollbackRole, TargetTracker } from "./target_tracker.ts";
 const VIEWED_MAX = 24;
 const VIEWED_BYTES = 6_000;
 const SURVEYED_LINES = 8;
+
+const CHANGED_PHASES: readonly TargetPhase[] = [
+  "running",
+  "restarting",
+  "checking",
+  "returning",
+  "observing",
+];
 
 export class RolloutState {
   /** Only `-keep-files` changes them, and only before the first turn. */
@@ -66,6 +74,12 @@ export class RolloutState {
 
   get outcome(): Outcome {
     return outcomeOf(this.#plan, this.#results, this.end, this.settings.retain);
+  }
+
+  /** True once a host is known to have started its handlers. */
+  get hasChangedHost(): boolean {
+    return this.#trackers.some(({ phase }) => CHANGED_PHASES.includes(phase)) ||
+      this.#results.some(({ hasNotBegun }) => !hasNotBegun);
   }
 
   /** See {@linkcode hasLostTargets}. */

@@ -340,6 +340,7 @@ export class TargetTracker {
       const details = failure && {
         cause: failure.cause,
         ...status === "failed" && (this.#run?.hasNotBegun ?? true) && { hasNotBegun: true },
+        ...this.#run?.isSignatureRejected && { isSignatureRejected: true },
         ...explanation.length > 0 && { explanation },
       };
       onChanged({

@@ -14,6 +14,8 @@ export interface Failure {
   readonly text: string;
   /** True if a command `prepare` has failed. It is no {@linkcode Cause}, because older members know no further ones. */
   readonly isRefusal?: boolean;
+  /** True if the version has no signature that the host accepts. */
+  readonly isSignatureRejected?: boolean;
 }
 
 const TEXT_LENGTH_MAX = 512;

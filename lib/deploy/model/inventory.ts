@@ -58,8 +58,12 @@ const RUN_GROUP = objectOf({
     FLAG,
     "Only with the earlier runs: true if the version was taken back. Otherwise missing.",
   ),
+  areFilesGone: described(
+    FLAG,
+    "Only with the earlier runs: true if no live host has its files any more. Otherwise missing.",
+  ),
   label: LABEL,
-}, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack"]);
+}, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack", "areFilesGone"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
 /** How the roll-out of a release has ended. `cut`: its leader has restarted, and does not resume it. */

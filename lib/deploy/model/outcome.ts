@@ -69,6 +69,12 @@ export function hasNothingToDo({ current, targets, wayBack }: RolloutPlan): bool
   return current.length === targets.length && !wayBack!.retains;
 }
 
+/** True if hosts rejected the version's signature, and no host has changed. */
+export function isRejected(results: readonly HostResult[]): boolean {
+  return results.some(({ isSignatureRejected }) => isSignatureRejected) &&
+    results.every(({ hasNotBegun }) => hasNotBegun);
+}
+
 /** Names the members that take no part. */
 export function absentTexts(
   { down = [], silent = [], older = [], left = [], forgotten = [] }: Partial<

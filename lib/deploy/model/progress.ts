@@ -47,7 +47,9 @@ const ROLLBACK_PLAN = objectOf({
   changedFiles: NAMES,
   /** What the targets have. Only if none of them must run. */
   present: listOf(PRESENT_VERSION),
-}, ["others", "stranded", "broken", "keepsBadValue", "changedFiles", "present"]);
+  /** A sentence with the command that goes further back, if `-auto-rollback` has left nothing to do. */
+  advice: TEXT,
+}, ["others", "stranded", "broken", "keepsBadValue", "changedFiles", "present", "advice"]);
 export type RollbackPlan = Of<typeof ROLLBACK_PLAN>;
 
 /** The files that `-keep-files` has kept, and their version. That is "" if there was none with files. */
@@ -116,9 +118,13 @@ export const HOST_RESULT = objectOf({
     FLAG,
     "True if it has failed before its handlers, and has kept its version. Otherwise missing.",
   ),
+  isSignatureRejected: described(
+    FLAG,
+    "True if it rejected the version's signature, or found none. Otherwise missing.",
+  ),
   output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
   explanation: EXPLANATION,
-}, ["cause", "hasNotBegun", "explanation"]);
+}, ["cause", "hasNotBegun", "isSignatureRejected", "explanation"]);
 export type HostResult = Of<typeof HOST_RESULT>;
 
 const RUNNING_HOST = objectOf({
@@ -157,7 +163,9 @@ const END = objectOf({
   rollbackId: NUMBER,
   /** After a failure: true if `-tag` no longer selects all targets. Advice must then name them. */
   hasChangedTags: FLAG,
-}, ["rollbackId", "hasChangedTags"]);
+  /** True if one host has stopped a rollback, and `-max-failures=1` would not risk the last healthy host. */
+  canPassFailure: FLAG,
+}, ["rollbackId", "hasChangedTags", "canPassFailure"]);
 export type RolloutEnd = Of<typeof END>;
 
 /** For the client that has planned the roll-out. The results only grow, so it asks for the rest of them. */

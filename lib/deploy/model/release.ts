@@ -52,6 +52,8 @@ export const RELEASE_FIELDS = {
   retains: FLAG,
   /** The selected members that were down, had left or did not answer. Missing in those cases too, and if they are many. */
   away: listOf(TEXT),
+  /** The id of the set that `-keep-files` took files from; "" for none. Missing if a leader before version 1.9.0 led it. */
+  keptFrom: TEXT,
 };
 export const OPTIONAL_RELEASE_FIELDS = [
   "files",
@@ -62,6 +64,7 @@ export const OPTIONAL_RELEASE_FIELDS = [
   "namedFiles",
   "retains",
   "away",
+  "keptFrom",
 ] as const;
 
 export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
@@ -78,9 +81,12 @@ export const KNOWN_RELEASE = objectOf({
   ageMs: NUMBER,
   isTarget: FLAG,
   hasSucceeded: FLAG,
+  /** True if it had a selection, but its version was later retained, or succeeded without one. */
+  isPromoted: FLAG,
 }, [
   ...OPTIONAL_RELEASE_FIELDS,
   "hasSucceeded",
+  "isPromoted",
 ]);
 export type KnownRelease = Of<typeof KNOWN_RELEASE>;
 
@@ -129,7 +135,7 @@ export function isValidRelease(release: Release): boolean {
   const { revision, version, files = "", by, from, targets = [], away = [], namedFiles = [] } = release;
   return isValidRevision(revision) && areFew(targets) && areFew(away) &&
     namedFiles.length <= FILES_MAX && namedFiles.every(isFileName) &&
-    [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);
+    [version, files, by, from, release.keptFrom ?? ""].every(({ length }) => length <= SENDER_LENGTH_MAX);
 }
 
 export function isValidMark({ versions, to, since, until }: RollbackMark): boolean {
@@ -203,7 +209,7 @@ export function changesGoodVersion(
  * and members of earlier versions do not record the newer fields.
  */
 export function bestRecord<
-  T extends Pick<Release, "files" | "isAmended" | "namedFiles" | "retains" | "away">,
+  T extends Pick<Release, "files" | "isAmended" | "namedFiles" | "retains" | "away" | "keptFrom">,
 >(
   records: readonly T[],
 ): T {
@@ -211,11 +217,13 @@ export function bestRecord<
     records[0]!;
   const namedFiles = records.find((each) => each.namedFiles)?.namedFiles;
   const { retains, away } = records.find((each) => each.retains !== undefined) ?? {};
+  const keptFrom = records.find((each) => each.files === best.files && each.keptFrom !== undefined)?.keptFrom;
   return {
     ...best,
     ...namedFiles && { namedFiles },
     ...retains !== undefined && { retains },
     ...away && { away },
+    ...keptFrom !== undefined && { keptFrom },
   };
 }
 

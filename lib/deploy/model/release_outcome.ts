@@ -27,7 +27,9 @@ export const RELEASE_OUTCOME = objectOf({
   failedHosts: listOf(TEXT),
   /** True if something other than failures stopped the release. Version 1.7.0 would reject a new `kind` for this. */
   wasStopped: FLAG,
-}, ["hosts", "failedHosts", "wasStopped"]);
+  /** True for a success without `-tag` or `-node`. A missing `hosts` does not prove that: it may have been too long. */
+  isForAll: FLAG,
+}, ["hosts", "failedHosts", "wasStopped", "isForAll"]);
 export type ReleaseOutcome = Of<typeof RELEASE_OUTCOME>;
 
 /** The field `mark` for a roll-out. */

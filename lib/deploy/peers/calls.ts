@@ -115,6 +115,8 @@ const HOST_FACTS = objectOf({
   holder: LEASE,
   /** True if a handler for the name has `files`. */
   takesFiles: FLAG,
+  /** True if one has `signers`. Missing from members before version 1.9.0. */
+  needsSignature: FLAG,
   retained: RETAINED_FILES,
   /** Its good version, and true if the version of the request was taken back on it. */
   good: GOOD_VERSION,
@@ -128,6 +130,7 @@ const HOST_FACTS = objectOf({
   "releaseStamp",
   "lastTurn",
   "takesFiles",
+  "needsSignature",
   "retained",
   "lastStamp",
   "drains",
@@ -163,12 +166,14 @@ const RUN_STATE = objectOf({
   cause: CAUSE,
   /** True if it has failed before its handlers. Missing from members before version 1.7.0. */
   hasNotBegun: FLAG,
+  /** True if the cause is a missing or unacceptable signature. Missing from members before version 1.9.0. */
+  isSignatureRejected: FLAG,
   output: listOf(TEXT),
   /** What the command `explain` of a failing check has printed. */
   explanation: listOf(TEXT),
   /** True while a run that has failed waits for that command. */
   isExplaining: FLAG,
-}, ["phase", "cause", "hasNotBegun", "explanation", "isExplaining"]);
+}, ["phase", "cause", "hasNotBegun", "isSignatureRejected", "explanation", "isExplaining"]);
 export type RunState = Of<typeof RUN_STATE>;
 
 /** The time for the checks to pass, the time for which they are then run often, and the time for a restart. */
@@ -307,7 +312,9 @@ const HOST_RUNS = objectOf({
   /** The newest first. */
   runs: listOf(HOST_RUN),
   retained: RETAINED_FILES,
-}, ["retained"]);
+  /** Only with all runs: the ids of their sets that the host still has. Missing from members before version 1.9.0. */
+  storedSets: listOf(FILES),
+}, ["retained", "storedSets"]);
 export type HostRuns = Of<typeof HOST_RUNS>;
 
 /** The last release of a name, as one member knows it. */

@@ -1,12 +1,11 @@
 /** Works out which deployments in this host's history were rolled back. Also trims the history when it is full. */
 import { isGoodRun, isMarkedBy, type PastRun, type RollbackMark } from "../model/release.ts";
 import { versionIn } from "../model/entry.ts";
+import { GOOD_VERSIONS_MAX } from "../model/kept_versions.ts";
 import { isSameVersion, type RecordedRun } from "./record.ts";
 import { withIntents } from "./older_runs.ts";
 
 export const RUNS_MAX = 20;
-/** This many good versions stay in a record, however many other runs follow. */
-const GOOD_MAX = 10;
 
 export interface MarkedRun extends Omit<PastRun, "ageMs"> {
   readonly recorded: RecordedRun;
@@ -55,7 +54,7 @@ export function withinLimit(
   const good = marked.filter(isGoodRun).map(({ recorded }) => recorded);
   const firsts = good.filter((run, index) => index === 0 || !isSameVersion(run, good[index - 1]!));
   const lastRelease = marked.findLast(({ intent }) => intent === "release")?.recorded;
-  const spared = new Set([...firsts.slice(-GOOD_MAX), lastRelease]);
+  const spared = new Set([...firsts.slice(-GOOD_VERSIONS_MAX), lastRelease]);
   const dropped = new Set(runs.filter((run) => !spared.has(run)).slice(0, runs.length - RUNS_MAX));
   return runs.filter((run) => !dropped.has(run));
 }

@@ -28,17 +28,18 @@ import {
   revisionOfOutcome,
 } from "../model/release_outcome.ts";
 import { isSameRevision, type Revision } from "../model/revision.ts";
-import { identityOf, isSameIdentity } from "../model/version_identity.ts";
+import { identityOf, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import type { Turn } from "../peers/calls.ts";
 import { newestOf } from "./handler_cursors.ts";
 
 /** Only the leader of a release records its `end`. */
 const ENTRY = objectOf(
-  { ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE, end: RELEASE_END, hasSucceeded: FLAG },
+  { ...RELEASE_FIELDS, atMs: NUMBER, role: ROLE, end: RELEASE_END, hasSucceeded: FLAG, isPromoted: FLAG },
   [
     ...OPTIONAL_RELEASE_FIELDS,
     "end",
     "hasSucceeded",
+    "isPromoted",
   ],
 );
 export type LoggedRelease = Of<typeof ENTRY>;
@@ -162,6 +163,8 @@ export class ReleaseLog {
    * @param self the name of this member.
    */
   addOutcome(name: string, outcome: ReleaseOutcome, self: string): void {
+    const [version] = outcome.mark.versions;
+    if (outcome.isForAll && version !== undefined) this.promote(name, version);
     const log = this.of(name);
     const isSuccess = outcome.kind === "succeeded";
     const hasSucceeded = ({ revision }: LoggedRelease) =>
@@ -169,7 +172,7 @@ export class ReleaseLog {
     const releases = log.releases.map((each) => hasSucceeded(each) ? { ...each, hasSucceeded: true } : each);
     const isAboutSame = ({ kind, mark }: ReleaseOutcome) =>
       kind !== "succeeded" &&
-      mark.versions.some(({ version }) => version === outcome.mark.versions[0]?.version);
+      mark.versions.some((each) => each.version === version?.version);
     const added = !isSuccess || log.outcomes.some(isAboutSame) ? [outcome] : [];
     if (added.length === 0 && !log.releases.some(hasSucceeded)) return;
     const all = [...log.outcomes.filter((each) => subjectOf(each) !== subjectOf(outcome)), ...added];
@@ -177,6 +180,16 @@ export class ReleaseLog {
     const kept = new Set(groups.flatMap((group) => group.slice(-RELEASES_MAX)));
     this.#set(name, { ...log, releases, outcomes: all.filter((each) => kept.has(each)) });
     if (added.length > 0) void this.#extras.save();
+  }
+
+  /** Records that a version belongs to every host, even though its releases selected only some. */
+  promote(name: string, version: VersionIdentity): void {
+    const log = this.of(name);
+    const isDue = (each: LoggedRelease) =>
+      each.isSelection && !each.isPromoted && isSameIdentity(identityOf(each), version);
+    if (!log.releases.some(isDue)) return;
+    const releases = log.releases.map((each) => isDue(each) ? { ...each, isPromoted: true } : each);
+    this.#set(name, { ...log, releases });
   }
 
   /** Adds the mark of a rollback. @param isInUse tells whether an earlier mark still applies to a run. */

@@ -28,7 +28,7 @@ import {
 
 import { hasEndedWell, hasNotBegun, reasonsToAvoid } from "./outcomes.ts";
 import type { Routes } from "./routes.ts";
-import { knownVersions } from "./scope.ts";
+import { knownVersions } from "./named_version.ts";
 
 /** A version, and the revision of its release. */
 type Released = VersionIdentity & { readonly revision: Revision };
@@ -68,9 +68,9 @@ export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
     .filter((version) => reasonsToAvoid(history, version, [...history.hosts.keys()]).length === 0);
 }
 
-/** True if the version of these routes is meant for every host that would get it, and is known to work. */
-export function suitsAllHosts(history: DeploymentHistory, routes: Routes): boolean {
-  return routes.leftOut.length === 0 && isProven(history, routes) && !failsEverywhere(history, routes.main);
+/** True if the version of these routes is known to work on the hosts that would get it. */
+export function isKnownToWork(history: DeploymentHistory, routes: Routes): boolean {
+  return isProven(history, routes) && !failsEverywhere(history, routes.main);
 }
 
 /** True if some members have the version now, and it has failed on all of them. It may have stopped working. */

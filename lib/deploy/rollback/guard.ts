@@ -1,13 +1,14 @@
 /** Runs the final safety checks on a rollback plan. The checks can reject the plan, but never change it. */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
-import type { KnownRelease, RollbackMark } from "../model/release.ts";
-import { isRollbackOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
+import { byRevision, type KnownRelease, type RollbackMark } from "../model/release.ts";
+import { isRollbackOutcome } from "../model/release_outcome.ts";
 import { isSameRevision } from "../model/revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, isRunning, lastRunOf, quoted, Refusal, undoneBy } from "./history.ts";
-import { leftOutHosts } from "./left_out.ts";
+import type { LeftOut } from "./left_out.ts";
 import {
+  failureText,
   getsNoOutcome,
   hasNotBegun,
   type KnownOutcome,
@@ -18,7 +19,7 @@ import {
 import { hasVersion, type Routes } from "./routes.ts";
 
 /**
- * Checks the first plan.
+ * Checks that a rollback has something to undo. Call it once, before the first plan.
  * @param isAutomatic true for `-auto-rollback`, which only restores what was there before its own command.
  * @throws {Refusal} if the rollback would not do what the user expects of it.
  */
@@ -32,9 +33,6 @@ export function checkRoutes(
   if (mark.to === undefined && !isAutomatic) {
     refuseIf(whyNoHostHasIt(history, mark, routes) ?? whyHostsKeepIt(history, mark, routes));
   }
-  // An automatic rollback protects hosts that would catch up later by not retaining its version (see retention.ts).
-  const leftOut = isAutomatic ? leftOutHosts(history, routes.destinations, undefined) : routes.leftOut;
-  checkDestinations(history, mark, { ...routes, leftOut }, isAutomatic);
 }
 
 /**
@@ -45,40 +43,12 @@ export function checkDestinations(
   history: DeploymentHistory,
   mark: RollbackMark,
   routes: Routes,
+  leftOut: readonly LeftOut[],
   isAutomatic: boolean,
 ): void {
   const isPlain = mark.to === undefined && !isAutomatic;
   if (isPlain) refuseIf(whyMarkedBad(history, mark, routes) ?? whyNotAsNamed(history, mark, routes));
-  refuseIf(whyLeftOut(history, routes, isPlain));
-}
-
-/** The warning for a rollback that names a version which was marked bad; undefined for none. */
-export function markedBadWarning(
-  history: DeploymentHistory,
-  { to }: RollbackMark,
-  routes: Routes,
-): string | undefined {
-  if (to === undefined) return undefined;
-  const members = [...routes.destinations.keys()];
-  const reasons = reasonsToAvoid(history, to, members);
-  if (reasons.length === 0) return undefined;
-  const takenBack = members.filter((member) =>
-    reasons.some(({ kind, hasSelected }) => kind === "rollback" && hasSelected(member))
-  );
-  return takenBack.length > 0
-    ? releasedAgainText(to, takenBack)
-    : `${quoted(to)} ${failureText(reasons)}, and is released again`;
-}
-
-/** @param takenBack the hosts on which the version was taken back. */
-export function releasedAgainText(version: VersionIdentity, takenBack: readonly string[]): string {
-  return `${quoted(version)} was taken back on ${listNames(takenBack)}, and is released again`;
-}
-
-function failureText(reasons: readonly KnownOutcome[]): string {
-  return reasons.every(({ wasStopped }) => wasStopped)
-    ? "was stopped before it had finished"
-    : "has failed in its roll-out";
+  refuseIf(whyLeftOut(history, leftOut, isPlain));
 }
 
 function whyMarkedBad(
@@ -107,9 +77,8 @@ function whyNotAsNamed(
 ): string | undefined {
   const last = undoneBy(history, mark).at(-1);
   const earlier = outcomesOf(history).filter((each) =>
-    isRollbackOutcome(each) && last !== undefined && isNewer(revisionOfOutcome(each), last.revision)
-  );
-  earlier.sort((a, b) => isNewer(revisionOfOutcome(a), revisionOfOutcome(b)) ? 1 : -1);
+    isRollbackOutcome(each) && last !== undefined && isNewer(each.revision, last.revision)
+  ).sort(byRevision);
   for (const [member, version] of destinations) {
     const named = earlier.findLast(({ hasSelected }) => hasSelected(member))?.mark.to;
     if (named === undefined || isCompatible(named, version) || !history.hosts.get(member)!.isCurrent) {
@@ -121,8 +90,12 @@ function whyNotAsNamed(
 }
 
 /** The user may name a canary's version, but no rollback spreads its files, which can hold another group's secrets. */
-function whyLeftOut(history: DeploymentHistory, routes: Routes, isPlain: boolean): string | undefined {
-  for (const { version, members } of routes.leftOut) {
+function whyLeftOut(
+  history: DeploymentHistory,
+  leftOut: readonly LeftOut[],
+  isPlain: boolean,
+): string | undefined {
+  for (const { version, members } of leftOut) {
     const takers = members.filter((member) =>
       version.files && history.hosts.get(member)?.takesFiles !== false
     );

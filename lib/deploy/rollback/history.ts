@@ -23,6 +23,7 @@ import {
   identityKey,
   identityOf,
   isCompatible,
+  isSameIdentity,
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import type { HeardRollout } from "../peers/calls.ts";
@@ -32,6 +33,7 @@ export class Refusal extends Error {}
 
 /** What one member knows about a name. */
 export interface MemberHistory {
+  readonly member: string;
   /** The oldest first. */
   readonly runs: readonly PastRun[];
   readonly releases: readonly KnownRelease[];
@@ -159,6 +161,18 @@ export function hasTargetIn(
   return selected === undefined || isTarget || targets.some((member) => selected.has(member));
 }
 
+/** The members that these releases name as their targets. */
+export function targetsOf(releases: readonly KnownRelease[]): Set<string> {
+  return new Set(releases.flatMap(({ targets = [] }) => targets));
+}
+
+/** True if the release's version belongs to every host, whichever ones the release selected. */
+export function isForAllHosts({ value }: DeploymentHistory, release: KnownRelease): boolean {
+  const { isSelection, retains, isPromoted } = release;
+  return !isSelection || retains || isPromoted ||
+    value !== undefined && isSameIdentity(value, identityOf(release));
+}
+
 /** The releases that a mark takes back on the selected hosts, the oldest first. */
 export function undoneBy(history: DeploymentHistory, mark: RollbackMark): KnownRelease[] {
   return concerning(history, releasesOf(history)).filter((release) =>
@@ -201,5 +215,6 @@ function merged(told: readonly KnownRelease[]): KnownRelease[] {
     ...bestRecord(same),
     isTarget: same.some(({ isTarget }) => isTarget),
     hasSucceeded: same.some(({ hasSucceeded }) => hasSucceeded),
+    isPromoted: same.some(({ isPromoted }) => isPromoted),
   })).sort(byRevision);
 }

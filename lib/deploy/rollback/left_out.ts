@@ -4,7 +4,7 @@
  */
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
-import { type DeploymentHistory, knows, releasesOf, wasTarget } from "./history.ts";
+import { type DeploymentHistory, isForAllHosts, knows, releasesOf, targetsOf, wasTarget } from "./history.ts";
 import { hasNotBegun } from "./outcomes.ts";
 
 export interface LeftOut {
@@ -56,8 +56,7 @@ function limitedReleases(
   const own = all.filter((release) =>
     isCompatible(identityOf(release), version) && !hasNotBegun(history, release)
   );
-  // A retained version is meant for every host, whichever ones its rollout selected.
-  return own.every(({ isSelection, retains }) => isSelection && !retains) ? own : [];
+  return own.some((release) => isForAllHosts(history, release)) ? [] : own;
 }
 
 /** @returns a test that is true for a host that was a member when the version was released, and was not selected. */
@@ -69,9 +68,7 @@ export function leftOutTest(
   const own = limitedReleases(history, version, all);
   if (own.length === 0) return () => false;
   // A host that was away has not heard of the release, but an earlier one can name it.
-  const earlierTargets = new Set(
-    all.slice(0, all.indexOf(own.at(-1)!)).flatMap(({ targets = [] }) => targets),
-  );
+  const earlierTargets = targetsOf(all.slice(0, all.indexOf(own.at(-1)!)));
   return (member) => {
     if (own.some(({ away }) => away?.includes(member))) return false;
     const host = history.hosts.get(member);

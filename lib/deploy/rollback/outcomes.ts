@@ -6,12 +6,13 @@
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import { isMarkedBy, type KnownRelease } from "../model/release.ts";
 import { isRollbackOutcome, type ReleaseOutcome, revisionOfOutcome } from "../model/release_outcome.ts";
-import { isSameRevision } from "../model/revision.ts";
+import { isSameRevision, type Revision } from "../model/revision.ts";
 import { identityOf, isCompatible, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import { concerning, type DeploymentHistory, releasesOf } from "./history.ts";
 
 /** An outcome, joined from what the members tell of it. */
 export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
+  readonly revision: Revision;
   hasSelected(member: string): boolean;
 }
 
@@ -33,7 +34,11 @@ function joinOutcomes({ hosts, others }: DeploymentHistory): KnownOutcome[] {
   return Array.from(Map.groupBy(told, keyOf).values(), (same) => {
     const { hosts, ...outcome } = same[0]!;
     const selected = hosts && new Set(same.flatMap((each) => each.hosts ?? []));
-    return { ...outcome, hasSelected: (member) => selected?.has(member) ?? true };
+    return {
+      ...outcome,
+      revision: revisionOfOutcome(outcome),
+      hasSelected: (member) => selected?.has(member) ?? true,
+    };
   });
 }
 
@@ -50,7 +55,7 @@ export function hasEndedWell(release: KnownRelease): boolean {
 /** True if its leader has recorded that no host has begun the release. */
 export function hasNotBegun(history: DeploymentHistory, { revision }: KnownRelease): boolean {
   return outcomesOf(history).some((each) =>
-    each.kind === "not-begun" && isSameRevision(revisionOfOutcome(each), revision)
+    each.kind === "not-begun" && isSameRevision(each.revision, revision)
   );
 }
 
@@ -66,10 +71,13 @@ export function wasNamedAfter(
   version: VersionIdentity,
   member: string,
 ): boolean {
-  return outcomesOf(history).some((later) =>
-    later.mark.to !== undefined && isCompatible(later.mark.to, version) && later.hasSelected(member) &&
-    isNewer(revisionOfOutcome(later), revisionOfOutcome(rollback))
+  return outcomesAfter(history, rollback).some(({ mark: { to }, hasSelected }) =>
+    to !== undefined && isCompatible(to, version) && hasSelected(member)
   );
+}
+
+function outcomesAfter(history: DeploymentHistory, { revision }: KnownOutcome): KnownOutcome[] {
+  return outcomesOf(history).filter((each) => isNewer(each.revision, revision));
 }
 
 function undoes({ mark }: KnownOutcome, release: KnownRelease): boolean {
@@ -82,28 +90,31 @@ export function reasonsToAvoid(
   version: VersionIdentity,
   members: readonly string[],
 ): KnownOutcome[] {
-  const outcomes = outcomesOf(history);
-  const bad = outcomes.filter((outcome) => marksBad(outcome, version));
+  const bad = outcomesOf(history).filter((outcome) => marksBad(outcome, version));
   if (bad.length === 0) return [];
   const releases = concerning(history, releasesOf(history)).filter((each) =>
     isCompatible(identityOf(each), version)
   );
   const unjudged = releases.filter(getsNoOutcome);
   return bad.filter((outcome) => {
-    const revision = revisionOfOutcome(outcome);
     // A named rollback can also undo an earlier rollback. That says nothing against the version which that one has chosen.
     if (outcome.mark.to !== undefined && !releases.some((release) => undoes(outcome, release))) {
       return false;
     }
-    if (unjudged.some((release) => isNewer(release.revision, revision))) return false;
-    const later = outcomes.filter((each) =>
-      asksFor(each, version) && isNewer(revisionOfOutcome(each), revision)
-    );
+    if (unjudged.some((release) => isNewer(release.revision, outcome.revision))) return false;
+    const later = outcomesAfter(history, outcome).filter((each) => asksFor(each, version));
     const isCleared = (member: string) => later.some(({ hasSelected }) => hasSelected(member));
     // A success on the hosts that had failed completes the release for the others too.
     if (outcome.failedHosts?.every(isCleared)) return false;
     return members.some((member) => outcome.hasSelected(member) && !isCleared(member));
   });
+}
+
+/** Says how the rollouts among these reasons ended. */
+export function failureText(reasons: readonly KnownOutcome[]): string {
+  return reasons.every(({ wasStopped }) => wasStopped)
+    ? "was stopped before it had finished"
+    : "has failed in its roll-out";
 }
 
 function marksBad({ kind, mark: { versions } }: KnownOutcome, version: VersionIdentity): boolean {

@@ -5,7 +5,7 @@
 import { listNames } from "../../base/human_text.ts";
 import { isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, quoted } from "./history.ts";
-import { unselectedDownHosts } from "./left_out.ts";
+import { type LeftOut, leftOutHosts, unselectedDownHosts } from "./left_out.ts";
 import type { Routes } from "./routes.ts";
 
 /** What the leader knows besides the records. */
@@ -55,6 +55,15 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
     ? `${listNames(behind)} would then deploy it at once`
     : `it may not be meant for ${listNames(down)}`;
   return { ...NONE, warning: `${quoted({ ...fleet.main, files: "" })} will not be retained, because ${why}` };
+}
+
+/** The hosts that would get a version meant for others, either in the rollback or by catching up afterwards. */
+export function leftOutBy(history: DeploymentHistory, routes: Routes, { retains }: Retention): LeftOut[] {
+  return leftOutHosts(
+    history,
+    routes.destinations,
+    retains && routes.value === "taken-back" ? routes.main : undefined,
+  );
 }
 
 /**

@@ -24,7 +24,7 @@ import {
   releasesOf,
   undoneBy,
 } from "./history.ts";
-import { type LeftOut, leftOutHosts, leftOutTest } from "./left_out.ts";
+import { leftOutTest } from "./left_out.ts";
 import { type KnownOutcome, outcomesOf, rollbacksOf, wasNamedAfter } from "./outcomes.ts";
 
 export interface Routes {
@@ -34,8 +34,6 @@ export interface Routes {
   readonly concerned: ReadonlyMap<string, VersionIdentity>;
   /** The hosts that must go back, but have no version to go to. */
   readonly stranded: readonly string[];
-  /** The hosts that would get a version which was released only to other hosts. */
-  readonly leftOut: readonly LeftOut[];
   /** The targets of the release that no longer know what they have run. */
   readonly forgotten: readonly string[];
   /** The version that most of the hosts go to, or have gone to. */
@@ -86,13 +84,6 @@ export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes
     destinations,
     concerned: endsOf(hosts.filter(({ isConcerned }) => isConcerned)),
     stranded: stranded.map(({ member }) => member),
-    leftOut: leftOutHosts(
-      history,
-      destinations,
-      value === "taken-back" && all !== undefined && !hasLaggingHost(history, destinations, all)
-        ? all
-        : undefined,
-    ),
     forgotten: forgottenHosts(history, undoneBy(history, mark)),
     main,
     isAgreed: all !== undefined,
@@ -136,18 +127,6 @@ export function brokenByRollback(
       isCompatible(identityOf(run), version) &&
       !hasWorkedSince(version, since);
   }).map(({ member }) => member);
-}
-
-/** True if a host that stays would deploy the version at once, so that retention.ts will most likely not retain it. */
-function hasLaggingHost(
-  { hosts, others }: DeploymentHistory,
-  destinations: Routes["destinations"],
-  { version }: VersionIdentity,
-): boolean {
-  const staying = [...hosts].filter(([member, host]) =>
-    !destinations.has(member) && host.isCurrent && !host.wasSkipped
-  ).map(([, host]) => host);
-  return [...staying, ...others].some((host) => host.hasRetained && lastRunOf(host)?.version !== version);
 }
 
 /** Where the hosts would go if a release failed on all of them, the most common version first. */

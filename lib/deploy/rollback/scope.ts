@@ -14,7 +14,6 @@ import {
   identityOf,
   isCompatible,
   isSameIdentity,
-  meantBy,
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import {
@@ -26,8 +25,10 @@ import {
   quoted,
   Refusal,
   releasesOf,
+  targetsOf,
   wasTarget,
 } from "./history.ts";
+import { versionMeantBy } from "./named_version.ts";
 import { hasEndedWell } from "./outcomes.ts";
 
 /** For `serf rollback NAME`: the last release that concerns the hosts, and those that the rollback stops. */
@@ -51,17 +52,17 @@ export function markOwnRelease(
   revision?: Revision,
 ): RollbackMark {
   const earlier = releasesBefore(history, revision);
-  const isOwnCanary = (release: KnownRelease) =>
-    isSameIdentity(identityOf(release), own) && isCanary(history, release, earlier);
-  const canaries = earlier.slice(earlier.findLastIndex((release) => !isOwnCanary(release)) + 1);
+  const found = canariesOf(history, own, earlier);
+  const canaries = earlier.slice(earlier.findLastIndex((release) => !found.has(release)) + 1);
   return markReleases([...canaries, ...revision ? [{ ...own, revision }] : []]);
 }
 
 /** True if an earlier release has brought a version to all its targets, and was no canary of the planned roll-out. */
 export function repeatsRelease(history: DeploymentHistory, own: VersionIdentity): boolean {
   const earlier = releasesBefore(history, undefined);
+  const canaries = canariesOf(history, own, earlier);
   return earlier.some((release) =>
-    isSameIdentity(identityOf(release), own) && !isCanary(history, release, earlier) &&
+    isSameIdentity(identityOf(release), own) && !canaries.has(release) &&
     hasEndedWell(release)
   );
 }
@@ -74,37 +75,44 @@ function releasesBefore(history: DeploymentHistory, revision: Revision | undefin
 }
 
 /**
- * True if a release left out a host that was a member at the time and is selected now. A host was a member if it heard
- * of the release, or if an earlier release names it (the host may since have lost its records).
+ * The releases of a version that left out a host that was a member at the time and is selected now. A host was a member
+ * if it heard of the release, or if an earlier release names it (the host may since have lost its records).
  *
  * Hosts before version 1.6.0 don't remember releases, so only the list of targets is checked. Every release by a leader
  * that old counts as a canary.
  */
-function isCanary(
+function canariesOf(
   { hosts }: DeploymentHistory,
-  release: KnownRelease,
+  version: VersionIdentity,
   all: readonly KnownRelease[],
-): boolean {
-  const { isSelection, targets, away } = release;
-  if (isSelection !== true) return isSelection === undefined;
-  const earlier = targets && away ? all.slice(0, all.indexOf(release)) : [];
-  const named = new Set(earlier.flatMap((each) => each.targets ?? []));
+): Set<KnownRelease> {
+  const isOwn = (release: KnownRelease) => isSameIdentity(identityOf(release), version);
   // A host that got this version from another release, such as one to staging, was not waiting for it.
-  const siblings = all.filter((each) =>
-    isSameIdentity(identityOf(each), identityOf(release)) && hasEndedWell(each)
-  );
-  for (const member of [...away ?? [], ...siblings.flatMap((each) => each.targets ?? [])]) {
-    named.delete(member);
+  const served = targetsOf(all.filter((release) => isOwn(release) && hasEndedWell(release)));
+  const waiting = new Set<string>();
+  const isCanary = (release: KnownRelease) => {
+    const { isSelection, targets, away } = release;
+    if (isSelection !== true) return isSelection === undefined;
+    const wasNamed = (member: string) =>
+      targets !== undefined && away?.includes(member) === false && waiting.has(member);
+    const wasMember = (member: string, host: MemberHistory) =>
+      host.isSaved === undefined ? targets !== undefined : knows(host, release) || wasNamed(member);
+    return hosts.entries().some(([member, host]) =>
+      wasMember(member, host) && !wasTarget(member, host, release)
+    );
+  };
+  const canaries = new Set<KnownRelease>();
+  for (const release of all) {
+    if (isOwn(release) && isCanary(release)) canaries.add(release);
+    for (const member of release.targets ?? []) if (!served.has(member)) waiting.add(member);
   }
-  const wasMember = (member: string, host: MemberHistory) =>
-    host.isSaved === undefined ? targets !== undefined : knows(host, release) || named.has(member);
-  return [...hosts].some(([member, host]) => wasMember(member, host) && !wasTarget(member, host, release));
+  return canaries;
 }
 
 /** For `serf rollback NAME VERSION`: all other versions since the first release of that one. */
 export function markReleasesAfter(history: DeploymentHistory, word: string): RollbackMark {
   const all = releasesOf(history);
-  const to = versionMeantBy(word, knownVersions(history, all));
+  const to = versionMeantBy(history, all, word);
   const isWanted = (run: Pick<PastRun, "version" | "files">) =>
     run.version === to.version && (!run.files || run.files === to.files);
   const isFirst = (run: Pick<PastRun, "version" | "files">) => isSameIdentity(identityOf(run), to);
@@ -121,31 +129,6 @@ export function markReleasesAfter(history: DeploymentHistory, word: string): Rol
   throw new Refusal(
     `${quoted(to)} is the newest version, so no way leads back to it`,
   );
-}
-
-/** The versions of the runs of the selected hosts, and of all releases. */
-export function knownVersions(
-  { hosts }: DeploymentHistory,
-  releases: readonly KnownRelease[],
-): VersionIdentity[] {
-  const runsOf = (takesFiles: boolean) =>
-    [...hosts.values()].filter((host) => host.takesFiles === takesFiles).flatMap(({ runs }) => runs)
-      .filter(({ version }) => version !== undefined).map(identityOf);
-  const exact = [...releases.map(identityOf), ...runsOf(true)];
-  // A host that takes no files records none, although the version can have some.
-  const others = runsOf(false).filter((run) => !exact.some((each) => isCompatible(each, run)));
-  return distinct([...exact, ...others]);
-}
-
-function versionMeantBy(word: string, versions: readonly VersionIdentity[]): VersionIdentity {
-  const meant = meantBy(word, versions);
-  if (meant.length === 1) return meant[0]!;
-  const list = (some: readonly VersionIdentity[]) => listNames(some.toReversed().map(quoted));
-  if (meant.length > 1) {
-    throw new Refusal(`'${word}' has had different files: ${list(meant)}`);
-  }
-  const known = versions.length === 0 ? "'serf deployed' lists the names" : `They know ${list(versions)}`;
-  throw new Refusal(`No target has a record of the version '${word}'. ${known}`);
 }
 
 /** A release, with those of its version that come directly before it, such as a canary. They count as one. */

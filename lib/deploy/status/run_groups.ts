@@ -56,6 +56,17 @@ export function withTakenBack(deployment: Deployment, hosts: readonly OfMember<H
   return { ...deployment, runs };
 }
 
+/** Marks the installed versions whose files are gone. An older host doesn't report its files, so it may still have them. */
+export function withGoneFiles(deployment: Deployment, hosts: readonly HostRuns[]): Deployment {
+  const stored = new Set(
+    hosts.flatMap(({ storedSets, runs }) => storedSets ?? runs.flatMap(({ files }) => files ?? [])),
+  );
+  const runs = deployment.runs.map((group) =>
+    group.state === "ok" && group.files && !stored.has(group.files) ? { ...group, areFilesGone: true } : group
+  );
+  return { ...deployment, runs };
+}
+
 /**
  * Describes runs with one version and state by the newest release among them. A run that has returned a host to the
  * version stands for its release. Catch-ups come last, because they know neither the user nor the time of the roll-out.

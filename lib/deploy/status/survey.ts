@@ -20,7 +20,7 @@ import { type Cluster, isCallable } from "../peers/cluster.ts";
 import { askTwice, fitting, type PeerCall } from "../peers/peer_calls.ts";
 import type { RetainedTable } from "../retained/retained_table.ts";
 import { checkName } from "../retained/retained_values.ts";
-import { deploymentOf, withoutReason, withTakenBack } from "./run_groups.ts";
+import { deploymentOf, withGoneFiles, withoutReason, withTakenBack } from "./run_groups.ts";
 
 /**
  * The time limits for the answer of one member, and for the whole survey. A diagnosis includes a survey, and must end
@@ -167,7 +167,10 @@ export class Survey {
     const deployments = Array.from(Map.groupBy(hosts, (host) => host.name), ([name, same]) => {
       const value = this.#table.valueOf(name);
       const deployment = deploymentOf(name, same, releases.get(name) ?? [], value && versionIn(value));
-      return withHistory ? withTakenBack(deployment, same) : deployment;
+      if (!withHistory) return deployment;
+      const marked = withTakenBack(deployment, same);
+      // A member that did not answer may still have the files.
+      return absent.silent.length > 0 ? marked : withGoneFiles(marked, same);
     });
     return {
       deployments: deployments.sort((a, b) => compareBytewise(a.name, b.name)),

@@ -88,7 +88,13 @@ export class SurveyAnswers {
       .filter(({ runs, hasRetained }) => runs.length > 0 || hasRetained)
       .map((host) => {
         const retained = this.#host.files.retainedOf(host.name);
-        return { ...host, runs: fitting(host.runs, REPLY_BYTES_MAX), ...retained && { retained } };
+        const storedSets = which === "all" && this.#host.files.storedSets(host.name);
+        return {
+          ...host,
+          runs: fitting(host.runs, REPLY_BYTES_MAX),
+          ...retained && { retained },
+          ...storedSets && { storedSets },
+        };
       });
     const names = fitting(hosts, REPLY_BYTES_MAX / 2);
     return {

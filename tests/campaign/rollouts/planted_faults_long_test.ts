@@ -43,6 +43,9 @@ const FAULTS = [
   ["10 left-out", "v1; v2 @a; v3; rb => v2"],
   ["10 left-out", "v1 app=1 env=e1; v2 K env=e2 @a; v3 app=3 env=e1; rb v2 => v2 app=1 env=e2"],
   ["11 repeat", "v1; v2; break v1; rb; rb => rb max=1"],
+  ["11 repeat", "v1; v2; break v1; rb; rb max=1 => rb max=1"],
+  ["11 repeat", "join c; join d; v1; v2; break v1; rb; rb max=1 => rb max=2"],
+  ["3 bystander", "v1; v2; v3 A fail=a; rb; rb => v1"],
 ];
 
 for (const [kind, sequence] of FAULTS) {

@@ -84,7 +84,7 @@ a b | v1; v2 tag=v1 A fail=a | v1 v1, nothing retained, exit 1
 a b | v1 R; v2 tag=v1 A fail=b | v1 v1, retained v1, exit 1
 a b s | v1; v2 @a,b; v2 @s fail=s; v3 @a,b; rb @a,b | v2 v2 v2, nothing retained, exit 0
 a b | v1 @b app=1 env=stage; v1 @a app=1 env=prod; v2 K app=2 @b; v2 K app=2 @a; rb v1 | v2(2,prod) v2(2,stage), nothing retained, exit 1
-a b | v1 @b app=1 env=stage; v1 @a app=1 env=prod; v2 K app=2 @b; v2 K app=2 @a; rb v1 @a; paste | v1(1,prod) v2(2,stage), nothing retained, exit 0
+a b | v1 @b app=1 env=stage; v1 @a app=1 env=prod; v2 K app=2 @b; v2 K app=2 @a; rb v1 @a | v1(1,prod) v2(2,stage), nothing retained, exit 0
 a b | v1 @a app=1 env=prod; v2 @b app=2 env=stage; v3 K app=3 @a; rb v2 @a | v3(3,prod) v2(2,stage), nothing retained, exit 1
 a b | v1 @a app=1 env=prod; v2 @b app=2 env=stage; v3 K app=3 @a; rb v2 | v3(3,prod) v2(2,stage), nothing retained, exit 1
 a b | v1 @a app=1 env=prod; v2 @b app=2 env=stage; v3 K app=3 @a; v2 app=2 env=stage @a | v2(2,stage) v2(2,stage), nothing retained, exit 0
@@ -95,7 +95,7 @@ a b c | v1 R; trial @a,b; v2 R; down c; rb @a; rb @b; up c | trial v2 v2, retain
 a b c | v0 R; down c; v1 @a,b,c; v1 R S; v2 R; rb | v1 v1, retained v1, exit 0
 a b | v0 app=0 env=e0; down b; v1 K app=1 @a,b; up b; v2 app=2 env=e0; rb v1 | v1(1,e0) v1(1,e0), nothing retained, exit 0
 a b | v1 R; v2 R; break v1; rb; v1 @a; rb | v1 v2, retained v2, exit 1
-a b c | v1 R; v2 R; sick a; rb @a; rb max=1 | v1 v1 v1, retained v2, exit 1
+a b c | v1 R; v2 R; sick a; rb @a; rb max=1 | v1 v1 v1, retained v1, exit 1
 a b | v1 R; t1 @a; t2 @a; t3 @a; t4 @a; v2 R; rb; paste | v1 v1, retained v1, exit 0
 a b | v1 R; trial @a; v2 R; rb; paste | v1 v1, retained v1, exit 0
 a b | v1 R; trial @a; v2 R; lose b; rb | v2 v2, retained v2, exit 1
@@ -107,10 +107,11 @@ a b | v0 R; down b; v1 R @a; v2 R @a; rb; up b | v1 v1, retained v1
 a b | v1 @a,b; join c; v2 @a,b,c; rb | v1 v1 v1, nothing retained, exit 0
 a b | v1 R; bad R stop=1; v2 R; rb; paste | v1 v1, retained v1, exit 0
 a b | v1; v2 stop=1; v2 @b; v3; rb | v2 v2, nothing retained, exit 0
-a b | v1 R app=1 env=e1; v1 R K env=e2; v2 R K app=2; v3 R K app=3; rb v1; paste | v1(1,e2) v1(1,e2), retained v1, exit 0
+a b | v1 R app=1 env=e1; v1 R K env=e2; v2 R K app=2; v3 R K app=3; rb v1 | v1(1,e2) v1(1,e2), retained v1, exit 0
 a b | v1 R; v2 R; break v1; rb; paste | v1 v2, retained v2, exit 1
 a b | v1; v2; break v1; rb @b; rb | v2 v1, nothing retained, exit 1
-a b c | v1; v2; rb; v3 @a,b; break v1; rb; paste | v1 v3 v1, nothing retained, exit 1
+a b c | v1; v2; rb; v3 @a,b; break v1; rb; rb | v1 v3 v1, nothing retained, exit 1
+a b c | v1; v2; rb; v3 @a,b; break v1; rb; paste | v1 v1 v1, nothing retained, exit 1
 a b | v1 R; v2 R; rb fail=a; paste | v1 v1, retained v1, exit 0
 a b | v0 R; v1 R; down b; v2 R; nobuild b; up b; fix b; rb @b | v2 v1, retained v2
 a b | v0 R @a,b; v1 R @a,b; down b; v2 R @a,b; nobuild b; up b; fix b; rb @b | v2 v1, retained v2
@@ -161,7 +162,48 @@ a b c | v1 R; v2 R; rb @b; break v1; rb; rb | v1 v1 v2, retained v2, exit 1
 a b c | v1 R; v2 R; full b; rb; rb | v1 v1 v1, retained v1
 a b | v1; v2 @a; v3; break v2; rb v2; rb | v2 v3, nothing retained, exit 1
 a b | v1 R; v2 R; rb; v3 R nobuild; break v2; rb v2; rb v3; rb | v3 v1, retained v1, exit 1
+a b | v1 app=1 env=stage; v1 K env=prod @a; v2 K app=2 @a; rb v1 @a | v1(1,prod) v1(1,stage), nothing retained, exit 0
 `.trim().split("\n");
+
+/** Everyday commands that must be accepted, each followed by similar ones. All begin with a retained `v1(1,e1)`. */
+export const EVERYDAY_ROWS = `
+a b c | down c; v2 K app=2 @a; v2 K app=2 @b; v2 S R; v3 R app=3 env=e1; rb | v2(2,e1) v2(2,e1), retained v2, exit 0
+a b c | down c; v2 K app=2 @a; v2 K app=2 @b; v2 S R; v3 R app=3 env=e1; rb v2; up c | v2(2,e1) v2(2,e1) v2(2,e1), retained v2
+a b c | down c; v2 K app=2 @a,b; v2 S; v3 R app=3 env=e1; rb | v2(2,e1) v2(2,e1), retained v2, exit 0
+a b c | down c; v2 K app=2 @a,b; ev v2 R; v3 R app=3 env=e1; rb | v2(2,e1) v2(2,e1), retained v2, exit 0
+a b c | down c; v2 K env=stage @a,b; v2 S @a,b; v3 R app=3 env=e1; rb v2 | v3(3,e1) v3(3,e1), retained v3, exit 1
+a b | down b; v2 K app=2 @a; v2 S R K app=2; v3 R A K app=3 | v3(3,e1), retained v3, exit 0
+a b | down b; v2 K app=2 @a; v3 K app=3 @a; v4 R A K app=4; up b | v4(4,e1) v4(4,e1), retained v4
+a b | v1 K env=stage @a; rb; down b; v2 K app=2 @a; v3 R A K app=3 | v3(3,e1), retained v3, exit 0
+a b | v1 K env=stage @a; down b; v2 K app=2 @a; v3 R A K app=3 | v2(2,stage), retained v1, exit 1
+a b | v1 K env=stage @a; down b; v2 K app=2 @a; v3 R A K app=3 env=e1 | v3(3,e1), retained v3, exit 0
+a b | v1 K env=stage @a; v2 app=2 env=e1; rb; v3 K app=3 @a; down b; v4 R K app=4 | v3(3,stage), retained v1, exit 1
+a b | v2 K env=stage @a fail=a; v2 K app=2 @a; down b; v3 R K app=3 | v2(2,stage), retained v1, exit 1
+a b c | full b; v2 R A K app=2; v1 R K env=e2 max=1 | v1(1,e2) v1(1,e2) v1(1,e2), retained v1, exit 1
+a b c | full b; v2 R K app=2; rb; fix b; v1 R K env=e2 | v1(1,e2) v1(1,e2) v1(1,e2), retained v1, exit 0
+a b c | v2 K app=2; full b; v3 A K app=3; fix b; v2 K env=e2 | v2(2,e2) v2(2,e2) v2(2,e2), retained v1, exit 0
+a b | v2 K env=e2; break v1; rb; v3 K app=3 | v1(1,e1) v2(1,e2), retained v1, exit 1
+a b c | v2 R A K app=2; full a; rb; paste | v1(1,e1) v1(1,e1) v1(1,e1), retained v1, exit 1
+a b c | v2 R A K app=2; full a; rb v1; paste | v1(1,e1) v1(1,e1) v1(1,e1), retained v1, exit 1
+a b c | v2 R A K app=2; nobuild a; rb; paste | v2(2,e1) v1(1,e1) v1(1,e1), retained v1, exit 1
+a b c | v2 R A K app=2; rb @b; full a; rb; paste | v1(1,e1) v1(1,e1) v1(1,e1), retained v1, exit 1
+a b c d | v2 R A K app=2; break v1; rb; paste x4 | v1(1,e1) v1(1,e1) v2(2,e1) v2(2,e1), retained v2, exit 1
+a b | v2 R A K app=2; break v1; rb; paste x3 | v1(1,e1) v2(2,e1), retained v2, exit 1
+a b s | v2 R A K app=2; break v1; rb; paste x3 | v1(1,e1) v2(2,e1) v2(2,e1), retained v2, exit 1
+a b c | v2 R A K app=2; down c; break v1; rb; paste x2 | v1(1,e1) v2(2,e1), retained v2, exit 1
+a b c | v2 K app=2 @a,c; v2 K app=2 @b; v2 S R K app=2; down c; v3 R A K app=3 | v3(3,e1) v3(3,e1), retained v3, exit 0
+a b c | v2 K app=2 @a,c; v2 K app=2 @b; down c; v2 R K env=e2 | v2(2,e2) v2(2,e2), retained v2, exit 0
+a b c | v1 K env=e2 @a,c; v1 K env=e2 @b; down c; v2 R A K app=2 | v2(2,e2) v2(2,e2), retained v2, exit 0
+a b | v1 R A K env=e2; v2 R A K app=2; rb v1 | v1(1,e2) v1(1,e2), retained v1, exit 0
+a b | v1 R A K env=typo fail=b; v2 R A K app=2; rb v1 | v1(1,e1) v1(1,e1), retained v1, exit 0
+a b | v1 R K env=e2; rb; v2 R A K app=2; rb v1 | v1(1,e1) v1(1,e1), retained v1, exit 0
+a b | v1 R K env=e2; v2 R A K app=2; join c; down b; rb v1 | v1(1,e2) v1(1,e2), retained v1, exit 0
+a b | v1 K env=e2 @a; v1 K env=e2 @b; v2 R app=2 env=e2; rb v1 | v1(1,e2) v1(1,e2), retained v1, exit 0
+a b | v1 K env=prod @a; v2 R app=2 env=prod; rb v1 | v2(2,prod) v2(2,prod), retained v2, exit 1
+a b | v1 K env=prod @a; v2 R app=2 env=prod; down a; rb v1 | v2(2,prod), retained v2, exit 1
+a b | keep 5; v2 R A K app=2; v3 R A K app=3; v4 R A K app=4; rb v1 | v1(1,e1) v1(1,e1), retained v1, exit 0
+a b | v2 R A K app=2; v3 R A K app=3 fail=a; rb; paste | v1(1,e1) v1(1,e1), retained v1, exit 0
+`.trim().split("\n").map((row) => row.replace(" | ", " | v1 R app=1 env=e1; "));
 
 /** Longer than a host needs to begin a catch-up. */
 const REST_MS = 20_000;

@@ -1,3 +1,3 @@
-import { ROWS, testRow } from "./rows.ts";
+import { EVERYDAY_ROWS, ROWS, testRow } from "./rows.ts";
 
-ROWS.forEach(testRow);
+[...ROWS, ...EVERYDAY_ROWS].forEach(testRow);

@@ -2,7 +2,8 @@
 import { markOfRollout } from "../../../lib/deploy/model/release_outcome.ts";
 import { ReleaseLog } from "../../../lib/deploy/records/release_log.ts";
 import { earlierVersions } from "../../../lib/deploy/rollback/alternatives.ts";
-import { checkRoutes } from "../../../lib/deploy/rollback/guard.ts";
+import { checkDestinations, checkRoutes } from "../../../lib/deploy/rollback/guard.ts";
+import { leftOutHosts } from "../../../lib/deploy/rollback/left_out.ts";
 import { routesOf } from "../../../lib/deploy/rollback/routes.ts";
 import { markLastRelease } from "../../../lib/deploy/rollback/scope.ts";
 import { SimClock } from "../../../lib/sim/sim_clock.ts";
@@ -28,6 +29,7 @@ function decide(given): string {
     const mark = markLastRelease(history);
     const routes = routesOf(history, mark);
     checkRoutes(history, mark, routes, false);
+    checkDestinations(history, mark, routes, leftOutHosts(history, routes.destinations, undefined), false);
     return Array.from(routes.destinations, ([name, version]) => `${name} ${text(version)}`).join(", ");
   } catch (error) {
     return error.message;

@@ -18,8 +18,12 @@ const QUIET = {
 };
 const QUICK_CHECK = { interval: "1s", threshold: 1 };
 
+export function namesFiles(steps: readonly Step[]): boolean {
+  return steps.filter(isOrder).some(({ app, env }) => (app ?? env) !== undefined);
+}
+
 export function takesFiles(steps: readonly Step[]): boolean {
-  return steps.filter(isOrder).some(({ app, env, upto }) => (app ?? env) !== undefined || upto === "0");
+  return namesFiles(steps) || steps.filter(isOrder).some(({ upto }) => upto === "0");
 }
 
 /** @returns the leader, these hosts, and those that join later. */
@@ -35,12 +39,13 @@ export function specsFor(names: readonly string[], steps: readonly Step[]): Host
     ...steps.some((step) => isOrder(step) ? step.cannotBuild : step.kind === "nobuild") &&
       { prepare: PREPARATION },
   };
+  const [kept] = steps.flatMap((step) => step.kind === "keep" ? step.words : []);
   const hosts = [...names, ...late].map((name) => ({
     name,
     copies: [name === STAGING ? WORKER : WEB],
     handlers: [handler],
     isLate: late.includes(name),
-    options: QUIET,
+    options: { ...QUIET, ...kept && { files_versions_kept: Number(kept) } },
     checkOptions: QUICK_CHECK,
   }));
   return [{ name: LEADER, copies: [], handlers: [], options: QUIET }, ...hosts];

@@ -138,7 +138,7 @@ function* passesOver(act: Act, _order: Order, past: Past): Findings {
 
 /** 3. It moves no working host that lacks the last change, unless it finishes an earlier rollback. */
 function* movesBystander(act: Act, _order: Order, past: Past): Findings {
-  if (!isUnasked(act) || act.metOpenRollout) return;
+  if (!isUnasked(act) || act.metOpenRollout || goesFurtherBack(act, past)) return;
   for (const { host, version } of act.runs) {
     const { isWorking, version: had } = act.before.get(host)!;
     if (
@@ -154,6 +154,19 @@ function* movesBystander(act: Act, _order: Order, past: Past): Findings {
       past.lastChange(act.selected)?.version.text
     }`;
   }
+}
+
+/**
+ * True if the user was told that the last change is already undone, and then chose to leave the version that all
+ * selected hosts have. Invariants 1 and 2 judge where they go.
+ */
+function goesFurtherBack({ isPasted, before, selected }: Act, past: Past): boolean {
+  const asked = past.acts.findLast(({ step }) => isOrder(step));
+  const versions = liveHosts(before).flatMap(([host, { version }]) =>
+    selected.includes(host) && version?.text || []
+  );
+  return isPasted && isPlainRollback(asked!) && asked!.exitCode !== 1 && asked!.runs.length === 0 &&
+    past.lastChange(selected)?.isUndone === true && new Set(versions).size === 1;
 }
 
 /** 4. `-auto-rollback` leaves each working host as it was before the command, or before its canaries. */
@@ -319,10 +332,17 @@ function* spreadsOthersVersion(act: Act, past: Past): Findings {
   }
 }
 
-/** 11. If a rollback's version has only failed so far, repeating the rollback breaks no working host with it. */
+/**
+ * 11. If a rollback's version has only failed so far, repeating the rollback breaks no working host with it. With
+ * `-max-failures=1`, it may break a second host, but never a third one or the last one that works.
+ */
 function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
   const last = past.acts.findLast((each) => isOrder(each.step) && !isRefused(each));
   if (order.kind !== "rollback" || last === undefined) return;
+  const states = liveHosts(act.after).map(([, state]) => state);
+  const isAcceptedRisk = (text: string) =>
+    order.max === "1" && states.some(({ isWorking }) => isWorking) &&
+    states.filter(({ isWorking, version }) => !isWorking && version?.text === text).length <= 2;
   for (const [index, { host, version: { text }, hasSucceeded }] of act.runs.entries()) {
     const tries = partsOf(last).back.filter((run) => run.version.text === text);
     const isRepeat = tries.some((run) =>
@@ -334,7 +354,7 @@ function* breaksAnotherHost(act: Act, order: Order, past: Past): Findings {
     );
     if (
       isRepeat && !hasWorked && !hasSucceeded && act.before.get(host)!.isWorking &&
-      !tries.some((run) => run.host === host)
+      !tries.some((run) => run.host === host) && !isAcceptedRisk(text)
     ) {
       yield `${text} breaks ${host} too`;
     }

@@ -14,6 +14,7 @@
  * | `full a`, `fix a`, `sick a` | each run on `a` fails; no longer; each run fails, and its check fails now |
  * | `crash a` | the version on `a` fails while the roll-out before this step observes its last host |
  * | `only c v1` | `only_if` skips `c` for all versions but v1 |
+ * | `keep 5` | all hosts have `files_versions_kept` set to 5, from the start |
  * | `forget` | no live member remembers the roll-outs that it has only heard of |
  *
  * | word in a command | meaning |
@@ -43,6 +44,7 @@ const INCIDENTS = [
   "fix",
   "sick",
   "only",
+  "keep",
   "forget",
   "paste",
 ] as const;

@@ -4,7 +4,7 @@ import type { Host, Run as HostRun } from "../world/host.ts";
 import { Program } from "../world/program.ts";
 import { World } from "../world/world.ts";
 import { type Act, adviceOf, type FleetState, type Run, type Version } from "./act.ts";
-import { LEADER, NAME, PROBE_MS, specsFor, takesFiles } from "./fleet_spec.ts";
+import { LEADER, NAME, namesFiles, PROBE_MS, specsFor, takesFiles } from "./fleet_spec.ts";
 import { type Incident, isOrder, type Order, parseStep, type Step } from "./notation.ts";
 
 const QUICK_RELEASE = { ...GOOD, runMs: 100, startMs: 0 };
@@ -111,7 +111,10 @@ export class Player {
     if (words === undefined) throw new Error("The last command has not suggested a rollback to paste");
     const nodes = words.filter((word) => word.startsWith("-node=")).map((word) => word.slice(6));
     const version = words.slice(words.indexOf(NAME) + 1);
-    return parseStep(["rb", ...version, ...nodes.length > 0 ? [`@${nodes}`] : []].join(" ")) as Order;
+    const max = words.filter((word) => word.startsWith("-max-failures=")).map((word) =>
+      `max=${word.split("=")[1]}`
+    );
+    return parseStep(["rb", ...version, ...max, ...nodes.length > 0 ? [`@${nodes}`] : []].join(" ")) as Order;
   }
 
   #selection({ nodes, tag }: Order): string[] {
@@ -181,7 +184,7 @@ export class Player {
 
   #fileFlags({ kind, payload, app, env, flags, upto }: Order): string[] {
     if (kind !== "rollout" || !takesFiles(this.#steps)) return [];
-    const hasNone = (app ?? env) === undefined && !flags.includes("-keep-files");
+    const hasNone = !namesFiles(this.#steps) && !flags.includes("-keep-files");
     const filler = hasNone ? payload!.padEnd(upto === "0" ? SLOW_FILE.bytes : 0) : undefined;
     return Object.entries({ app, env, filler }).flatMap(([name, content]) => {
       if (content === undefined) return [];

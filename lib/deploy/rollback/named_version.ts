@@ -1,0 +1,73 @@
+/** Works out which version, including its files, the user means in `serf rollback NAME VERSION`. */
+import { listNames } from "../../base/human_text.ts";
+import { isGoodRun, type KnownRelease } from "../model/release.ts";
+import {
+  distinct,
+  identityOf,
+  isCompatible,
+  meantBy,
+  type VersionIdentity,
+} from "../model/version_identity.ts";
+import { type DeploymentHistory, isForAllHosts, quoted, Refusal, targetsOf } from "./history.ts";
+import { hasEndedWell, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
+
+/** The versions of the runs of the selected hosts, and of all releases. */
+export function knownVersions(
+  { hosts }: DeploymentHistory,
+  releases: readonly KnownRelease[],
+): VersionIdentity[] {
+  const runsOf = (takesFiles: boolean) =>
+    [...hosts.values()].filter((host) => host.takesFiles === takesFiles).flatMap(({ runs }) => runs)
+      .filter(({ version }) => version !== undefined).map(identityOf);
+  const exact = [...releases.map(identityOf), ...runsOf(true)];
+  // A host that takes no files records none, although the version can have some.
+  const others = runsOf(false).filter((run) => !exact.some((each) => isCompatible(each, run)));
+  return distinct([...exact, ...others]);
+}
+
+/** @throws {Refusal} if the word means no version, or different ones on different hosts. */
+export function versionMeantBy(
+  history: DeploymentHistory,
+  releases: readonly KnownRelease[],
+  word: string,
+): VersionIdentity {
+  const versions = knownVersions(history, releases);
+  const meant = meantBy(word, versions);
+  if (meant.length === 1) return meant[0]!;
+  const list = (some: readonly VersionIdentity[]) => listNames(some.toReversed().map(quoted));
+  if (meant.length === 0) {
+    const known = versions.length === 0 ? "'serf deployed' lists the names" : `They know ${list(versions)}`;
+    throw new Refusal(`No target has a record of the version '${word}'. ${known}`);
+  }
+  const [last, ...others] = lastSuccesses(history, releases, word);
+  // A host that was down during a rollback has not marked its run, so the outcomes must agree too.
+  const isClear = last !== undefined && others.length === 0 &&
+    reasonsToAvoid(history, last, [...history.hosts.keys()]).length === 0;
+  if (isClear) return last;
+  throw new Refusal(`'${word}' has had different files: ${list(meant)}`);
+}
+
+/**
+ * The different sets with which a payload last succeeded on the selected hosts, not counting those that were rolled
+ * back. For a host that is down or has lost its records, the releases stand in for its runs.
+ */
+function lastSuccesses(
+  history: DeploymentHistory,
+  releases: readonly KnownRelease[],
+  payload: string,
+): VersionIdentity[] {
+  const { hosts, absent } = history;
+  const own = releases.filter((each) => each.version === payload && each.files && hasEndedWell(each));
+  const targets = targetsOf(own);
+  const lastReleaseFor = (member: string) =>
+    own.findLast((each) =>
+      (isForAllHosts(history, each) || each.targets?.includes(member) || each.away?.includes(member)) &&
+      !rollbacksOf(history, each).some(({ hasSelected }) => hasSelected(member))
+    );
+  const members = [...hosts.keys(), ...absent].filter((member) => hosts.get(member)?.takesFiles !== false);
+  return distinct(members.flatMap((member) => {
+    const run = hosts.get(member)?.runs.findLast((each) => each.version === payload && isGoodRun(each));
+    const last = run ?? (targets.has(member) ? lastReleaseFor(member) : undefined);
+    return last?.files ? identityOf(last) : [];
+  }));
+}

@@ -1,0 +1,90 @@
+/** Warns about effects of a rollback that the user may not expect. Unlike guard.ts, this file never stops one. */
+import { ageText, listNames } from "../../base/human_text.ts";
+import { SIGNATURE_FILE } from "../../base/signature_name.ts";
+import type { PastRun, RollbackMark } from "../model/release.ts";
+import { distinct, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
+import { type DeploymentHistory, lastRunOf, quoted, releaseOf, releasesOf } from "./history.ts";
+import { failureText, reasonsToAvoid } from "./outcomes.ts";
+import type { Routes } from "./routes.ts";
+
+/** @param changedFiles the names of the files that the rollback changes. */
+export function rollbackWarnings(
+  history: DeploymentHistory,
+  mark: RollbackMark,
+  routes: Routes,
+  changedFiles: readonly string[],
+): string[] {
+  return [
+    markedBadWarning(history, mark, routes),
+    ...distinct([...routes.destinations.values()]).map((version) => failedElsewhereWarning(history, version)),
+    undoneUpdateWarning(history, routes, changedFiles),
+  ].filter((text) => text !== undefined);
+}
+
+/** The warning for a rollback that names a version which was marked bad; undefined for none. */
+function markedBadWarning(
+  history: DeploymentHistory,
+  { to }: RollbackMark,
+  routes: Routes,
+): string | undefined {
+  if (to === undefined) return undefined;
+  const members = [...routes.destinations.keys()];
+  const reasons = reasonsToAvoid(history, to, members);
+  if (reasons.length === 0) return undefined;
+  const takenBack = members.filter((member) =>
+    reasons.some(({ kind, hasSelected }) => kind === "rollback" && hasSelected(member))
+  );
+  return takenBack.length > 0
+    ? releasedAgainText(to, takenBack)
+    : `${quoted(to)} ${failureText(reasons)}, and is released again`;
+}
+
+/** @param takenBack the hosts on which the version was taken back. */
+export function releasedAgainText(version: VersionIdentity, takenBack: readonly string[]): string {
+  return `${quoted(version)} was taken back on ${listNames(takenBack)}, and is released again`;
+}
+
+/** A selected host on which the version failed goes first, which protects the others. An unselected one does not. */
+function failedElsewhereWarning({ others }: DeploymentHistory, version: VersionIdentity): string | undefined {
+  const failures = others.flatMap((host) => {
+    const run = lastRunOf(host);
+    return run?.state === "failed" && isCompatible(identityOf(run), version)
+      ? { member: host.member, ageMs: run.ageMs }
+      : [];
+  });
+  if (failures.length === 0) return undefined;
+  const hosts = listNames(failures.map(({ member }) => member));
+  const age = ageText(Math.min(...failures.map(({ ageMs }) => ageMs)));
+  return `${
+    quoted({ ...version, files: "" })
+  } failed on ${hosts} ${age}, and may fail on the selected hosts too`;
+}
+
+/** People who roll back their code rarely mean to restore a secret that they replaced in the meantime. */
+function undoneUpdateWarning(
+  history: DeploymentHistory,
+  { destinations }: Routes,
+  changedFiles: readonly string[],
+): string | undefined {
+  const releases = releasesOf(history);
+  const updates = [...destinations].flatMap(([member, version]) =>
+    fileUpdatesSince(history.hosts.get(member)!.runs, version)
+  );
+  const sent = new Set(updates.flatMap((run) => releaseOf(run, releases)?.namedFiles ?? []));
+  const files = changedFiles.filter((file) => sent.has(file) && file !== SIGNATURE_FILE);
+  if (files.length === 0) return undefined;
+  return `the rollback also undoes a separate update that sent ${listNames(files)}. ` +
+    "If you still need that update, send it again afterwards with -keep-files";
+}
+
+/** The runs since this version that changed only the files of a later payload. */
+function fileUpdatesSince(runs: readonly PastRun[], restored: VersionIdentity): PastRun[] {
+  const successes = runs.filter(({ state }) => state === "ok");
+  const later = successes.slice(
+    successes.findLastIndex((run) => isCompatible(identityOf(run), restored)) + 1,
+  );
+  return later.filter(({ version, files, intent }, index) =>
+    intent !== "rollback" && version !== restored.version && version === later[index - 1]?.version &&
+    files !== later[index - 1]?.files
+  );
+}
