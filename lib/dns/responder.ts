@@ -24,6 +24,8 @@ export interface ZoneOptions {
   readonly dnsDomain: string;
   readonly dnsTtlMs: number;
   readonly dnsFallback?: boolean;
+  /** The maximum number of A or AAAA records in an answer; 0 for no limit. */
+  readonly dnsAnswerLimit?: number;
 }
 
 export interface Reply {
@@ -53,7 +55,7 @@ export class Responder {
    */
   answer(
     request: Uint8Array,
-    { dnsDomain, dnsTtlMs, dnsFallback = false }: ZoneOptions,
+    options: ZoneOptions,
     datagramBytesMax?: number,
   ): Reply {
     const query = tryDecode(request);
@@ -61,16 +63,17 @@ export class Responder {
     const bytesMax = datagramBytesMax === undefined
       ? MESSAGE_BYTES_MAX
       : Math.min(datagramBytesMax, Math.max(DATAGRAM_BYTES_MIN, query?.edns?.datagramBytes ?? 0));
-    writer.begin(request, query, bytesMax, Math.floor(dnsTtlMs / 1_000));
+    writer.begin(request, query, bytesMax, Math.floor(options.dnsTtlMs / 1_000));
     const code = !isStandardQuery(request)
       ? "NOTIMP"
       : query === undefined
       ? "FORMERR"
-      : refusalOf(query, dnsDomain) ?? this.#addRecords(query, dnsDomain, dnsFallback);
+      : refusalOf(query, options.dnsDomain) ?? this.#addRecords(query, options);
     return { bytes: writer.finish(code), code, isTruncated: writer.isTruncated, name: query?.name ?? "" };
   }
 
-  #addRecords(query: Query, domain: string, fallsBack: boolean): ResponseCode {
+  #addRecords(query: Query, options: ZoneOptions): ResponseCode {
+    const { dnsDomain: domain, dnsFallback = false, dnsAnswerLimit } = options;
     const zone = this.#zone;
     const prefixChars = query.name.length - domain.length;
     const name = expand(query.name.slice(0, Math.max(0, prefixChars - 1)));
@@ -81,21 +84,21 @@ export class Responder {
       return "NOERROR";
     }
     zone.refresh();
-    const found = zone.find(name, query.type, fallsBack);
+    const found = zone.find(name, query.type, dnsFallback);
     if (found === undefined && this.#isJoining()) return "SERVFAIL";
     if (found === undefined || found.records.length === 0) this.#writer.addSoa(Section.authority, domainAt);
     else if (found.records[0]!.type === RecordType.SRV) this.#addServices(found, domain);
-    else this.#addAddresses(found);
+    else this.#addAddresses(found, dnsAnswerLimit || Infinity);
     return found === undefined ? "NXDOMAIN" : "NOERROR";
   }
 
   /** Several members can run on one host, but no record may be in an answer twice (RFC 2181 section 5). */
-  #addAddresses({ records }: Found): void {
+  #addAddresses({ records }: Found, limit: number): void {
     const added = new Set<string>();
     this.#zone.choose(records, ({ host: { addressName, ip } }) => {
       if (added.has(addressName)) return true;
       added.add(addressName);
-      return this.#writer.addAddress(Section.answer, HEADER_BYTES, ip);
+      return this.#writer.addAddress(Section.answer, HEADER_BYTES, ip) && added.size < limit;
     });
   }
 

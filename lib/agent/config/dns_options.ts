@@ -19,6 +19,13 @@ export const DNS = {
       "default, clients are told not to cache answers. If you allow caching, a failed service can keep " +
       "receiving requests until the cached answers expire.",
   ),
+  dnsAnswerLimit: option(
+    { key: "dns_answer_limit", type: "positive", reload: true, since: false },
+    "The maximum number of A or AAAA records in a DNS answer. The agent picks them at random for each " +
+      "query. Set this to 1 to spread the load from clients that sort the addresses, as glibc does. Don't " +
+      "set it on an agent that a load balancer queries. By default, there is no limit. SRV answers are " +
+      "never limited.",
+  ),
   dnsFallback: option(
     { key: "dns_fallback", type: "bool", reload: true, since: false },
     "If no copy (instance) of a service passes its health check, return the failing copies in DNS answers. " +

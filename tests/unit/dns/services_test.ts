@@ -7,9 +7,9 @@ import { Zone } from "../../../lib/dns/zone.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { FakeMembers } from "../../support/fakes/dns_members.ts";
 
-function serve(members: FakeMembers, dnsFallback = false) {
+function serve(members: FakeMembers, dnsFallback = false, dnsAnswerLimit = 0) {
   const responder = new Responder(new Zone(members.serf, new SeededRandom(1, "dns")), () => false);
-  const options = { dnsDomain: "serf", dnsTtlMs: 0, dnsFallback };
+  const options = { dnsDomain: "serf", dnsTtlMs: 0, dnsFallback, dnsAnswerLimit };
   const ask = (name: string, type: string) =>
     decodeReply(responder.answer(encodeQuery(`${name}.serf`, type), options).bytes);
   return {
@@ -81,4 +81,25 @@ Deno.test("dns: the fallback has the failing copies of live members, and only if
   equal(find("prod.web.service"), "127.0.0.1");
   members.erase("failing");
   equal(find("prod.web.service"), "NXDOMAIN");
+});
+
+Deno.test("dns: dns_answer_limit picks distinct addresses at random, and leaves SRV answers whole", () => {
+  const members = farm().set("a2", "127.0.0.1", { web: "81" });
+  const answersWith = (limit: number) => {
+    const { find } = serve(members, false, limit);
+    const answers = Array.from({ length: 60 }, () => find("web.service").replaceAll("127.0.0.", ""));
+    return [...new Set(answers)].sort();
+  };
+  deepEqual([1, 2, 9].map(answersWith), [["1", "2", "3"], ["1 2", "1 3", "2 3"], ["1 2 3"]]);
+  const { ask } = serve(members, false, 1);
+  equal(ask("web.service", "A").flag_tc, false, "a client would retry over TCP");
+  const { answers, additionals } = ask("web.service", "SRV");
+  deepEqual([answers.length, additionals.length], [5, 4]);
+});
+
+Deno.test("dns: dns_answer_limit also applies to AAAA and ANY", () => {
+  const members = new FakeMembers().set("a", "fd00::1", { web: "80" }).set("b", "fd00::2", { web: "80" });
+  for (const type of ["AAAA", "ANY"]) {
+    equal(serve(members, false, 1).ask("web.service", type).answers.length, 1);
+  }
 });
