@@ -1,6 +1,7 @@
 /** Runs a single health check periodically. */
 import { formatGoDuration } from "../base/go_duration.ts";
 import { Timer } from "../base/timer_heap.ts";
+import { BodyDiscarder } from "./body_discarder.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import { probe, type ProbePlatform } from "./probes.ts";
 
@@ -15,6 +16,7 @@ export class CheckRunner {
   readonly #spec: CheckSpec;
   readonly #platform: ProbePlatform;
   readonly #onResult: (failure: string) => void;
+  readonly #bodies: BodyDiscarder;
   /** Ends the present run, or begins the next one. */
   readonly #timer = new Timer(() => {
     if (this.#run === undefined) this.#begin();
@@ -32,6 +34,7 @@ export class CheckRunner {
     this.#spec = spec;
     this.#platform = platform;
     this.#onResult = onResult;
+    this.#bodies = new BodyDiscarder(platform.clock, spec.intervalMs);
   }
 
   /** Begins a new run in place of the present one. Resolves after its result, or at {@linkcode stop}. */
@@ -48,6 +51,11 @@ export class CheckRunner {
   }
 
   stop(): void {
+    this.#bodies.close();
+    this.#clearRun();
+  }
+
+  #clearRun(): void {
     this.#platform.clock.disarm(this.#timer);
     this.#run?.abort();
     this.#nextResult?.resolve();
@@ -68,7 +76,8 @@ export class CheckRunner {
     while (this.#run !== undefined && !this.#isProbing) {
       const run = this.#run;
       this.#isProbing = true;
-      const failure = await probe(this.#spec, this.#platform, run.signal);
+      this.#bodies.close();
+      const failure = await probe(this.#spec, this.#platform, run.signal, this.#bodies);
       this.#isProbing = false;
       if (run !== this.#run) continue;
       // The probe has ended, so nothing is left to abort.
@@ -78,7 +87,7 @@ export class CheckRunner {
   }
 
   #end(failure: string): void {
-    this.stop();
+    this.#clearRun();
     this.#schedule();
     this.#onResult(failure);
   }

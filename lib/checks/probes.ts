@@ -6,19 +6,17 @@ import { parsePort, splitHostPort } from "../base/host_port.ts";
 import type { ClientStream, Platform } from "../platform/platform.ts";
 import { explainFailure } from "../support/last_line.ts";
 import { OutputTail } from "../support/output_tail.ts";
-import { waitAtMost } from "../support/timing.ts";
+import { type BodyDiscarder, responseText } from "./body_discarder.ts";
 import type { CheckSpec } from "./check_spec.ts";
 
 export type ProbePlatform = Pick<Platform, "clock" | "dialStream" | "startTls" | "runScript">;
 
 /** The end of a command's output that is kept, for its last line. */
 const OUTPUT_BYTES_MAX = 2_048;
-/** The limit for all that a server sends before its final status, and again for what is read after it. */
+/** The limit for all that a server sends before its final status. */
 const ANSWER_BYTES_MAX = 65_536;
 /** An error about a certificate can list all names in it. */
 const REASON_LENGTH_MAX = 200;
-/** The longest wait for the rest of an answer. */
-const REST_MS = 100;
 
 /** Django, Rails and RFC 9110 refuse a request for an unknown domain with these. */
 const WRONG_HOST_STATUSES = [400, 403, 421];
@@ -30,10 +28,16 @@ const STATUS = /^HTTP\/1\.[01] (\d{3})[ \r\n]/;
 
 /**
  * @param canceled closes the connection, or ends the processes of the command.
+ * @param bodies takes over the connection of an HTTP check once the status has arrived.
  * @returns why the check has failed, without a secret of its target; "" if it has passed. Never rejects.
  */
-export function probe(spec: CheckSpec, platform: ProbePlatform, canceled: AbortSignal): Promise<string> {
-  return PROBES[spec.kind](spec, platform, canceled).catch((error) =>
+export function probe(
+  spec: CheckSpec,
+  platform: ProbePlatform,
+  canceled: AbortSignal,
+  bodies: BodyDiscarder,
+): Promise<string> {
+  return PROBES[spec.kind](spec, platform, canceled, bodies).catch((error) =>
     errorText(error).slice(0, REASON_LENGTH_MAX)
   );
 }
@@ -82,7 +86,8 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
   },
 
   // `fetch` does not fit. It obeys HTTP_PROXY, refuses some ports, and cannot accept every certificate.
-  async http({ target, timeoutMs, headers, skipsVerify, serverName, authorities }, platform, canceled) {
+  async http(spec, platform, canceled, bodies) {
+    const { target, timeoutMs, headers, skipsVerify, serverName, authorities } = spec;
     const url = new URL(target);
     const { host, port } = endpointOf({ kind: "http", target });
     const isTls = url.protocol === "https:";
@@ -95,12 +100,12 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
         stream = await platform.startTls(connection, { host: serverName || host, skipsVerify, authorities });
       }
       stream.write(requestFor(url, headers));
-      const status = await readStatus(stream);
-      // A connection that is closed with unread bytes is reset, and many servers log that.
-      await waitAtMost(platform.clock, skipRest(stream).catch(() => {}), Math.min(REST_MS, timeoutMs / 4));
+      const { status, text } = await readStatus(stream);
+      void bodies.discard(stream, text);
       return status >= 200 && status < 300 ? "" : statusFailure(status, headers);
-    } finally {
+    } catch (error) {
       stream.close();
+      throw error;
     }
   },
 };
@@ -136,22 +141,17 @@ function requestFor(
   return encodeText([`GET ${pathname}${search} HTTP/1.1`, ...lines.values(), "\r\n"].join("\r\n"));
 }
 
-/** @throws {Error} if the server sends no status. */
-async function readStatus(stream: ClientStream): Promise<number> {
-  const decoder = new TextDecoder();
+/** Also returns what was read of the final response. @throws {Error} if the server sends no status. */
+async function readStatus(stream: ClientStream): Promise<{ status: number; text: string }> {
   let text = "";
   for (let total = 0; total <= ANSWER_BYTES_MAX;) {
     const bytes = await stream.read();
     if (bytes === null) throw new Error("the connection was closed without an answer");
     total += bytes.length;
-    text = (text + decoder.decode(bytes)).replace(INTERIM, "");
+    text = (text + responseText(bytes)).replace(INTERIM, "");
     const status = Number(STATUS.exec(text)?.[1]);
-    if (status >= 200 || status === 101) return status;
+    if (status >= 200 || status === 101) return { status, text };
     if (!"HTTP/1.".startsWith(text.slice(0, 7)) || Number.isNaN(status) && text.includes("\n")) break;
   }
   throw new Error("the answer is not HTTP/1");
-}
-
-async function skipRest(stream: ClientStream): Promise<void> {
-  for (let total = 0; total <= ANSWER_BYTES_MAX;) total += (await stream.read())?.length ?? Infinity;
 }

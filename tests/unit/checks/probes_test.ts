@@ -1,9 +1,11 @@
 /** What an HTTP check makes of the bytes of a server. tests/e2e/checks_test.ts has real servers. */
 import { deepEqual, equal } from "../../support/assert.ts";
+import { BodyDiscarder } from "../../../lib/checks/body_discarder.ts";
 import { parseChecks } from "../../../lib/checks/check_spec.ts";
 import { probe } from "../../../lib/checks/probes.ts";
 import type { StreamConnection } from "../../../lib/platform/platform.ts";
-import { FakePlatform, inTime } from "../../support/fakes/platform.ts";
+import { nextTurn } from "../../lab/waiting.ts";
+import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 /** @param pieces what each read returns. Afterwards, the server keeps the connection open and silent. */
 async function ask(pieces: Iterable<string | null>, http = "http://127.0.0.1/") {
@@ -23,7 +25,10 @@ async function ask(pieces: Iterable<string | null>, http = "http://127.0.0.1/") 
   } as StreamConnection;
   platform.dialStream = (...dial: unknown[]) => (sent.push(...dial.slice(0, 2)), Promise.resolve(connection));
   const [spec] = parseChecks([{ tags: { web: "" }, http }], platform.files);
-  const failure = await inTime(platform, probe(spec!, platform, new AbortController().signal));
+  const bodies = new BodyDiscarder(platform.clock, spec.intervalMs);
+  const failure = await inTime(platform, probe(spec!, platform, new AbortController().signal, bodies));
+  await nextTurn();
+  await pass(platform, 1_000);
   equal(isClosed, true);
   return { failure, sent };
 }

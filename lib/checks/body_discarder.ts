@@ -1,0 +1,77 @@
+/**
+ * Reads and discards the rest of an HTTP response, after its status has decided the health check. If the agent closed
+ * the connection early, the server would log a broken pipe at every check.
+ */
+import type { Clock } from "../base/ports.ts";
+import { Timer } from "../base/timer_heap.ts";
+import type { ClientStream } from "../platform/platform.ts";
+
+const BYTES_MAX = 4 * 1024 * 1024;
+const TOTAL_MS = 5_000;
+/**
+ * The longest wait for more bytes. Some servers wait for the client to close the connection, and serve nobody else until
+ * then. They must be free again before the next run, which comes after one second during a rollout.
+ */
+const SILENCE_MS = 750;
+const SILENCE_SHARE = 0.75;
+/** Once the announced length has arrived, the server has this long to close the connection first. */
+const CLOSE_MS = 100;
+const HEAD_LENGTH_MAX = 16 * 1024;
+
+/** Holds at most one connection. */
+export class BodyDiscarder {
+  readonly #clock: Clock;
+  readonly #silenceMs: number;
+  readonly #timer = new Timer(() => this.close());
+  #stream: ClientStream | undefined = undefined;
+
+  /** @param intervalMs the interval of the check. */
+  constructor(clock: Clock, intervalMs: number) {
+    this.#clock = clock;
+    this.#silenceMs = Math.min(SILENCE_MS, intervalMs * SILENCE_SHARE);
+  }
+
+  /**
+   * Closes the stream at its end, or at a limit. Never rejects.
+   * @param start the part of the response that was already read, as {@linkcode responseText} returns it.
+   */
+  async discard(stream: ClientStream, start: string): Promise<void> {
+    this.close();
+    this.#stream = stream;
+    const endMs = this.#clock.nowMs() + TOTAL_MS;
+    let head = start;
+    let expected = announcedBytes(head);
+    for (let total = start.length; total <= BYTES_MAX;) {
+      const waitMs = total >= (expected ?? Infinity) ? CLOSE_MS : Infinity;
+      const leftMs = Math.max(0, endMs - this.#clock.nowMs());
+      this.#clock.arm(this.#timer, Math.min(waitMs, this.#silenceMs, leftMs));
+      const bytes = await stream.read().catch(() => null);
+      if (this.#stream !== stream) return;
+      if (bytes === null || leftMs === 0) break;
+      total += bytes.length;
+      if (expected !== undefined) continue;
+      head += responseText(bytes);
+      expected = announcedBytes(head);
+    }
+    this.close();
+  }
+
+  close(): void {
+    this.#clock.disarm(this.#timer);
+    this.#stream?.close();
+    this.#stream = undefined;
+  }
+}
+
+/** Decodes each byte as one character, so that the length of the text is a number of bytes. */
+export function responseText(bytes: Uint8Array): string {
+  return new TextDecoder("latin1").decode(bytes);
+}
+
+/** The length of the whole response; Infinity if the headers don't give it, and undefined while they are incomplete. */
+function announcedBytes(start: string): number | undefined {
+  const end = /\n\r?\n/.exec(start);
+  if (end === null) return start.length > HEAD_LENGTH_MAX ? Infinity : undefined;
+  const length = /^content-length: *(\d+)/im.exec(start.slice(0, end.index))?.[1] ?? Infinity;
+  return end.index + end[0].length + Number(length);
+}
