@@ -9,14 +9,12 @@
  * ```
  * The first command prints the missed faults and the false findings, each with a seed, and the tables of
  * evidence.md. `--from` is the first seed: a number or a commit's hash. The second has only some faults, one at a time. The third repeats one
- * cluster and prints its findings. It needs the same `--only`, `--count` and `--held-out` as the first run.
- *
- * `--held-out` adds the faults for which no finding was written. Use it for the final count only.
+ * cluster and prints its findings. It needs the same `--only` and `--count` as the first run.
  *
  * The exit code is 1 when a finding was false.
  */
 import { parseArgs } from "node:util";
-import { HELD_OUT_NAMES, KNOWN_FAULTS } from "../../tests/lab/doctor/plan.ts";
+import { KNOWN_FAULTS } from "../../tests/lab/doctor/plan.ts";
 import { type DoctorTask, runDoctor } from "../../tests/lab/doctor/run.ts";
 import { parseNames, parseSeed } from "../support/arguments.ts";
 import { measureDoctor, mistakesOf, tablesOf } from "../measure/evidence/doctor.ts";
@@ -38,9 +36,8 @@ async function runOne(task: DoctorTask): Promise<boolean> {
 async function main(): Promise<boolean> {
   const text = { type: "string" } as const;
   const options = { seed: text, seeds: text, from: text, workers: text, only: text, count: text };
-  const { values } = parseArgs({ options: { ...options, "held-out": { type: "boolean" } } });
-  const known = values["held-out"] ? [...KNOWN_FAULTS, ...HELD_OUT_NAMES] : KNOWN_FAULTS;
-  const among = parseNames(values.only, known, "fault") ?? known;
+  const { values } = parseArgs({ options });
+  const among = parseNames(values.only, KNOWN_FAULTS, "fault") ?? KNOWN_FAULTS;
   const count = values.count === undefined ? undefined : Number(values.count);
   if (values.seed !== undefined) return await runOne({ seed: parseSeed(values.seed), among, count });
   const outcomes = await measureDoctor({

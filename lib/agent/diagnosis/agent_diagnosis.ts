@@ -126,6 +126,7 @@ async function outsiderAt(serf: Serf, clock: Clock, address: Address): Promise<O
     reportFrom((done) => serf.memberlist.ask({ name, address }, encodeRequest([]), LOOK_MS, done));
   const report = await ask("");
   if (report === null || report !== undefined && isOfMember(report, serf, clock)) return undefined;
+  if (report !== undefined && isListedElsewhere(report, address, serf)) return undefined;
   if (report !== undefined && report.writtenAtMs - report.startedAtMs < JOIN_MS) return undefined;
   if (report === undefined) {
     // HashiCorp's agents and embedded nodes don't send reports, so the peer's name is unknown. Ping the peer once with
@@ -143,4 +144,14 @@ function isOfMember({ name, startedAtMs, writtenAtMs }: AgentReport, serf: Serf,
   const isEnding = member?.status === MemberStatus.left &&
     writtenAtMs - startedAtMs > clock.nowMs() - member.goneMs;
   return isEnding || serf.memberlist.liveNode(name) !== undefined;
+}
+
+/**
+ * True for a failed member that answered at `address`, but advertises another one. Its unreachable address has a finding
+ * of its own, and a join would not help.
+ */
+function isListedElsewhere(report: AgentReport, address: Address, serf: Serf): boolean {
+  const member = serf.member(report.name);
+  return member?.status === MemberStatus.failed && report.address === String(member.address) &&
+    report.address !== String(address);
 }

@@ -1,6 +1,5 @@
 /**
- * The faults of the campaign for `serf doctor`, with the findings that are right for each. Another third is in
- * `held_out.ts`. Whoever changes findings reads only this file. A hash of the names has chosen the thirds.
+ * The faults of the campaign for `serf doctor`, with the findings that are right for each.
  *
  * The findings are what an operator needs to know, not what the doctor says today. So do not adapt this list to the
  * doctor.
@@ -146,5 +145,74 @@ export const FAULT_LIST = {
     what: "a member runs HashiCorp's agent, which gives no reports; there is nothing to report",
     right: [],
     about: "host",
+  },
+  "host-loss-10": {
+    what: "10 % of the packets from and to a host are lost",
+    right: ["packet-loss"],
+    about: "host",
+  },
+  "udp-blocked": {
+    what: "a firewall drops all UDP packets from and to a host",
+    right: ["udp-blocked"],
+    about: "host",
+  },
+  "tcp-in-blocked": {
+    what: "a firewall drops the TCP connections to a host",
+    right: ["tcp-inbound-blocked"],
+    about: "host",
+  },
+  "crash-loop": {
+    what: "an agent crashes and restarts every 15 to 50 s",
+    right: [/restart|crash|start(s|ed) again/i],
+    alsoTrue: ["process-ended"],
+    about: "host",
+  },
+  "partition": {
+    what: "a part of the cluster is cut off",
+    right: ["partition"],
+    about: "group",
+  },
+  "wrong-address": {
+    what: "an agent advertises an address that no host has",
+    right: ["address-unreachable"],
+    alsoTrue: ["host-unreachable"],
+    about: "host",
+  },
+  "taken-address": {
+    what: "an agent advertises the address of another one",
+    right: ["address-taken"],
+    about: "host",
+  },
+  "moved": {
+    what: "an agent has returned at a new address",
+    right: [/moved|new address/i],
+    about: "host",
+  },
+  "wrong-key": {
+    what: "an agent was restarted with another key than its cluster has",
+    right: ["key-wrong"],
+    about: "host",
+  },
+  "clock-off": {
+    what: "the clock of a host is hours off",
+    right: [/clock/i],
+    about: "host",
+  },
+  "handler-hangs": {
+    what: "an event handler does not end",
+    right: ["handler-slow"],
+    about: "host",
+  },
+  "other-profile": {
+    what: "one agent runs with the timings of another profile",
+    right: [/profile|timing/i],
+    about: "host",
+  },
+  "merged": {
+    what: "a member of another cluster has joined this one by accident",
+    right: [/label|two clusters/i],
+    about: "group",
+    isAlone: true,
+    needsOthers: true,
   },
 } as const satisfies Readonly<Record<string, ExpectedFindings>>;

@@ -1,4 +1,5 @@
 /** How the faults of `fault_list.ts` happen in a simulated cluster. */
+import { encodeBase64 } from "../../../lib/base/go_base64.ts";
 import type { Random } from "../../../lib/base/ports.ts";
 import { ANY_HOST, CutKind } from "../../../lib/sim/faults.ts";
 import type { Machine } from "./machine.ts";
@@ -20,17 +21,18 @@ export type BeginFault = (
 
 /** The time until the end of every run. */
 export const FOREVER_MS = 1e9;
+const HOUR_MS = 3_600_000;
 
 export function between(random: Random, low: number, high: number): number {
   return low + random.uniform() * (high - low);
 }
 
-export function loseAtHost(lossRatio: number): BeginFault {
+function loseAtHost(lossRatio: number): BeginFault {
   return (world, [host]) => world.links.changeHost(host!.host, { lossRatio });
 }
 
 /** Drops what arrives at a host, what leaves it, or both. */
-export function cutHost(kind: CutKind, directions: "in" | "out" | "both"): BeginFault {
+function cutHost(kind: CutKind, directions: "in" | "out" | "both"): BeginFault {
   return ({ faults }, [member]) => {
     const { host } = member!;
     if (directions !== "out") faults.cut(ANY_HOST, host, kind);
@@ -97,4 +99,45 @@ export const FAULTS: Readonly<Record<keyof typeof FAULT_LIST, BeginFault>> = {
   },
   "isolated": cutHost(CutKind.all, "both"),
   "hashicorp": (world, [host]) => world.replaceByHashicorp(host!),
+  "host-loss-10": loseAtHost(0.1),
+  "udp-blocked": cutHost(CutKind.datagrams, "both"),
+  "tcp-in-blocked": cutHost(CutKind.handshakes, "in"),
+  "crash-loop": (world, [host], random) => {
+    const crash = () => {
+      if (host!.running) world.crashAndRestart(host!);
+      world.later(between(random, 15_000, 50_000), crash);
+    };
+    crash();
+  },
+  "partition": ({ links }, group) => {
+    const far = new Set(group.map(({ host }) => host));
+    links.change({ lossRatio: 1 }, (from, to) => far.has(from) !== far.has(to));
+  },
+  "wrong-address": (world, [host]) => world.restart(host!, { advertise: `${world.emptyAddress()}` }),
+  "taken-address": (world, [host], _, bystander) => {
+    world.restart(host!, { advertise: bystander.host });
+  },
+  "moved": (world, [host]) => {
+    host!.crash();
+    host!.address = world.freeAddress();
+    world.later(5_000, () => world.start(host!));
+  },
+  "wrong-key": (world, [host], random) => {
+    const key = new Uint8Array(16);
+    random.fill(key);
+    world.restart(host!, { keyring_file: undefined, encrypt_key: encodeBase64(key) });
+  },
+  "clock-off": (_, [host], random) => {
+    host!.process.wallSkewMs = (random.below(2) === 0 ? -1 : 1) * between(random, 1, 12) * HOUR_MS;
+  },
+  "handler-hangs": (_, [host]) => {
+    host!.notifyEnd = "never";
+  },
+  "other-profile": (world, [host], random) => {
+    world.restart(host!, { profile: random.below(2) === 0 ? "wan" : "local" });
+  },
+  "merged": (world) => {
+    void world.spares[0]!.agent.join([world.members[0]!.host], false);
+    return world.machines;
+  },
 };

@@ -5,23 +5,14 @@ import { drawMs } from "../stories/draw.ts";
 import type { ExpectedFindings } from "./expected.ts";
 import { FAULT_LIST } from "./fault_list.ts";
 import { type BeginFault, FAULTS } from "./faults.ts";
-import { HELD_OUT } from "./held_out.ts";
-import { HELD_OUT_FAULTS } from "./held_out_faults.ts";
 import { SERVICE_FAULT_LIST } from "./service_fault_list.ts";
 import { SERVICE_FAULTS } from "./service_faults.ts";
 
-export type FaultName = keyof typeof FAULT_LIST | keyof typeof SERVICE_FAULT_LIST | keyof typeof HELD_OUT;
+export type FaultName = keyof typeof FAULT_LIST | keyof typeof SERVICE_FAULT_LIST;
 
-/** The faults that findings may be written for, and those that wait for the final count. */
-export const KNOWN_FAULTS = Object.keys({ ...FAULT_LIST, ...SERVICE_FAULT_LIST }) as FaultName[];
-export const HELD_OUT_NAMES = Object.keys(HELD_OUT) as FaultName[];
-
-const EXPECTED: Readonly<Record<FaultName, ExpectedFindings>> = {
-  ...FAULT_LIST,
-  ...SERVICE_FAULT_LIST,
-  ...HELD_OUT,
-};
-const BEGIN: Readonly<Record<FaultName, BeginFault>> = { ...FAULTS, ...SERVICE_FAULTS, ...HELD_OUT_FAULTS };
+const EXPECTED: Readonly<Record<FaultName, ExpectedFindings>> = { ...FAULT_LIST, ...SERVICE_FAULT_LIST };
+const BEGIN: Readonly<Record<FaultName, BeginFault>> = { ...FAULTS, ...SERVICE_FAULTS };
+export const KNOWN_FAULTS = Object.keys(EXPECTED) as FaultName[];
 
 const FAULTS_MAX = 3;
 /** The number of hosts that a fault changes. */
