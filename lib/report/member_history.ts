@@ -34,6 +34,9 @@ const NEVER = -1;
 /** The fields of a {@linkcode MemberReport} that come from the history. */
 export type MemberPast = Omit<MemberReport, "name" | "address" | "status" | "tags" | "protocol">;
 
+/** For each service of a member that is leaving, counts the copies in the cluster, including its own. */
+export type CopyCounter = (leaver: string) => MemberReport["copiesAtLeave"];
+
 class MemberRecord {
   status: MemberStatusName = "none";
   statusMs = NEVER;
@@ -57,6 +60,7 @@ class Problems {
   udpFailedMs = NEVER;
   tcpFailedMs = NEVER;
   tcpError = "";
+  copiesAtLeave: MemberReport["copiesAtLeave"] = undefined;
   /**
    * The members that suspected this member, the newest first. Here, `atMs` is a time of the monotonic clock. At most
    * ACCUSERS_MAX entries.
@@ -71,6 +75,8 @@ export class MemberHistory implements MemberObserver {
   /** Who has sent how many user events, and how many queries. */
   readonly events: Traffic;
   readonly queries: Traffic;
+  /** Set once the member list exists. */
+  countCopies: CopyCounter = () => undefined;
   readonly #clock: Clock;
   // At most one entry for each member in the member list.
   readonly #records = new Map<string, MemberRecord>();
@@ -105,6 +111,8 @@ export class MemberHistory implements MemberObserver {
       problems.returns++;
       problems.returnsMs = [this.#nowMs(), ...problems.returnsMs].slice(0, RETURNS_MAX);
     }
+    const copies = status === "left" ? this.countCopies(member) : undefined;
+    if (copies !== record.problems?.copiesAtLeave) problemsOf(record).copiesAtLeave = copies;
     record.status = status;
     record.statusMs = this.#nowMs();
   }
@@ -247,6 +255,7 @@ export class MemberHistory implements MemberObserver {
       udpFailedAtMs: this.#wallMsAt(problems.udpFailedMs),
       tcpFailedAtMs: this.#wallMsAt(problems.tcpFailedMs),
       tcpError,
+      ...(problems.copiesAtLeave !== undefined && { copiesAtLeave: problems.copiesAtLeave }),
     };
   }
 

@@ -45,6 +45,10 @@ export const MEMBER = objectOf({
   ),
   tags: mapOf(TEXT),
   copies: described(listOf(SERVICE_COPY), "The copies of its services. Missing if it cannot report them."),
+  copiesAtLeave: described(
+    mapOf(NUMBER),
+    "For each of its services, how many copies the cluster had just before it left. Only for a member that has left.",
+  ),
   failedRuns: described(
     listOf(TEXT),
     "Lists a retained name if its last run has failed on this member. If the names do not fit into a gossip message, the list contains one empty string. The field is missing if no run has failed.",
@@ -70,7 +74,7 @@ export const MEMBER = objectOf({
   tcpFailedAtMs: described(NUMBER, "When the last probe over TCP failed."),
   /** The error of the last failed probe over TCP. */
   tcpError: TEXT,
-}, ["reason", "copies", "failedRuns", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
+}, ["reason", "copies", "copiesAtLeave", "failedRuns", "returnedAtMs", "roundTripMs", "roundTripMaxMs"]);
 
 /** The result of pings from an agent to another member, in several sizes over UDP, and over TCP. */
 export const LINK_TEST = objectOf({

@@ -31,6 +31,7 @@ import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import { joinFaultText } from "../join_fault.ts";
 import { keyFingerprint } from "./key_fingerprint.ts";
 import { Peers } from "./peers.ts";
+import { copyCounter } from "./copy_counter.ts";
 import { PendingWork } from "./pending_work.ts";
 import { decodeRequest, encodeReport } from "./report_exchange.ts";
 import { RequestedTests } from "./requested_tests.ts";
@@ -109,6 +110,7 @@ export class Reporter {
     this.#sources = sources;
     this.#startedMs = sources.clock.nowMs();
     sources.history.setVersion(sources.serf.localMember().name, RELEASE);
+    sources.history.countCopies = copyCounter(sources.serf, sources.clock);
   }
 
   /** When the agent was started, in milliseconds since the Unix epoch. */

@@ -4,7 +4,7 @@ import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { drainTexts, isFlapping, type ServiceCheck } from "../../report/service_checks.ts";
-import { type Part, type ServiceState, stateIn, textOf } from "../../report/service_state.ts";
+import { type Part, partOf, type ServiceState, stateIn, textOf } from "../../report/service_state.ts";
 import { listNames } from "../../base/human_text.ts";
 
 /** A failed host can take many services with it. */
@@ -68,18 +68,41 @@ export function startingServices({ reports }: ReportIndex): Remark[] {
   return sharedRemarks("service-starting", remarks);
 }
 
-/** A deployment and a leave are on purpose. Drains and restarts have their own notes. */
-export function reducedServices(facts: ReportIndex): Remark[] {
-  return stateIn(facts.self).services.flatMap(({ name, passing, parts }): Remark[] => {
-    const away = parts.filter(({ condition }) => condition === "deploying" || condition === "left");
+/**
+ * A host that never returns from a reboot looks like one that was removed on purpose, so this is only a remark. Drains and
+ * restarts have their own notes.
+ */
+export function reducedServices({ self }: ReportIndex): Remark[] {
+  const states = new Map(stateIn(self).services.map((service) => [service.name, service]));
+  const unreplaced = unreplacedHosts(self);
+  return [...new Set([...states.keys(), ...unreplaced.keys()])].flatMap((name): Remark[] => {
+    const { passing = 0, parts = [] } = states.get(name) ?? {};
+    const listed = new Set(parts.map(({ member }) => member));
+    const earlier = (unreplaced.get(name) ?? []).filter((member) => !listed.has(member))
+      .map((member) => partOf({ member, services: [name], isRestarting: false }));
+    const all = [...parts, ...earlier];
+    const away = all.filter(({ condition }) => condition === "deploying" || condition === "left");
+    const copies = passing === 1 ? "copy" : "copies";
     return away.length === 0 ? [] : [{
       code: "service-reduced",
-      text: `The service ${name} has ${passing} passing ${passing === 1 ? "copy" : "copies"}: ${
-        textOf(away, parts)
-      }.`,
+      text: `The service ${name} has ${passing} passing ${copies}: ${textOf(away, all)}.`,
       members: [...new Set(away.map(({ member }) => member))],
     }];
   }).slice(0, SERVICES_MAX);
+}
+
+/** By service, the members that left and whose copies are still missing. A new copy replaces the one that left first. */
+function unreplacedHosts({ members }: AgentReport): Map<string, string[]> {
+  const copies = members.flatMap((member) =>
+    (member.copies ?? []).map(({ service }) => ({ service, member }))
+  );
+  return new Map(Array.from(Map.groupBy(copies, ({ service }) => service), ([service, same]) => {
+    const left = same.map(({ member }) => member).filter(({ status }) => status === "left")
+      .sort((a, b) => b.statusAtMs - a.statusAtMs);
+    const before = left.reduce((most, { copiesAtLeave }) => Math.max(most, copiesAtLeave?.[service] ?? 0), 0);
+    const missing = Math.max(0, before - (same.length - left.length));
+    return [service, left.slice(0, missing).map(({ name }) => name).sort()];
+  }));
 }
 
 /**

@@ -4,7 +4,7 @@ import { verdictOf } from "../../../lib/doctor/verdict.ts";
 import { deepEqual } from "../../support/assert.ts";
 import { Site } from "./site.ts";
 import { reload } from "../../lab/doctor/service_faults.ts";
-import { WEB_FILE } from "../../lab/doctor/world.ts";
+import { WEB_CHECK, WEB_FILE } from "../../lab/doctor/world.ts";
 
 /** Only n1 and n2 have the service. */
 async function start(): Promise<[Site, ...Machine[]]> {
@@ -50,4 +50,33 @@ Deno.test("doctor: there may be a problem if the service is drained on all hosts
   deepEqual(await summary(site), doubt("n1 and n2 are drained"));
   for (const host of hosts) await leave(site, host);
   deepEqual(await summary(site), doubt("n1 and n2 have left"));
+});
+
+/** The texts of the remarks, after `serf services` has stopped showing the hosts that left. */
+async function reducedLater(site: Site, ms = 11 * 60_000): Promise<string[]> {
+  await site.run(ms, 1_000);
+  const diagnosis = await site.diagnose();
+  deepEqual(verdictOf(diagnosis), "No problems found");
+  return (diagnosis.remarks ?? []).filter(({ code }) => code === "service-reduced").map(({ text }) => text);
+}
+
+Deno.test("doctor: a host that left stays in a remark until its copy is replaced", async () => {
+  const [site, n1, n2] = await start();
+  await leave(site, n2);
+  // The reboot of the other host is not a replacement.
+  await leave(site, n1);
+  site.start(n1);
+  deepEqual(await reducedLater(site), ["The service web has 1 passing copy: n2 has left."]);
+  await site.until(reload(site.lb, { checks: [WEB_CHECK] }, WEB_FILE));
+  deepEqual(await reducedLater(site, 5_000), []);
+  await leave(site, n1);
+  deepEqual(await reducedLater(site, 5_000), ["The service web has 1 passing copy: n1 has left."]);
+});
+
+Deno.test("doctor: the hosts that left share one remark, until they are forgotten", async () => {
+  const [site, ...hosts] = await start();
+  for (const host of hosts) await leave(site, host);
+  deepEqual(await reducedLater(site), ["The service web has 0 passing copies: n1 and n2 have left."]);
+  for (const { name } of hosts) await site.until(site.lb.agent.forceLeave(name, true));
+  deepEqual(await reducedLater(site, 5_000), []);
 });
