@@ -135,9 +135,10 @@ fetch() {
 install_deb() {
   package=serf_${version}_$processor.deb
   fetch "$package"
-  # Just after the first boot, automatic upgrades often hold the lock.
+  # Just after the first boot, automatic upgrades often hold the lock. A recommended package would fail the installation
+  # if the package lists are stale, or if the host cannot reach a mirror.
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --reinstall -o DPkg::Lock::Timeout=300 \
-    -o Dpkg::Options::=--force-confold "$work/$package"
+    --no-install-recommends -o Dpkg::Options::=--force-confold "$work/$package"
 }
 
 install_rpm() {

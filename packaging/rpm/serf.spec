@@ -13,6 +13,8 @@ AutoReqProv: no
 Requires: glibc >= 2.27
 # For `serf app`. Minimal installations lack it.
 Requires: tar
+# For signed versions.
+Recommends: openssh-clients
 Requires(post): (shadow-utils or shadow)
 # Fedora's package of HashiCorp's Serf has /usr/bin/serf too.
 Obsoletes: golang-github-hashicorp-serf < 1

@@ -5,6 +5,7 @@
  * Error messages never quote unverified text. They also omit file hashes, because an attacker could use a hash to
  * brute-force a secret in a file such as `.env`.
  */
+import { createHash } from "node:crypto";
 import { printableLine } from "../../base/printable.ts";
 import { SIGNATURE_FILE } from "../../base/signature_name.ts";
 import { SignatureError } from "./signature_error.ts";
@@ -20,6 +21,8 @@ const SIGNATURE =
   /^-----BEGIN SSH SIGNATURE-----\r?\n[A-Za-z0-9+/=\r\n]+-----END SSH SIGNATURE-----[ \t\r\n]*$/;
 /** `sha256sum` starts a line with a backslash if it has escaped a character in the path. */
 const MANIFEST_LINE = /^\\?([0-9a-fA-F]{64}) [ *](.*[^/])$/s;
+/** Windows PowerShell starts a file with these bytes. */
+const UTF_16_MARK = "\xff\xfe";
 const SIGN_AGAIN = "Sign the version again";
 
 /** SHA-256 hashes in lowercase hexadecimal, by file name. */
@@ -44,6 +47,14 @@ export function splitSignatureFile(bytes: Uint8Array): SignatureFile {
   // With one character per byte, an index into the text is also an index into the bytes.
   const text = Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
   const start = text.search(SIGNATURE_START);
+  if (start < 0 && text.includes("-----BEGIN SSH SIGNATURE-----")) {
+    throw new SignatureError(
+      `the list of hashes in ${SIGNATURE_FILE} does not end with a newline. Add one, and sign the list again`,
+    );
+  }
+  if (start < 0 && text.startsWith(UTF_16_MARK)) {
+    throw new SignatureError(`${SIGNATURE_FILE} was saved as UTF-16. Create it again as plain ASCII text`);
+  }
   if (start < 0) {
     throw new SignatureError(
       `${SIGNATURE_FILE} is not signed. Append the output of 'ssh-keygen -Y sign' to it`,
@@ -91,6 +102,24 @@ export function requireSameHashes(signed: Hashes, received: Hashes): void {
       throw new SignatureError(differenceText(name, signed, received));
     }
   }
+}
+
+/**
+ * Explains a payload hash that differs only because of the line ending.
+ * @param input the payload, as the handler reads it.
+ * @throws {SignatureError} in that case.
+ */
+export function checkPayloadEnding(signed: Hashes, input: Uint8Array): void {
+  const wasHashedWith = (ending: string) =>
+    signed.get(PAYLOAD_NAME) ===
+      createHash("sha256").update(input.subarray(0, -1)).update(ending).digest("hex");
+  const refuse = (mistake: string, command = "echo VERSION | sha256sum - FILE...") => {
+    throw new SignatureError(`the payload was hashed ${mistake}. Create ${SIGNATURE_FILE} with: ${command}`);
+  };
+  if (input.length === 0) {
+    if (wasHashedWith("\n")) refuse("with a newline, but it is empty", "sha256sum - FILE... < /dev/null");
+  } else if (wasHashedWith("")) refuse("without its final newline");
+  else if (wasHashedWith("\r\n")) refuse("with a CRLF line ending");
 }
 
 function differenceText(name: string, signed: Hashes, received: Hashes): string {

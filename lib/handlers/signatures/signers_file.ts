@@ -10,29 +10,59 @@ import { SignatureError } from "./signature_error.ts";
 const PRINCIPALS = /^(?:"([^"]*)"|(\S+))/;
 const KEY = /\s(?:ssh|ecdsa|sk|rsa)-\S+\s+(AAAA[A-Za-z0-9+/=]+)/;
 const FORMAT_ADVICE = "Write each line as: NAME ssh-ed25519 AAAA...";
+/** An option whose quoted value has been emptied. */
+const OPTION = /^(?:cert-authority|(?:namespaces|valid-after|valid-before)="")$/i;
+
+interface Entry {
+  readonly principals: readonly string[];
+  /** The decoded public key, with one character per byte. */
+  readonly key: string;
+  /** Why `ssh-keygen` is expected to skip this line. */
+  readonly mistake: string | undefined;
+}
 
 export interface SignersFile {
   readonly path: string;
-  /** `key` is the decoded public key, with one character per byte. */
-  readonly entries: readonly { readonly principals: readonly string[]; readonly key: string }[];
+  readonly entries: readonly Entry[];
   /** Describes the first malformed line. `ssh-keygen` skips such lines, and still accepts the other keys. */
   readonly warning: string | undefined;
 }
 
 /** @throws {SignatureError} if the file is unreadable or has no valid line. */
 export function readSignersFile(path: string, files: Pick<Files, "readText">): SignersFile {
-  const entries: SignersFile["entries"][number][] = [];
+  const entries: Entry[] = [];
   let warning: string | undefined;
   for (const [index, text] of readText(path, files).split("\n").entries()) {
     const line = text.trim();
     if (line === "" || line.startsWith("#")) continue;
-    const [, quoted, bare] = PRINCIPALS.exec(line)!;
-    const key = attempt(() => atob(KEY.exec(line)?.[1] ?? ""));
-    if (key) entries.push({ principals: (quoted ?? bare!).split(","), key });
-    else warning ??= `line ${index + 1} of the signers file ${path} is malformed. ${FORMAT_ADVICE}`;
+    const place = `line ${index + 1} of the signers file ${path}`;
+    const [names, quoted, bare] = PRINCIPALS.exec(line)!;
+    const found = KEY.exec(line);
+    const key = found && attempt(() => atob(found[1]!));
+    const problem = key
+      ? findOptionsProblem(names, line.slice(names.length, found.index).trim())
+      : `is malformed. ${FORMAT_ADVICE}`;
+    const mistake = problem && `${place} ${problem}`;
+    if (key) entries.push({ principals: (quoted ?? bare!).split(","), key, mistake });
+    warning ??= mistake;
   }
   if (entries.length > 0) return { path, entries, warning };
   throw new SignatureError(warning ?? `the signers file ${path} lists no key. ${FORMAT_ADVICE}`);
+}
+
+/** @param text what stands between the names and the key. `ssh-keygen` reads all of it as options. */
+function findOptionsProblem(names: string, text: string): string | undefined {
+  const options = text.replace(/"(?:\\"|[^"])*"/g, '""').split(",").filter((option) => option !== "");
+  const wrong = options.find((option) => !OPTION.test(option));
+  if (wrong === undefined) return undefined;
+  if (names.endsWith(",")) return "has a space after a comma. Write several names as: anna,bob";
+  const unquoted = /^(namespaces|valid-after|valid-before)=(?!"")/i.exec(wrong)?.[1];
+  if (unquoted !== undefined) return `needs double quotes around a value. Write: ${unquoted}="VALUE"`;
+  if (!/^(?:cert|\S*=)/i.test(text)) {
+    return "has a space in the name. Write it as one word, such as anna.smith";
+  }
+  if (/\s/.test(wrong)) return "has a space between its options. Separate them with only a comma";
+  return "has an unknown option. Use namespaces, valid-after, valid-before or cert-authority";
 }
 
 /** Describes what is wrong with the file, so that users can fix it before a rollout fails. */
@@ -44,10 +74,10 @@ export function findSignersProblem(path: string, files: Pick<Files, "readText">)
   }
 }
 
-/** The principals whose key appears in an armored signature, as the signer or as a certificate's authority. */
-export function principalsFor(signature: string, { entries }: SignersFile): string[] {
+/** The entries whose key appears in an armored signature, as the signer or as a certificate's authority. */
+export function entriesFor(signature: string, { entries }: SignersFile): Entry[] {
   const decoded = attempt(() => atob(signature.replace(/^-----.*/gm, ""))) ?? "";
-  return entries.filter(({ key }) => decoded.includes(key)).flatMap(({ principals }) => principals);
+  return entries.filter(({ key }) => decoded.includes(key));
 }
 
 function readText(path: string, files: Pick<Files, "readText">): string {

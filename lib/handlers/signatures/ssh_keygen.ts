@@ -6,12 +6,13 @@ import { readableOutput } from "../../support/last_line.ts";
 import { OutputTail } from "../../support/output_tail.ts";
 import { SignatureError } from "./signature_error.ts";
 import type { SignatureFile } from "./signature_file.ts";
-import { principalsFor, type SignersFile } from "./signers_file.ts";
+import { entriesFor, type SignersFile } from "./signers_file.ts";
 
 /** `ssh-keygen` normally takes milliseconds. This limit keeps a hung process from blocking the handler's queue. */
 const TIMEOUT_MS = 60_000;
 const OUTPUT_BYTES_MAX = 4_096;
 const COMMAND_NOT_FOUND = "exit status 127";
+const CARRIAGE_RETURN = 0x0d;
 
 // All values are passed as environment variables, so the shell never interprets them.
 const CHECK = 'check-novalidate -s "$SIGNATURE" -n "$NAMESPACE"';
@@ -37,8 +38,11 @@ interface Result {
 export async function findSigner(check: SignatureCheck): Promise<string> {
   const { namespace, signature, signers } = check;
   const intact = await sshKeygen(CHECK, check);
-  if (intact.failure !== undefined) throw new SignatureError(explainRejection(intact, namespace));
-  const listed = principalsFor(signature, signers);
+  if (intact.failure !== undefined) {
+    throw new SignatureError(await explainConversion(check) ?? explainRejection(intact, namespace));
+  }
+  const entries = entriesFor(signature, signers);
+  const listed = entries.flatMap(({ principals }) => principals);
   if (listed.length === 0) {
     const cause = `it was signed with a key that is not in ${signers.path}`;
     throw new SignatureError(
@@ -58,9 +62,19 @@ export async function findSigner(check: SignatureCheck): Promise<string> {
     const line = output.split("\n").findLast((each) => each.startsWith(`${signers.path}:`));
     if (line !== undefined) detail = ` (line ${line.slice(signers.path.length + 1)})`;
   }
+  const mistake = entries.find((entry) => entry.mistake !== undefined)?.mistake;
   throw new SignatureError(
-    `${signers.path} does not allow this key to sign for ${namespace}${detail}. Use another key, or correct that file`,
+    mistake ??
+      `${signers.path} does not allow this key to sign for ${namespace}${detail}. Use another key, or correct that file`,
   );
+}
+
+/** Blames the line endings only if the signature is intact without them. The file is refused either way. */
+async function explainConversion(check: SignatureCheck): Promise<string | undefined> {
+  const manifest = check.manifest.filter((byte) => byte !== CARRIAGE_RETURN);
+  if (manifest.length === check.manifest.length) return undefined;
+  if ((await sshKeygen(CHECK, { ...check, manifest })).failure !== undefined) return undefined;
+  return `${SIGNATURE_FILE} was converted to CRLF line endings after it was signed. Convert it back to LF`;
 }
 
 function explainRejection({ failure, output }: Result, namespace: string): string {

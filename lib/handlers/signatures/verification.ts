@@ -7,6 +7,7 @@ import { SIGNATURE_FILE } from "../../base/signature_name.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { SignatureError } from "./signature_error.ts";
 import {
+  checkPayloadEnding,
   parseManifest,
   PAYLOAD_NAME,
   requireSameHashes,
@@ -59,6 +60,7 @@ export async function verifyVersion(
   });
   await files.remove(signaturePath);
   const signed = parseManifest(parts.manifest);
+  checkPayloadEnding(signed, input);
   const received = new Map([[PAYLOAD_NAME, createHash("sha256").update(input).digest("hex")]]);
   for (const file of listNames()) {
     received.set(file, await hashFile(`${directory}/${file}`, platform, signal));

@@ -47,3 +47,24 @@ Deno.test("serf handlers test does not run a handler that requires signatures", 
   const args = ["handlers", "test", "-run", "-config-file=/a.json", "user:shop"];
   match(await run([SIGNED], { args }), /^1 [^]*==> Not running deploy: the test event is not signed.*\n$/);
 });
+
+Deno.test("validate names the mistake in a line that ssh-keygen would skip", async () => {
+  const cases = [
+    ["Anna Smith", "a space in the name"],
+    ['Anna Smith namespaces="shop@serf"', "a space in the name"],
+    ["anna, bob", "a space after a comma"],
+    ["ci namespaces=shop@serf", 'namespaces="VALUE"'],
+    ["ci cert-authority,valid-before='20300101'", 'valid-before="VALUE"'],
+    ['ci cert-authority namespaces="shop@serf"', "a space between its options"],
+    ['ci namespace="shop@serf"', "an unknown option"],
+  ];
+  for (const [start, cause] of cases) {
+    match(
+      await run([SIGNED], { signers: `${start} ${KEY}` }),
+      new RegExp(`^0 .*warning: .*line 1 .*${cause}`),
+    );
+  }
+  for (const start of ['"Anna Smith"', "anna,bob", '*@corp\tCERT-AUTHORITY,namespaces="a@serf,b c@serf"']) {
+    equal(await run([SIGNED], { signers: `${start} ${KEY} my laptop` }), "0 The configuration is valid.\n");
+  }
+});
