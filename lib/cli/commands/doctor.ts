@@ -1,18 +1,20 @@
 /** Implements `serf doctor`, which diagnoses cluster problems and suggests fixes. */
-import { sleep } from "../../support/timing.ts";
+import { sleep, waitAtMost } from "../../support/timing.ts";
 import { diagnoseWithoutLinks } from "../../doctor/diagnose.ts";
 import type { Diagnosis } from "../../doctor/finding.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { withAgeWarning } from "../../doctor/unchecked.ts";
+import type { Platform } from "../../platform/platform.ts";
 import { RELEASE } from "../../version.ts";
 import { type CommandContext, CommandFailure, defineCommand } from "../command.ts";
 import { flag } from "../flags.ts";
 import { hashicorpReport, withEitherAgent } from "../diagnostics/agent_reports.ts";
 import { doctorText, linksText } from "../diagnostics/doctor_text.ts";
 import { foreignDiagnosis } from "../diagnostics/foreign_diagnosis.ts";
+import { showConfigError } from "../diagnostics/stopped_service.ts";
 import { paintFor } from "../paint.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
-import { connectToAgent, FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
+import { connectToAgent, FORMAT_FLAG, isAbsence, RPC_FLAGS } from "../rpc_options.ts";
 import { type CopyResults, tryCopies, withCopyResults } from "../diagnostics/published_copies.ts";
 
 /** The exit codes that monitoring systems expect: https://www.monitoring-plugins.org/doc/guidelines.html */
@@ -24,9 +26,11 @@ const LIMIT_MS = 9_400;
 const GRACE_MS = 100;
 /** If the diagnosis takes longer, the command asks for the agent's report, to have something to show at the time limit. */
 const FALLBACK_MS = 3_000;
+/** Checking the config files can involve DNS lookups. */
+const CONFIG_CHECK_MS = 5_000;
 
 /** Searches for problems in the cluster, and prints them with advice. */
-export default defineCommand({
+export default defineCommand<Platform>({
   name: "doctor",
   args: "[options]",
   ignoresArguments: true,
@@ -80,7 +84,10 @@ export default defineCommand({
   await Promise.race([
     Promise.all([asked, tried]),
     sleep(clock, LIMIT_MS).then(() => sleep(clock, GRACE_MS)),
-  ]);
+  ]).catch(async (error) => {
+    if (isAbsence(error)) await waitAtMost(clock, showConfigError(context), CONFIG_CHECK_MS);
+    throw error;
+  });
   const found = diagnosis ?? incompleteDiagnosis(fallback());
   if (copies !== undefined) return show(withCopyResults(found, copies), context);
   return show(service === "" ? found : { ...found, isIncomplete: true }, context);
