@@ -4,7 +4,7 @@ import {
   type App,
   logsQueryOf,
   type Process,
-  publicPortOf,
+  processIn,
   scriptDirectory,
   SCRIPTS_PARENT,
   serviceOf,
@@ -21,6 +21,8 @@ interface Entry {
 
 /** The agent's limit for the name of a check. */
 const CHECK_NAME_LENGTH_MAX = 64;
+/** Ends the `address` command of a process that is meant to listen only on loopback. */
+const LOCAL_FLAG = " -l";
 
 /** @param agentUnit such as `serf` or `serf@cache`. */
 export function configPath(app: string, agentUnit: string): string {
@@ -50,15 +52,46 @@ export function signersIn(text: string): string | undefined {
   return typeof signers === "string" ? signers : undefined;
 }
 
+/**
+ * Recovers the process arguments of the last `serf app add`, such as `web=8080/health`. The config file is the only source
+ * that has all their parts, and the only one that a backup contains.
+ * @param installed the services that have a unit. Their checks count even if the user has replaced our scripts in them.
+ */
+export function processArguments(app: string, present: JsonObject, installed: readonly string[]): string[] {
+  const checks = generatedFirst(listIn(present["checks"]));
+  const scripts = new RegExp(`${scriptDirectory(app)}/(?:explain|check|address) (\\w+)`, "g");
+  const names = new Set([
+    ...Array.from(JSON.stringify(checks).matchAll(scripts), ([, name]) => name!),
+    ...installed.flatMap((service) => processIn(service, app) ?? []),
+  ]);
+  return [...names].flatMap((name) => {
+    const own = checks.filter((check) => hasTag(check, serviceOf(app, name)));
+    const [main, address] = [false, true].map((wanted) =>
+      own.find((check) => isAddressCheck(check, { name: app }) === wanted)
+    );
+    if (main === undefined) return [];
+    const port = String(objectIn(main["tags"])[serviceOf(app, name)]);
+    if (!/^\d+$/.test(port)) return name;
+    // Before version 1.9.0, a process on loopback had no address check.
+    const isLocal = address === undefined || String(address["command"]).endsWith(LOCAL_FLAG);
+    const path = typeof main["http"] === "string" ? main["http"].replace(/^\w+:\/\/[^/]*\/?/, "/") : "";
+    return `${name}=${isLocal ? "127.0.0.1:" : ""}${port}${path}`;
+  });
+}
+
+/** A check of the user can have the same tag, so those come first that name a script of `serf app`. */
+function generatedFirst(items: readonly unknown[]): JsonObject[] {
+  const isGenerated = (item: JsonObject) => Number(JSON.stringify(item).includes(SCRIPTS_PARENT));
+  return items.filter(isObject).sort((a, b) => isGenerated(b) - isGenerated(a));
+}
+
 /** @returns the entries with their present keys, and then the other items. */
 function merge(
   entries: readonly Entry[],
   items: readonly unknown[],
   isObsolete = (_item: unknown) => false,
 ): unknown[] {
-  // A check of the user can have the same tag, so those come first that name a script of `serf app`.
-  const isGenerated = (item: JsonObject) => Number(JSON.stringify(item).includes(SCRIPTS_PARENT));
-  const candidates = items.filter(isObject).sort((a, b) => isGenerated(b) - isGenerated(a));
+  const candidates = generatedFirst(items);
   const found = entries.map(({ matches }) => candidates.find(matches) ?? {});
   const merged = entries.map(({ defaults, fixed }, index) => {
     const present = found[index]!;
@@ -89,9 +122,9 @@ function headersOf({ host }: App, present: JsonObject): JsonObject {
   return { "X-Forwarded-Proto": "https", ...present, ...host !== undefined && { Host: host || undefined } };
 }
 
-/** The main check connects to 127.0.0.1, so it cannot see whether other hosts can connect. */
+/** The main check cannot see which program answers at 127.0.0.1, or whether other hosts can connect. */
 function addressCheck(app: App, process: Process): Entry[] {
-  const port = publicPortOf(process);
+  const { port, isLocal } = process;
   if (port === undefined) return [];
   const service = serviceOf(app.name, process.name);
   return [{
@@ -99,7 +132,7 @@ function addressCheck(app: App, process: Process): Entry[] {
     defaults: { name: `${service} address`.slice(-CHECK_NAME_LENGTH_MAX), interval: "10s", timeout: "10s" },
     fixed: () => ({
       tags: { [service]: String(port) },
-      command: `${scriptDirectory(app.name)}/address ${process.name} ${port}`,
+      command: `${scriptDirectory(app.name)}/address ${process.name} ${port}${isLocal ? LOCAL_FLAG : ""}`,
     }),
   }];
 }
@@ -132,7 +165,7 @@ function handlers({ name, processes, signers }: App, stopped: readonly string[])
   }];
 }
 
-function isAddressCheck({ command }: JsonObject, app: App): boolean {
+function isAddressCheck({ command }: JsonObject, app: Pick<App, "name">): boolean {
   return String(command).startsWith(`${scriptDirectory(app.name)}/address `);
 }
 

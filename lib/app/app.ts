@@ -119,6 +119,12 @@ export function serviceOf(app: string, process: string): string {
   return `${app}-${process}`;
 }
 
+/** The reverse of {@linkcode serviceOf}; undefined if the service cannot belong to the application. */
+export function processIn(service: string, app: string): string | undefined {
+  const name = service.slice(app.length + 1);
+  return service === serviceOf(app, name) && PROCESS_NAME.test(name) ? name : undefined;
+}
+
 /** This link exists unless the unit of the service is disabled. */
 export function bootLink(service: string): string {
   return `${UNIT_DIRECTORY}/multi-user.target.wants/${service}.service`;

@@ -4,20 +4,19 @@
 import { attempt } from "../base/attempt.ts";
 import { decodeFirstValue, isObject, type JsonObject } from "../base/go_json.ts";
 import type { Platform } from "../platform/platform.ts";
-import { configPath, configText } from "./agent_config.ts";
+import { configPath, configText, processArguments } from "./agent_config.ts";
 import {
   type App,
   AppError,
   bootLink,
   scriptDirectory,
   serviceOf,
-  STATE_PARENT,
   stateDirectory,
   UNIT_DIRECTORY,
   userOf,
 } from "./app.ts";
+import { homeOf, provideUser } from "./app_user.ts";
 import { NEEDRESTART_DIRECTORY, needrestartFile, oneOffUnitName } from "./one_off.ts";
-import { asUserOf } from "./running_version.ts";
 import { scriptsOf } from "./scripts.ts";
 import { outputOf } from "./shell.ts";
 import { type AgentService, processUnitName, readUnit, type UnitFacts, unitsOf } from "./units.ts";
@@ -52,11 +51,23 @@ export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
   ];
 }
 
+/**
+ * The process arguments with which the application was added; none for a new one.
+ * @param agentUnit whose config file to read on a restored host, which has no units yet.
+ */
+export function presentProcesses(app: string, agentUnit: string, host: Host): string[] {
+  const own = ownUnits(app, host).filter(isProcess);
+  const config = readConfig(configPath(app, own[0]?.agentUnit ?? agentUnit), host);
+  const found = processArguments(app, config, own.map(serviceIn));
+  // If the file has lost a check, the incomplete list would remove that process.
+  return found.length < own.length ? [] : found;
+}
+
 /** The services of the application that this host runs now, and that `app` lacks. */
 export function servicesLostBy(app: App, host: Host): string[] {
   const kept = app.processes.map((process) => processUnitName(app.name, process));
   return ownUnits(app.name, host).filter((unit) => isProcess(unit) && !kept.includes(unit.name))
-    .map(({ name }) => name.replace(/\.service$/, ""));
+    .map(serviceIn);
 }
 
 /** The services of `app` that somebody has turned off with `systemctl disable`. */
@@ -171,6 +182,10 @@ function isProcess({ agentUnit }: PresentUnit): boolean {
   return agentUnit !== undefined;
 }
 
+function serviceIn({ name }: PresentUnit): string {
+  return name.replace(/\.service$/, "");
+}
+
 function agentUnitsAmong(units: readonly PresentUnit[]): string[] {
   return [...new Set(units.flatMap(({ agentUnit }) => agentUnit ?? []))];
 }
@@ -246,25 +261,6 @@ async function writeFile({ path, text, mode }: HostFile, { files }: Host): Promi
   await files.writeText(path, text, mode);
   // With a strict umask, the agent and the application could not read it.
   if (isNew) await Deno.chmod(path, mode);
-}
-
-async function provideUser(app: string, host: Host): Promise<void> {
-  const user = userOf(app);
-  const root = stateDirectory(app);
-  if (await homeOf(user, host) === undefined) {
-    const options =
-      `--system --user-group --no-create-home --home-dir ${root}/home --shell /usr/sbin/nologin`;
-    await outputOf(`useradd ${options} ${user}`, host);
-  }
-  await host.files.ownDirectory(STATE_PARENT, 0o755);
-  // Others can only see whether the link `current` exists.
-  await outputOf(`install -d -o ${user} -g ${user} -m 751 ${root}`, host);
-  await outputOf(asUserOf(app, `mkdir -p -m 750 ${root}/home ${root}/data`), host);
-}
-
-/** @returns undefined if there is no such user. */
-async function homeOf(user: string, host: Host): Promise<string | undefined> {
-  return (await outputOf(`getent passwd ${user} || true`, host)).split(":")[5];
 }
 
 async function reloadAgent(unit: string, host: Host): Promise<void> {

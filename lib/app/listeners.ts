@@ -1,15 +1,24 @@
-/** Defines a shell function that checks whether a server listens on a public address or only on loopback. */
+/** Defines shell functions that inspect the sockets that listen on a port. */
 
 /**
- * Defines the shell function `reach PORT`. It prints `public`, `loopback`, or nothing if no process listens.
- *
- * The tables of Linux begin with the listeners, whose state is 0A. They have each 32 bits of an address in hexadecimal,
- * with the last byte first. The patterns stand for 127.0.0.0/8, its form in IPv6, and ::1.
+ * Defines `listeners PORT`, which prints the address and the inode of each socket, on one line each. The tables of Linux
+ * begin with the listeners, whose state is 0A. The inode is in the tenth column.
  */
-export const REACH_FUNCTION = `reach() {
-  addresses=$(for table in /proc/self/net/tcp /proc/self/net/tcp6; do
-    sed -n "1d; / 0A /!q; s/^ *[0-9]*: \\([0-9A-F]*\\):$(printf %04X "$1") .*/\\1/p" "$table" 2>/dev/null
-  done)
-  test -n "$addresses" || return 0
-  if echo "$addresses" | grep -Eqvx '(0{16}FFFF0000)?.{6}7F|0{24}01000000'; then echo public; else echo loopback; fi
+export const LISTENERS_FUNCTION = `listeners() {
+  for table in /proc/self/net/tcp /proc/self/net/tcp6; do
+    sed -En "1d; / 0A /!q; s/^ *[0-9]+: ([0-9A-F]+):$(printf %04X "$1")( +[^ ]+){7} +([0-9]+).*/\\1 \\3/p" "$table" 2>/dev/null
+  done
+}`;
+
+/**
+ * Defines `listeners`, and `reach PORT`, which prints `public`, `loopback`, or nothing if no process listens.
+ *
+ * The tables have each 32 bits of an address in hexadecimal, with the last byte first. The patterns stand for 127.0.0.0/8,
+ * its form in IPv6, and ::1.
+ */
+export const REACH_FUNCTION = `${LISTENERS_FUNCTION}
+reach() {
+  sockets=$(listeners "$1")
+  test -n "$sockets" || return 0
+  if echo "$sockets" | grep -Eqv '^((0{16}FFFF0000)?.{6}7F|0{24}01000000) '; then echo public; else echo loopback; fi
 }`;

@@ -3,6 +3,7 @@
  * take the process name as an argument.
  */
 import { killedLink, stateDirectory, UNIT_DIRECTORY } from "./app.ts";
+import { LISTENERS_FUNCTION } from "./listeners.ts";
 
 /** The beginnings of the lines that the script `start` adds to the log of a process. */
 export const STARTED_MARK = "serf: starting ";
@@ -40,6 +41,11 @@ if [ ! -e "$version/run/$1" ]; then
   touch "$started"
   exec sleep infinity
 fi
+# systemd has killed all earlier processes of this unit, so a socket that is already listening belongs to another program.
+# The script address compares them with the later ones. The agent can read a link without opening an application's file.
+${LISTENERS_FUNCTION}
+foreign=$(test -z "\${PORT-}" || listeners "$PORT")
+test -z "$foreign" || ln -s "$(echo "$foreign" | cut -d ' ' -f 2)" "$RUNTIME_DIRECTORY/foreign"
 # The journal is a socket, which no process can open as /dev/stdout. cat ends after the last process that writes.
 output=$RUNTIME_DIRECTORY/output
 if mkfifo -m 600 "$output"; then

@@ -1,5 +1,6 @@
 /** Generates an application's shell scripts, which are run by the agent and by the application's systemd units. */
 import { restartNotice } from "../base/restart_notice.ts";
+import { TAKEN_PORT_TEXT } from "../base/taken_port.ts";
 import { type App, killedLink, publicLink, publicPortOf, RUNTIME_PARENT, stateDirectory } from "./app.ts";
 import { REACH_FUNCTION } from "./listeners.ts";
 import { processScripts } from "./process_scripts.ts";
@@ -45,9 +46,23 @@ exit 1
 `;
 }
 
-/** The check that fails if a process is no longer public. Its arguments are the process and its port. */
+/**
+ * The check that fails if another program would answer the main check, or if a process is no longer public. Its arguments
+ * are the process, its port, and a third one if the process is meant to listen only on loopback.
+ */
 function addressScript(app: string): string {
   return `${REACH_FUNCTION}
+run=/run/${RUNTIME_PARENT}/${app}-$1
+is_running() { test ! -L "$run/started" && test -f "$run/started"; }
+# Succeeds if the port has listeners, and the process has opened none of them.
+is_taken() {
+  is_running && test ! -L "$run/foreign" && return 1
+  inodes=$(listeners "$1" | cut -d ' ' -f 2)
+  test -n "$inodes" || return
+  ! is_running || ! echo "$inodes" | grep -qvxFe "$(readlink "$run/foreign")"
+}
+is_taken "$2" && { echo "${TAKEN_PORT_TEXT}"; exit 1; }
+test -z "\${3-}" || exit 0
 test -L "${publicLink(stateDirectory(app), "$1")}" && test "$(reach "$2")" = loopback || exit 0
 echo "it listens only on loopback, unlike the version before, so no other host can connect." \\
   "Listen on 0.0.0.0, or repeat 'serf app add' with NAME=127.0.0.1:PORT"

@@ -11,6 +11,14 @@ import { type Invocation, readInvocation } from "./invocation.ts";
 const UNKNOWN_COMMAND = 127;
 const USAGE = "Usage: serf [--version] [--help] <command> [<args>]";
 
+/** Words that people try, and whose spelling would suggest the wrong command or none. */
+const SYNONYMS = new Map([
+  ["undrain", "drain -off"],
+  ["deploy", "rollout"],
+  ["apps", "app status"],
+  ["ps", "app status"],
+]);
+
 type Listed = Pick<CommandEntry, "name" | "synopsis">;
 
 /**
@@ -40,7 +48,7 @@ export async function dispatch<P extends ClientPlatform>(
 function unknownCommand({ name, hasLeadingFlags }: Invocation, commands: readonly Listed[]): string {
   // The name is perhaps the value of that flag, and a secret.
   if (hasLeadingFlags) return "unknown command after a flag. Write the command first";
-  const nearest = name === "undrain" ? "drain -off" : nearestWord(name, commands.map((each) => each.name));
+  const nearest = SYNONYMS.get(name) ?? nearestWord(name, commands.map((each) => each.name));
   const hint = nearest === undefined ? "" : `. Did you mean '${nearest}'?`;
   return `unknown command '${hideKeys(printableLine(name))}'${hint}`;
 }

@@ -111,6 +111,11 @@ export class ParsedFlags {
     return this.#typed<string[]>(name, (value) => Array.isArray(value));
   }
 
+  /** Returns a copy with some other values and literal arguments, for a command that runs another one. */
+  with(values: Readonly<Record<string, FlagValue>>, rest: readonly string[]): ParsedFlags {
+    return new ParsedFlags(new Map([...this.#values, ...Object.entries(values)]), rest, [], [], "", true);
+  }
+
   #typed<T extends FlagValue>(name: string, fits: (value: FlagValue) => boolean): T | undefined {
     const value = this.get(name);
     assert(value === undefined || fits(value), `flag -${name} is read as its kind`);

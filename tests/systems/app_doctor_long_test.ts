@@ -118,9 +118,12 @@ async function stoppedUnit(web1: BootedDebian, web2: BootedDebian): Promise<void
 
 async function takenPort(web1: BootedDebian, web2: BootedDebian): Promise<void> {
   await web2.run(`${OCCUPY}; systemctl restart shop-web`);
-  const { advice, explanation } = await untilFinding(web1, /Z Address already in use/);
+  const { advice, explanation } = await untilFinding(
+    web1,
+    /another program is listening.*Z Address already in use/,
+  );
   match(explanation[0], /^serf: the process exited with code 98 at /);
-  match(advice, /^Remove the cause that its log on web2 shows\./);
+  match(advice, /^Find that program with `ss -ltnp sport = :8080` on web2, and stop it\./);
   await web2.run("systemctl stop other");
   await untilCalm(web1);
 }

@@ -9,7 +9,7 @@ import { downloadWithDependencies, Reader } from "./tutorial_hosts.ts";
 
 const [ADD_SHOP, _PROCFILE, DEPLOY, LOGS, ADD_BLOG, HTTPS, KEEP_ASSETS, STICKY, ...OTHERS] = codeBlocks(
   await readDocument("docs/apps.md"),
-).filter(({ notRun }) => !/app_(?:daily|run|single_host)_long_test/.test(notRun));
+).filter(({ notRun }) => !/(?:app_(?:daily|run|single_host)|guides)_long_test/.test(notRun));
 const NAMES = ["lb", "web1", "web2", "web3"];
 const DATA = "/var/lib/serf-apps/shop/data";
 const ROLLOUT = "cd /root; serf rollout -retain -auto-rollback -observe=1s -file=app.tar.gz";

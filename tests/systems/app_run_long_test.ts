@@ -85,7 +85,7 @@ async function manual(host: BootedDebian): Promise<void> {
   const runs = "systemctl show -P InvocationID shop-web";
   const before = await host.run(runs);
   const output = await host.run(
-    `sh -ec ${quoted(text.replace("0 3 ", "* * ").replace("rollout", "rollout -observe=0"))}`,
+    `sh -ec ${quoted(text.replace("0 3 ", "* * "))} && serf app restart shop`,
   );
   match(output, /\[X\] 0001_initial[^]*ok .* installed v1$/m);
   ok(await host.run(runs) !== before && !output.includes("Running release"));

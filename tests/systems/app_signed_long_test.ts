@@ -67,8 +67,8 @@ async function turnOn({ hosts: [lb, web1], reader }) {
   equal(await web1.run(`cat ${ROOT}/data/builds`), "built\n");
 }
 
-async function addHost({ hosts, reader }) {
-  await reader.runOn("web2", TURN_ON);
+async function addHost({ hosts }) {
+  await hosts[2].run(`${ADD} -signers=/etc/serf/signers`);
   await hosts[0].untilSucceeds("serf services | xargs | grep -x 'shop-web 2 of 2'");
   match(await hosts[0].run("serf deployed -log=web2 shop"), /^Signed by release$/m);
   await expectServed(hosts, "v4 one");

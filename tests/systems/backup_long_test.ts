@@ -8,7 +8,7 @@ import { INSTALL, testServices } from "./service.ts";
 import { prepare } from "./tutorial_hosts.ts";
 
 const [BACK_UP, RESTORE_HOST, RESTORE_CLUSTER, ...OTHERS] = codeBlocks(await readDocument("docs/service.md"))
-  .filter(({ chapter }) => chapter === "Back up and restore");
+  .filter(({ chapter, notRun }) => chapter === "Back up and restore" && !notRun.includes("guides_long_test"));
 const ARCHIVE = "/root/serf-*.tar.gz";
 const ADD_SHOP = "serf app add shop web=8080/";
 const NOTES = "/var/lib/serf/notes";

@@ -10,6 +10,7 @@ import {
   stateDirectory,
   userOf,
 } from "../../app/app.ts";
+import { findDataProblem } from "../../app/app_user.ts";
 import {
   addApp,
   agentUnitsOf,
@@ -17,6 +18,7 @@ import {
   filesOf,
   findAgentService,
   ownUnits,
+  presentProcesses,
   readFile,
   removeApp,
   servicesLostBy,
@@ -27,6 +29,7 @@ import { attempt } from "../../base/attempt.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { listNames } from "../../base/human_text.ts";
+import { shellWord } from "../../base/shell_command.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { agentOfCluster } from "../../rpc/named_agent.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
@@ -45,8 +48,11 @@ const ROLLOUT_POLL_MS = 2_000;
 /** A port below that of HTTP is more likely meant as a number of copies, as on Heroku. */
 const LIKELY_PORT_MIN = 80;
 
-export async function add(context: Context, name: string, processes: readonly string[]): Promise<number> {
+export async function add(context: Context, name: string, named: readonly string[]): Promise<number> {
   const { flags, platform } = context;
+  const processes = named.length > 0
+    ? named
+    : presentProcesses(parseAppName(name), agentUnit(chosenCluster(context)), platform);
   const app = {
     ...parseApp(name, processes, flags.text("host")),
     signers: parseSignersFlag(flags.text("signers"), platform.files),
@@ -63,14 +69,14 @@ export async function add(context: Context, name: string, processes: readonly st
     const report = await orFail("Error asking the agent", client.report());
     refuseOpenAgent(report);
     const agent = await findAgentService(agentUnit(report.cluster), platform);
-    await orFail(`Error adding ${name}`, prepareAgent(client, app, agent, report, platform));
-    const [stopped, enabled] = [servicesLostBy(app, platform), disabledServices(app, platform)];
-    await orFail(`Error adding ${name}`, addApp(app, agent, platform));
-    platform.ui.out(addedText(app, { stopped, enabled, idle: await idleProcesses(app, platform) }));
+    await orFail(`Error adding ${name}`, setUp(client, app, agent, report, platform));
     const signers = signersIn(platform.files.readText(configPath(name, agent.unit)));
     platform.ui.out(deployText(name, signers));
-    const problem = signers && await findSetupProblem(signers, platform);
-    if (problem) platform.ui.err(`Warning: ${problem}\n`);
+    const problems = [
+      await findDataProblem(name, platform),
+      signers && await findSetupProblem(signers, platform),
+    ];
+    for (const problem of problems) if (problem) platform.ui.err(`Warning: ${problem}\n`);
   }, connectToStartingAgent);
 }
 
@@ -81,8 +87,8 @@ function notesOnPorts({ processes }: App): string[] {
     );
 }
 
-/** Waits for what a change would disturb, and corrects the agent's record if the host has no version. */
-async function prepareAgent(
+/** Waits for what a change would disturb, makes the change, and corrects the agent's record if the host has no version. */
+async function setUp(
   client: RpcClient,
   app: App,
   agent: AgentService,
@@ -94,17 +100,40 @@ async function prepareAgent(
     readFile(path, platform)?.text !== text
   );
   if (!isNew && isChanged) await awaitDeployments(client, app.name, member, platform);
-  // The versions were deleted, and no `remove` has told the agent.
   const isEmpty = attempt(() => Deno.lstatSync(`${stateDirectory(app.name)}/current`)) === undefined;
   const isListed = deployed.some(({ name, state }) => name === app.name && state === "ok");
-  if (isEmpty && (isNew || isListed)) {
-    await forget(client, app.name).catch((error) => isUnsupported(error) || Promise.reject(error));
+  const hasLostVersions = isEmpty && (isNew || isListed);
+  // A restored host has the config file. One whose `remove` could not reach the agent does not.
+  const keepsHistory = readFile(configPath(app.name, agent.unit), platform) !== undefined;
+  const correctRecord = () =>
+    forget(client, app.name, keepsHistory).catch((error) =>
+      isUnsupported(error) ? false : Promise.reject(error)
+    );
+  if (hasLostVersions && !keepsHistory) await correctRecord();
+  const [stopped, enabled] = [servicesLostBy(app, platform), disabledServices(app, platform)];
+  await addApp(app, agent, platform);
+  platform.ui.out(addedText(app, { stopped, enabled, idle: await idleProcesses(app, platform) }));
+  // The agent already has the handler, so its catch-up must not begin before the scripts exist.
+  if (hasLostVersions && keepsHistory && await correctRecord()) {
+    platform.ui.out(await reinstallText(client, app.name, member));
   }
 }
 
-/** Afterwards, the host catches up like a new one. */
-async function forget(client: RpcClient, app: string): Promise<void> {
-  await client.ask("deployed-forget", { name: app, command: `${scriptDirectory(app)}/switch` });
+/** Afterwards, the host catches up like a new one. @returns false if the application has never been deployed here. */
+function forget(client: RpcClient, app: string, keepsHistory = false): Promise<boolean> {
+  return client.ask("deployed-forget", {
+    name: app,
+    command: `${scriptDirectory(app)}/switch`,
+    keepsHistory,
+  });
+}
+
+async function reinstallText(client: RpcClient, app: string, member: string): Promise<string> {
+  if ((await client.retained()).some(({ name }) => name === app)) {
+    return `No version is installed here, so the agent will install the retained one. To check: serf app status ${app}\n`;
+  }
+  const command = `serf app restart -node=${shellWord(member) ?? "NAME"} ${app}`;
+  return `No version is installed here, and none is retained. To reinstall the last one: ${command}\n`;
 }
 
 /** A deployment fails if one of its processes goes away. */

@@ -1,5 +1,7 @@
 /** Defines `serf app`, which manages applications. Its subcommands are implemented in lib/cli/app. */
 import { AppError } from "../../app/app.ts";
+import { looksLikeFlag } from "../../base/shell_command.ts";
+import { nearestWord } from "../../base/spelling.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { add, remove } from "../app/add_and_remove.ts";
 import { env } from "../app/env.ts";
@@ -8,7 +10,9 @@ import { run } from "../app/run.ts";
 import { call, serve } from "../app/steps.ts";
 import { type CommandContext, CommandFailure, defineCommand, UsageFailure } from "../command.ts";
 import { flag } from "../flags.ts";
-import { RPC_FLAGS } from "../rpc_options.ts";
+import { hideKeys } from "../hidden_key.ts";
+import { printable } from "../output.ts";
+import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
 interface Action {
   /** @param args those after the name of the application. */
@@ -18,23 +22,44 @@ interface Action {
   readonly flags?: readonly string[];
 }
 
+// Each step of a deployment starts this command, and needs neither of these.
+const status: Action["run"] = async (context, app) => (await import("../app/status.ts")).status(context, app);
+const restart: Action["run"] = async (context, app) =>
+  (await import("../app/restart.ts")).restart(context, app);
+
 const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["add", { run: add, argsMax: Infinity, flags: ["dry-run", "host", "signers"] }],
   ["remove", { run: remove, argsMax: 0 }],
   ["run", { run, argsMax: Infinity }],
   ["logs", { run: logs, argsMax: 1, flags: ["exclude", "n", "node"] }],
   ["env", { run: env, argsMax: 0 }],
+  ["status", { run: status, argsMax: 0, flags: ["format"] }],
+  ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "node", "tag"] }],
   // Only the files that `add` writes use these two.
   ["call", { run: call, argsMax: 2 }],
   ["serve", { run: serve, argsMax: Infinity }],
 ]);
+
+const PUBLIC_ACTIONS = ["add", "env", "logs", "remove", "restart", "run", "status"];
+
+/** Our commands for the words that other tools use. */
+const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+  "app status": ["list", "ls", "ps", "info", "show"],
+  "app add": ["create", "install"],
+  "app remove": ["rm", "delete", "destroy"],
+  "app run": ["exec", "shell"],
+  "app env": ["config"],
+  "rollout": ["deploy", "rollout"],
+  "rollback": ["rollback"],
+};
 
 const OWN_FLAGS = [
   flag(
     "dry-run",
     "bool",
     "",
-    "With 'add', print the files that would be written, without changing anything.",
+    "With 'add', print the files that would be written, without changing anything. " +
+      "With 'restart', show the plan.",
   ),
   flag(
     "exclude",
@@ -42,6 +67,10 @@ const OWN_FLAGS = [
     "=TEXT",
     "With 'logs', hide the lines that contain this text. Hidden lines don't count toward -n. May be repeated.",
   ),
+  {
+    ...FORMAT_FLAG,
+    about: "With 'status' and 'restart', the output format: text or json. The default is text.",
+  },
   flag(
     "host",
     "text",
@@ -50,7 +79,7 @@ const OWN_FLAGS = [
       "new one. Pass an empty value to clear it.",
   ),
   flag("n", "int", `=${DEFAULT_LINES}`, "With 'logs', the number of lines to show."),
-  flag("node", "list", "=NAME", "With 'logs', show only this member's logs. May be repeated."),
+  flag("node", "list", "=NAME", "With 'logs' and 'restart', select only this member. May be repeated."),
   flag(
     "signers",
     "text",
@@ -58,23 +87,34 @@ const OWN_FLAGS = [
     "With 'add', accept only versions signed by a key in this allowed-signers file. The value is remembered. " +
       "Pass 'none' to stop requiring signatures.",
   ),
+  flag(
+    "tag",
+    "list",
+    " key=regexp",
+    "With 'restart', select only members with a matching tag. May be repeated.",
+  ),
 ];
 
 export default defineCommand<Platform>({
   name: "app",
-  args: "add|env|logs|remove|run [options] name [process ... | command]",
+  args: "subcommand [options] name [process ... | command]",
   about: [
     "Sets up and manages an application that has a Procfile. The examples below use an application named " +
-    "'shop'.",
+    `'shop'. The subcommands are: ${PUBLIC_ACTIONS.join(", ")}.`,
     "'serf app add shop web=8080/health worker' prepares this host to run the application. It writes the " +
     "systemd units, and configures the agent's health checks and event handlers. Run the command as root " +
-    "on each host. To change the list of processes later, run it again.",
+    "on each host. To change the list of processes later, run it again. If you list no processes, the " +
+    "host keeps the ones that it has.",
     "Each process that you list corresponds to a line in the Procfile, and becomes a service such as " +
     "'shop-web'. Write a process as 'NAME' or 'NAME=PORT'. For an HTTP health check, write " +
     "'NAME=PORT/PATH'. If the process is meant to listen only on loopback, write 'NAME=127.0.0.1:PORT'.",
     "Once the hosts are prepared, deploy a version with " +
     "'serf rollout -retain -auto-rollback -file=app.tar.gz -file=.env shop v1'. " +
     "The tar archive must contain the Procfile. The optional '.env' file sets environment variables.",
+    "'serf app status' shows the version on each host, and the health of each process. Add a name to see " +
+    "only that application.",
+    "'serf app restart shop' restarts the running version, one host at a time. It has the same exit codes " +
+    "as 'serf rollout', and refuses if the selected hosts have different versions.",
     "'serf app logs shop' prints the latest log lines from all hosts in chronological order. Add a " +
     "process name to see only that process's logs.",
     "'serf app run shop ./manage.py shell' runs a command on this host, with the same user, directory and " +
@@ -88,14 +128,38 @@ export default defineCommand<Platform>({
 }, async (context) => {
   const [name = "", app, ...args] = context.flags.rest;
   const action = ACTIONS.get(name);
-  if (action === undefined || app === undefined || args.length > action.argsMax) throw new UsageFailure("");
+  if (action === undefined) throw name === "" ? new UsageFailure("") : unknownAction(name);
+  // The arguments of `run` belong to another program.
+  const unknown = [app ?? "", ...name === "run" ? [] : args].find(looksLikeFlag);
+  if (unknown !== undefined) throw unknownFlag(unknown, name, action);
+  if (app === undefined && name !== "status" || args.length > action.argsMax) throw new UsageFailure("");
   const stray = OWN_FLAGS.find((each) =>
     context.flags.get(each.name) !== undefined && !action.flags?.includes(each.name)
   );
   if (stray !== undefined) throw new CommandFailure(`-${stray.name} does not go with ${name}. Remove it`);
   try {
-    return await action.run(context, app, args);
+    return await action.run(context, app ?? "", args);
   } catch (error) {
     throw error instanceof AppError ? new CommandFailure(error.message, { cause: error }) : error;
   }
 });
+
+function unknownAction(word: string): CommandFailure {
+  const nearest = nearestWord(word, PUBLIC_ACTIONS);
+  const meant = Object.keys(SYNONYMS).find((command) => SYNONYMS[command]!.includes(word)) ??
+    (nearest && `app ${nearest}`);
+  const hint = meant ? `Did you mean 'serf ${meant}'?` : `Use one of: ${PUBLIC_ACTIONS.join(", ")}`;
+  return new CommandFailure(printable`Unknown subcommand '${hideKeys(word)}'. ${hint}`);
+}
+
+/** The flag's value is left out, because it can be a secret. */
+function unknownFlag(arg: string, name: string, { flags = [] }: Action): CommandFailure {
+  const typed = arg.replace(/[=\s].*/s, "");
+  const nearest = nearestWord(typed.replace(/^\W+/, ""), [...flags, ...RPC_FLAGS.map((each) => each.name)]);
+  const hint = name === "logs" && /^--?f(?:ollow)?$/.test(typed)
+    ? "To follow a log, run 'journalctl -f -u NAME-PROCESS' on its host"
+    : nearest === undefined
+    ? "'serf app -h' lists the flags"
+    : `Did you mean -${nearest}?`;
+  return new CommandFailure(printable`Unknown flag ${hideKeys(typed)} for 'serf app ${name}'. ${hint}`);
+}

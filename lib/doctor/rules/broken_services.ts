@@ -23,6 +23,7 @@ import { isFlapping } from "../../report/service_checks.ts";
 import { type ServiceState, stateIn } from "../../report/service_state.ts";
 import { ageText, listNames } from "../../base/human_text.ts";
 import { awaitedName, failingMembers, flappingChecks, SERVICES_MAX, unexcusedChecks } from "./services.ts";
+import { takenPortRemedy, withoutEffectsOfTakenPorts } from "./taken_ports.ts";
 
 const EVIDENCE_MAX = 3;
 const FROM_GOSSIP = "This is known from gossip alone. The diagnosis has no report with the reason.";
@@ -56,9 +57,10 @@ export function brokenServices(facts: ReportIndex): Finding[] {
 function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Judged[] {
   const failures = [...unexcusedChecks(facts), ...flappingChecks(facts)]
     .filter(({ check }) => !awaited.some(({ name }) => Object.hasOwn(check.tags, name)));
-  return facts.reports.toSorted((a, b) => a.name < b.name ? -1 : 1).flatMap((report) =>
-    faultsOn(facts, report, failures.filter((failure) => failure.report === report).map(({ check }) => check))
-  ).map((fault) => ({ ...fault, remedy: remedyFor(facts, fault) }));
+  return facts.reports.toSorted((a, b) => a.name < b.name ? -1 : 1).flatMap((report) => {
+    const checks = failures.filter((failure) => failure.report === report).map(({ check }) => check);
+    return faultsOn(facts, report, withoutEffectsOfTakenPorts(checks));
+  }).map((fault) => ({ ...fault, remedy: takenPortRemedy(facts, fault) ?? remedyFor(facts, fault) }));
 }
 
 /** @param same one fault, or those that one release or one shared cause has caused. */

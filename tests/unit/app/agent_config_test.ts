@@ -1,6 +1,6 @@
 /** What a repeated `serf app add` does with the agent's file. */
 import { hasSecret } from "../../../lib/agent/config/secrets.ts";
-import { configText } from "../../../lib/app/agent_config.ts";
+import { configText, processArguments } from "../../../lib/app/agent_config.ts";
 import { parseApp } from "../../../lib/app/app.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
@@ -42,6 +42,7 @@ Deno.test("other processes change only what follows from them", () => {
       timeout: "9s",
       explain: "mine",
     },
+    { ...added("web=127.0.0.1:81").checks[1], interval: "1m" },
     added("mail").checks[0],
     { tags: { db: "1" }, tcp: ":1" },
   ]);
@@ -57,4 +58,16 @@ Deno.test("a check by HTTP acts as a proxy, and keeps its Host until -host is gi
   deepEqual(headersOf(named, ""), { "X-Forwarded-Proto": "https" });
   equal(hasSecret({ checks: named.checks }), false);
   equal(hasSecret({ checks: edited().checks }), true);
+});
+
+Deno.test("the processes can be read back from the file, even after edits", () => {
+  const read = (config, installed = []) => processArguments("shop", config, installed).join(" ");
+  const all = "web=8080/health?a=%20 admin=127.0.0.1:81 api=127.0.0.1:82/ raw=83 worker";
+  equal(read(added(all)), all);
+  const config = edited();
+  config.checks.push({ tags: { "shop-db": "5432" }, tcp: ":5432" });
+  equal(read(config), "web=8080/health worker");
+  // Version 1.8.0 wrote no address check for a process on loopback.
+  const older = { checks: [{ tags: { "shop-web": "81" }, tcp: "127.0.0.1:81", explain: "mine" }] };
+  equal(read(older, ["shop-web"]), "web=127.0.0.1:81");
 });

@@ -62,7 +62,7 @@ Deno.test({
 }, async () => {
   const root = await Deno.makeTempDir();
   const row = (address, state = "0A") =>
-    `   0: ${address} 00000000:0000 ${state} 00000000:00000000 00:00000000\n`;
+    `   0: ${address} 00000000:0000 ${state} 00000000:00000000 00:00000000 00000000   999        0 4711 1\n`;
   const reach = async (v4, v6 = undefined) => {
     await Deno.writeTextFile(`${root}/tcp`, `head\n${v4}`);
     if (v6 !== undefined) await Deno.writeTextFile(`${root}/tcp6`, `head\n${v6}`);

@@ -45,10 +45,28 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
     match(out, fault);
     match(out, /^.*\n$/);
   }
-  for (const args of [[], ["start", "shop"], ["logs"], ["remove", "shop", "web"]]) {
+  for (const args of [[], ["restart"], ["logs"], ["remove", "shop", "web"]]) {
     match((await run(new FakeAgent(), ...args)).out, /^Usage: serf app/);
   }
   match((await run(new FakeAgent(), "remove", "shop", "-dry-run")).out, /^-dry-run does not go with remove/);
+});
+
+Deno.test("an unknown subcommand or flag gets one line with the nearest one", async () => {
+  const cases = [
+    ["list", /^Unknown subcommand 'list'\. Did you mean 'serf app status'\?/],
+    ["log shop", /Did you mean 'serf app logs'/],
+    ["deploy shop", /Did you mean 'serf rollout'/],
+    ["server shop", /Use one of: add, env, logs, remove, restart, run, status$/m],
+    ["logs -f shop", /^Unknown flag -f for 'serf app logs'\. To follow/],
+    ["logs shop --follow", /^Unknown flag --follow /],
+    ["restart shop -nod=secret", /^Unknown flag -nod for 'serf app restart'\. Did you mean -node\?/],
+    ["run -it shop sh", /^Unknown flag -it /],
+  ];
+  for (const [line, message] of cases) {
+    const { code, out, err } = await run(new FakeAgent(), ...line.split(" "));
+    match(out, message);
+    match(`${code} ${out}${err}`, /^1 .*\n$/);
+  }
 });
 
 Deno.test("the handler of an application has no arguments, and only that application's services", async () => {
@@ -58,6 +76,7 @@ Deno.test("the handler of an application has no arguments, and only that applica
     [{ "shop-web": "8080" }, "http://127.0.0.1:8080/health?a=%20"],
     [{ "shop-web": "8080" }, "/etc/serf-apps/shop/address web 8080"],
     [{ "shop-admin": "81" }, "127.0.0.1:81"],
+    [{ "shop-admin": "81" }, "/etc/serf-apps/shop/address admin 81 -l"],
     [{ "shop-worker": "up" }, "/etc/serf-apps/shop/check worker"],
   ]);
   deepEqual(handler.services, ["shop-web", "shop-admin", "shop-worker"]);

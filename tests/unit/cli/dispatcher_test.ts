@@ -61,7 +61,12 @@ Deno.test("dispatch() without a command, or with an unknown command, prints the 
 });
 
 Deno.test("dispatch() suggests the command that an unknown one resembles", async () => {
-  for (const [typed, meant] of [["ehco", "echo"], ["Echo", "echo"], ["longname", "long-name"]]) {
+  for (
+    const [typed, meant] of [["ehco", "echo"], ["Echo", "echo"], ["longname", "long-name"], [
+      "deploy",
+      "rollout",
+    ]]
+  ) {
     const { err } = await run([typed!]);
     equal(err, `${USAGE}unknown command '${typed}'. Did you mean '${meant}'?\n`);
   }

@@ -1,0 +1,79 @@
+/**
+ * Implements `serf app restart`, which rolls out the running version again with `-keep-files`. It first makes sure that
+ * this rollout is only a repair, which changes neither the retained value nor the target of the next rollback.
+ */
+import { parseAppName } from "../../app/app.ts";
+import { listNames } from "../../base/human_text.ts";
+import { payloadOf } from "../../deploy/model/entry.ts";
+import type { RunGroup } from "../../deploy/model/inventory.ts";
+import { absentTexts, planExitCode } from "../../deploy/model/outcome.ts";
+import type { RolloutPlan } from "../../deploy/model/progress.ts";
+import { versionText } from "../../deploy/model/run_text.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { decodeText } from "../../wire/text.ts";
+import { type CommandContext, CommandFailure, orFail } from "../command.ts";
+import { leadRollout } from "../deploy/lead_rollout.ts";
+import { readRequest } from "../deploy/option_flags.ts";
+import { printable, readFormat } from "../output.ts";
+import { withClient } from "../rpc_options.ts";
+import { askForApps } from "./app_state.ts";
+import { commonRun, requireNoBadMark, requireRepair } from "./restart_guards.ts";
+
+const PLAN_ERROR = "Error planning the restart";
+
+export function restart(context: CommandContext, name: string): Promise<number> {
+  const { flags, platform } = context;
+  const isText = readFormat(flags) === "text";
+  parseAppName(name);
+  return withClient(context, async (client) => {
+    const { run, selection } = await planRestart(context, client, name);
+    const payload = payloadIn(run);
+    const verb = flags.bool("dry-run") ? "Would restart" : "Restarting";
+    if (isText) {
+      platform.ui.out(printable`${verb} ${name} ${versionText(run)} on ${listNames(selection.targets)}\n`);
+    }
+    // Naming the hosts keeps out any that join or return in the meantime, and may need another version.
+    const pinned = { "keep-files": true, node: [...selection.targets], tag: [] };
+    const args = [name, decodeText(payload, 0, payload.length)];
+    const code = await leadRollout({ platform, flags: flags.with(pinned, args) });
+    for (const text of absentTexts(selection)) platform.ui.err(printable`${text}\n`);
+    return code || planExitCode(selection);
+  });
+}
+
+/** Changes nothing. @throws {CommandFailure} if a rollout would do more than restart the processes. */
+async function planRestart(
+  context: CommandContext,
+  client: RpcClient,
+  name: string,
+): Promise<{ run: RunGroup; selection: RolloutPlan }> {
+  const request = { ...readRequest(context), name, dryRun: true };
+  const preview = (run: RunGroup, changes = {}) =>
+    orFail(PLAN_ERROR, client.ask("rollout", { ...request, payload: payloadIn(run), ...changes }));
+  const { apps: [app], deployed } = await askForApps(client, name);
+  if (deployed.rollouts.some(({ end }) => end === undefined)) {
+    throw new CommandFailure(
+      `A rollout of ${name} is in progress. Wait for it with: serf rollout -watch ${name}`,
+    );
+  }
+  const runs = app!.hosts.flatMap(({ run }) => run ?? []);
+  // Only the leader knows which hosts -tag selects. Any version whose files exist will do for that question.
+  const sample = runs.find(({ isRetained }) => isRetained) ?? runs.toSorted((a, b) => b.ageMs - a.ageMs)[0];
+  if (sample === undefined) {
+    throw new CommandFailure(`No reachable host has a version of ${name}. Deploy one with 'serf rollout'`);
+  }
+  const selection = await preview(sample);
+  const run = commonRun(app!, selection);
+  const pinned = { keepFiles: true, filterNodes: selection.targets, filterTags: new Map() };
+  const plan = await preview(run, pinned);
+  requireRepair(run, plan);
+  requireNoBadMark(name, run, plan);
+  return { run, selection };
+}
+
+function payloadIn({ payload }: RunGroup): Uint8Array {
+  if (payload !== undefined) return payloadOf({ payload });
+  throw new CommandFailure(
+    "The running payload is too long to look up, or was not recorded. Pass it to 'serf rollout -keep-files' instead",
+  );
+}

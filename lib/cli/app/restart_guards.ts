@@ -1,0 +1,61 @@
+/** The cases in which `serf app restart` refuses, because its rollout would do more than restart the processes. */
+import { listNames } from "../../base/human_text.ts";
+import { rolloutCommand, selectionFlags } from "../../deploy/model/advised_command.ts";
+import type { RunGroup } from "../../deploy/model/inventory.ts";
+import { absentTexts } from "../../deploy/model/outcome.ts";
+import type { RolloutPlan } from "../../deploy/model/progress.ts";
+import { versionText } from "../../deploy/model/run_text.ts";
+import { identityKey, identityOf } from "../../deploy/model/version_identity.ts";
+import { CommandFailure } from "../command.ts";
+import { printable } from "../output.ts";
+import type { AppState } from "./app_state.ts";
+
+const LISTED_MAX = 4;
+
+/** The version that all targets have. @throws {CommandFailure} */
+export function commonRun({ name, hosts }: AppState, plan: RolloutPlan): RunGroup {
+  const runs = new Map(hosts.map(({ member, run }) => [member, run]));
+  const keyOf = (member: string) => identityKey(identityOf(runs.get(member) ?? {}));
+  const groups = Array.from(
+    Map.groupBy(plan.targets.toSorted(), keyOf).values(),
+    (members) => ({ members, run: runs.get(members[0]!) }),
+  );
+  const example = groups.find(({ run }) => run?.isRetained) ?? groups.find(({ run }) => run);
+  if (example?.run === undefined) {
+    const text = [`No selected host has a version of ${name}`, ...absentTexts(plan)].join(". ");
+    throw new CommandFailure(printable`${text}. 'serf app status ${name}' lists its hosts`);
+  }
+  if (groups.length === 1) return example.run;
+  const versions = groups.slice(0, LISTED_MAX)
+    .map(({ members, run }) => `${run ? versionText(run) : "none"} on ${listNames(members)}`).join("; ");
+  const command = ["serf app restart", ...nodeFlags(example.members), name].join(" ");
+  throw new CommandFailure(
+    printable`The hosts have different versions: ${versions}. Restart one group at a time, as in: ${command}`,
+  );
+}
+
+/** @param plan that of the rollout with `-keep-files`. @throws {CommandFailure} */
+export function requireRepair(run: RunGroup, plan: RolloutPlan): void {
+  if (plan.isRepair && plan.kept?.from.split("@").at(-1) === run.files) return;
+  const cause = printable`${versionText(run)} failed, was rolled back or is outdated on a selected host`;
+  throw new CommandFailure(
+    `${cause}, so a restart would release it again. Run 'serf doctor', and finish the rollout or rollback first`,
+  );
+}
+
+/** A successful rollout clears the bad mark of its version. @throws {CommandFailure} */
+export function requireNoBadMark(name: string, run: RunGroup, { isMarkedBad, targets }: RolloutPlan): void {
+  // An older agent doesn't report the mark. But a rollout retains its version only if it succeeds.
+  if (isMarkedBad === undefined ? run.isRetained : !isMarkedBad) return;
+  const version = versionText(run);
+  const cause = isMarkedBad
+    ? `${version} is marked bad, because its rollout failed, was stopped or was rolled back`
+    : `This agent is older than 1.9.0, and cannot tell whether ${version} is marked bad`;
+  const command = rolloutCommand(["-keep-files", ...nodeFlags(targets)], name, run) ??
+    "serf rollout -keep-files";
+  throw new CommandFailure(printable`${cause}. To restart it anyway, which clears the mark: ${command}`);
+}
+
+function nodeFlags(members: readonly string[]): string[] {
+  return selectionFlags({ filterNodes: members, filterTags: {} });
+}

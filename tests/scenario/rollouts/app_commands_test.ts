@@ -1,0 +1,109 @@
+/** `serf app status` and `serf app restart`. The application is named `deploy`, and has the process `web`. */
+import { World } from "../../lab/rollouts/world/world.ts";
+import { deepEqual, equal, match } from "../../support/assert.ts";
+import { webHosts } from "./fleets.ts";
+import { Fleet, WITH_FILES } from "./releases.ts";
+
+/** The judge of the other scenarios does not know these commands. */
+async function start() {
+  const specs = webHosts(2, { ...WITH_FILES, copies: [{ service: "deploy-web", port: 8080 }] })
+    .map((spec) => ({ ...spec, tags: { zone: spec.name } }));
+  const world = await new World([{ name: "lb", copies: [], handlers: [] }, ...specs]).start();
+  const [lb, ...hosts] = world.hosts;
+  const fleet = new Fleet(world, lb, hosts);
+  const run = async (line: string, exitCode = 0) => {
+    const command = await fleet.finish(world.type(lb, line));
+    equal(command.exitCode, exitCode, command.output);
+    return command.output;
+  };
+  const refusal = async (flags = "") => {
+    const before = world.runs.length;
+    const output = await run(`app restart deploy ${flags}`.trim(), 1);
+    equal(world.runs.length, before);
+    match(output, /^.*$/);
+    return output;
+  };
+  const release = (version: string, ...flags: string[]) =>
+    fleet.rollOut(version, fleet.file(version), ...flags);
+  const histories = () => hosts.map(({ payloads }) => payloads.join(" "));
+  return { fleet, hosts, run, refusal, release, histories };
+}
+
+Deno.test("app status shows each host's version and health, and no version for a host that is down", async () => {
+  const { fleet, hosts: [w1, w2], run, release, refusal } = await start();
+  match(await run("app status"), /^deploy +w1 +- +none +web /m);
+  match(await refusal(), /^No reachable host has a version/);
+  await release("v1", "-retain");
+  await fleet.failOn(w1, "v2", fleet.file("v2"));
+  deepEqual((await run("app status")).split("\n"), [
+    "APP     HOST  VERSION  DEPLOYMENT  PROCESS  HEALTH",
+    "deploy  w1    v2       failed      web      failing",
+    "deploy  w2    v1       ok          web      passing",
+  ]);
+  match(await run("app status deplo", 1), /^No application named deplo found/);
+  await fleet.rollBack();
+  w2.killAgent();
+  await fleet.world.pass(30_000);
+  deepEqual(JSON.parse(await run("app status -format=json deploy")).apps[0].hosts[1], {
+    member: "w2",
+    version: null,
+    files: null,
+    deployment: "unknown",
+    processes: [{ name: "web", health: "down" }],
+  });
+  match(await run("app restart deploy", 2), /Down: w2/);
+});
+
+Deno.test("app restart keeps the retained value and the rollback target, even if it fails", async () => {
+  const { fleet, hosts: [w1], run, release, histories } = await start();
+  for (const version of ["v1", "v2"]) await release(version, "-retain");
+  const retained = await run("retained -format=json");
+  await run("app restart -dry-run deploy");
+  w1.handlerFault = "fails";
+  await run("app restart deploy", 1);
+  w1.handlerFault = undefined;
+  await run("app restart deploy");
+  deepEqual(
+    JSON.parse(/^{[^]*/m.exec(await run("app restart -tag zone=w2 -format=json deploy"))[0]).targets,
+    ["w2"],
+  );
+  equal(await run("retained -format=json"), retained);
+  await fleet.rollBack();
+  await run("app restart deploy");
+  await fleet.rollBack();
+  deepEqual(histories(), Array(2).fill("v1 v2 v2 v2 v1 v1"));
+});
+
+Deno.test("app restart keeps each group's files if a canary has the same payload", async () => {
+  const { fleet, run, refusal, release, histories } = await start();
+  await release("v1", "-retain");
+  await fleet.rollOut("v1", fleet.file("other"), "-node=w1");
+  const before = await run("app status");
+  const [, advised] = /^The hosts have different versions: v1@\w+ on w1; v1@\w+ on w2\..*: serf (.*)/.exec(
+    await refusal(),
+  );
+  await run(advised);
+  await run("app restart -node=w1 deploy");
+  deepEqual([await run("app status"), histories()], [before, ["v1 v1 v1", "v1 v1"]]);
+  await refusal("-node=lb");
+  await refusal("-tag zone=none");
+});
+
+Deno.test("app restart does not clear the bad mark of a version that failed or was stopped", async () => {
+  const { fleet, hosts: [, w2], run, refusal, release } = await start();
+  await release("v1", "-retain");
+  await fleet.failOn(w2, "v2", fleet.file("v2"));
+  for (const flags of ["", "-node=w2"]) match(await refusal(flags), /^v2 failed, .* would release it again/);
+  match(await refusal("-node=w1"), /^v2 is marked bad/);
+  await fleet.rollBack();
+  for (const [version, ...selection] of [["v3"], ["v4", "-tag zone=w."]]) {
+    const canary = await fleet.beginCanary(version, fleet.file(version), ...selection);
+    match(await refusal(), /^A rollout of deploy is in progress/);
+    await run("rollout -stop deploy");
+    await fleet.finish(canary);
+    await run("app restart -node=w2 deploy");
+    await run(/is marked bad.*: serf (.*)/.exec(await refusal("-node=w1"))[1]);
+    await run("app restart -dry-run -node=w1 deploy");
+    await fleet.rollBack();
+  }
+});

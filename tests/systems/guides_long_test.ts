@@ -1,0 +1,134 @@
+/**
+ * Follows several guides in a row on the same hosts: install, apps, signing, and backup and restore. Each guide has its own
+ * test, which cannot notice that one guide undoes the work of another.
+ */
+import { equal, match } from "../support/assert.ts";
+import { quoted } from "../support/bridged_hosts.ts";
+import { codeBlocks, readDocument } from "../support/documents.ts";
+import { pack, ROOT, WEB } from "./app_hosts.ts";
+import { testServices } from "./service.ts";
+import { copy, prepare, Reader } from "./tutorial_hosts.ts";
+
+/** Each process records the data that it finds when it starts, which it can do only if it owns the file. */
+const RECORD = 'echo "$(cat "$DATA_DIR/uploads/photo")" >>"$DATA_DIR/uploads/seen"';
+const PROCFILE = `web: ${RECORD}; exec busybox httpd -f -p $PORT\nworker: ${RECORD}; exec sleep infinity\n`;
+const ROLLOUT = "cd /root; serf rollout -observe=0 -batch=2 -file=app.tar.gz";
+
+testServices("the guides work one after another on the same hosts", 3, async (hosts, shared, test) => {
+  await prepare(hosts, shared);
+  const [lb, ...webs] = hosts;
+  const site = { hosts, lb, webs, reader: new Reader(hosts) };
+  for (const step of [install, addApplications, sign, backUp, loseAllHosts, restore, rollBack]) {
+    if (!await test.step(step.name, () => step(site))) throw new Error(`${step.name} has failed`);
+  }
+});
+
+/** The first block of a page that contains this text. */
+async function block(page: string, part: string) {
+  return codeBlocks(await readDocument(`docs/${page}.md`)).find(({ text }) => text.includes(part));
+}
+
+async function runBlock(host, page: string, part: string, variables = ""): Promise<string> {
+  return await host.run(`cd /root; ${variables} bash -euc ${quoted((await block(page, part)).text)}`);
+}
+
+async function expectVersion({ lb, webs }, version: string, page: string): Promise<void> {
+  await lb.untilSucceeds(
+    `test $(serf app status shop | grep -cE ' ${version} +ok +(web|worker) +passing$') = 4`,
+  );
+  for (const host of webs) {
+    equal(await host.run("busybox wget -qO- http://127.0.0.1:8080"), page);
+    equal(await host.run("serf app run shop printenv DATABASE_PASSWORD"), "s3cret#1\n");
+    await host.run("pgrep -u app-shop -xf 'sleep infinity'");
+  }
+}
+
+async function install({ hosts, lb, webs }) {
+  for (const host of hosts) await runBlock(host, "install", "apt-get install ./serf_");
+  match(await lb.run("dpkg -s serf"), /^Recommends: openssh-client$/m);
+  const [first, others, restart] = (await block("service", "serf init")).text.split("\n");
+  const [secret] = /^serf\d:.*/m.exec(await lb.run(`${first}\n${restart}`));
+  for (const host of webs) await host.run(`echo ${secret} | ${others}\n${restart}`);
+  await lb.untilSucceeds("serf status | grep '3 members: 3 alive'");
+}
+
+/** The blog's version is not retained. */
+async function addApplications({ lb, webs, reader }) {
+  await reader.follow(await block("apps", "serf app add shop"));
+  await reader.runOn("web1", await block("apps", "serf app add blog"));
+  for (const host of webs) {
+    await host.run(
+      `cd ${ROOT}/data; runuser -u app-shop -- sh -ec 'umask 077; mkdir uploads; hostname >uploads/photo'`,
+    );
+  }
+  await pack(lb, { Procfile: WEB, health: "", "index.html": "blog" });
+  await lb.run(`${ROLLOUT} blog b1`);
+  await pack(lb, { Procfile: PROCFILE, health: "", "index.html": "first" });
+  await reader.follow(await block("apps", "DATABASE_PASSWORD"));
+  await reader.follow(await block("apps", "serf app restart"));
+}
+
+async function sign(site) {
+  const { lb, webs, reader } = site;
+  const signAs = async (version, part) =>
+    await lb.run(`set -e; cd /root; ${(await block("signing", part)).text.replace("v4", version)}`);
+  await lb.run(`cd /root; ssh-keygen -q -t ed25519 -N '' -f key; echo "release $(cat key.pub)" >signers`);
+  for (const host of webs) await copy("/root/signers", lb, host, "/etc/serf/signers");
+  await reader.follow(await block("signing", "serf app add"));
+  await signAs("v1", "# on your laptop");
+  await signAs("v1", "-keep-files -file=serf.sig");
+  await pack(lb, { Procfile: PROCFILE, health: "", "index.html": "second" });
+  await signAs("v2", "# on your laptop");
+  await lb.run(`${ROLLOUT} -retain -keep-files -file=serf.sig shop v2 && serf app restart -node=web2 shop`);
+  await expectVersion(site, "v2", "second");
+}
+
+async function backUp({ hosts, webs }) {
+  for (const host of hosts) await runBlock(host, "service", 'tar -czf "$BACKUP"');
+  for (const host of webs) {
+    await host.run(`: >${ROOT}/data/uploads/seen; ln -s /etc/serf ${ROOT}/data/link`);
+    await runBlock(host, "service", 'tar -czf "$DATA_BACKUP"');
+  }
+}
+
+/** Another account takes the application's user ID, as can happen on a new host. */
+async function loseAllHosts({ hosts, webs }) {
+  await webs[0].run("serf app remove blog && userdel app-blog");
+  for (const host of webs) {
+    await host.run(`set -e; id=$(id -u app-shop); serf app remove shop; rm -r /var/lib/serf-apps
+      userdel app-shop; useradd --system --uid $id other`);
+  }
+  for (const host of hosts) {
+    await host.run("apt-get purge -y serf && rm -rf /etc/serf /var/lib/serf");
+    await runBlock(host, "install", "apt-get install ./serf_");
+  }
+}
+
+async function restore(site) {
+  const { hosts, lb, webs } = site;
+  for (const host of hosts) {
+    await runBlock(host, "service", "etc/serf var/lib/serf &&", "BACKUP=$(ls serf-*.tar.gz)");
+  }
+  await lb.untilSucceeds("serf status | grep '3 members: 3 alive'");
+  for (const host of webs) {
+    const output = await runBlock(
+      host,
+      "service",
+      "serf app add",
+      "umask 077; DATA_BACKUP=$(ls shop-data-*)",
+    );
+    match(output, /runs shop-web and shop-worker [^]* install the retained one[^]* only versions signed/);
+  }
+  await expectVersion(site, "v2", "second");
+  for (const host of webs) {
+    equal(await host.run(`cat ${ROOT}/data/uploads/seen`), await host.run("hostname; hostname"));
+    equal(await host.run(`find ${ROOT} ! -user app-shop; find /etc/serf -user app-shop`), "");
+  }
+  await lb.run(/To reinstall the last one: (.*)/.exec(await webs[0].run("serf app add blog"))[1]);
+  equal(await webs[0].run("busybox wget -qO- http://127.0.0.1:8081"), "blog");
+}
+
+async function rollBack(site) {
+  match(await site.lb.run("serf rollback -observe=0 shop"), /^Done: 2 ok\. Retained$/m);
+  await expectVersion(site, "v1", "first");
+}
