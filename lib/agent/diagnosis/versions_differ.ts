@@ -56,7 +56,9 @@ function unfinishedRollback(
     severity: "warning",
     text: `The rollback of \`${name}\` has not reached ${listNames(members)}.`,
     evidence: [`'${lastRelease.version}' was taken back, but still runs there.`],
-    advice: advise`Finish the rollback: \`${rollbackCommand(name)}\`.`,
+    advice: end.isSignatureRejected
+      ? "A host rejected the signature of the earlier version. Sign that version, and roll it out."
+      : advise`Finish the rollback: \`${rollbackCommand(name)}\`.`,
     members,
   };
 }

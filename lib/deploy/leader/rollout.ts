@@ -428,7 +428,13 @@ export class Rollout {
 }
 
 function briefOf({ id, version, label, end }: RolloutView): NonNullable<RolloutView["autoRollback"]> {
-  const result = end && { summary: end.summary, fault: end.fault, exitCode: end.exitCode };
+  const result = end &&
+    {
+      summary: end.summary,
+      fault: end.fault,
+      exitCode: end.exitCode,
+      ...end.isSignatureRejected && { isSignatureRejected: true },
+    };
   return { id, version: label ?? version, ...result && { end: result } };
 }
 

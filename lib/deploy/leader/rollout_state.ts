@@ -196,6 +196,7 @@ export class RolloutState {
             summary,
             fault: end.retainFault,
             exitCode,
+            ...last.some((result) => result.isSignatureRejected) && { isSignatureRejected: true },
             ...isFirst && { isFirst },
             ...this.#plan.isRepair && { isRepair: true },
           },

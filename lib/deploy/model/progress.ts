@@ -177,12 +177,17 @@ export const ROLLOUT_PROGRESS = objectOf({
 }, ["sending", "plan", "end"]);
 export type RolloutProgress = Of<typeof ROLLOUT_PROGRESS>;
 
-const RESULT_FIELDS = { summary: TEXT, fault: TEXT, exitCode: NUMBER };
+const RESULT_FIELDS = {
+  summary: TEXT,
+  fault: TEXT,
+  exitCode: NUMBER,
+  isSignatureRejected: described(FLAG, "True if a host rejected the version's signature. Otherwise missing."),
+};
 
 const AUTO_ROLLBACK = objectOf({
   id: NUMBER,
   version: described(TEXT, "Where most hosts go, as a label."),
-  end: objectOf(RESULT_FIELDS),
+  end: objectOf(RESULT_FIELDS, ["isSignatureRejected"]),
 }, ["end"]);
 
 /**
@@ -209,7 +214,7 @@ export const ROLLOUT_VIEW = objectOf({
       "True if no target that it changes had succeeded with another version. Otherwise missing.",
     ),
     isRepair: described(FLAG, "True if it has changed no target's good version. Otherwise missing."),
-  }, ["isFirst", "isRepair"]),
+  }, ["isSignatureRejected", "isFirst", "isRepair"]),
   rollback: described(
     oneOf("requested", "automatic"),
     "Only if it is a rollback. 'automatic': a roll-out has failed.",

@@ -51,12 +51,13 @@ export function recoveredHandlers({ reports }: ReportIndex): Remark[] {
 export function refusedRollouts(facts: ReportIndex): Remark[] {
   const remarks = facts.reports.flatMap((report) =>
     refusedRuns(facts, report).filter(({ failedAtMs }) => isRecent(report, failedAtMs)).map((
-      { name, version, failure },
+      { name, version, failure, hasSucceededBefore },
     ) => ({
       member: report.name,
       text: (hosts: string) =>
         `\`${`${name} ${version}`.trim()}\` was refused on ${hosts}: ${failure}. ` +
-        "No host has installed it. Roll out a corrected version.",
+        `${hasSucceededBefore ? "The running version is unchanged" : "No host has installed it"}. ` +
+        "Roll out a corrected version.",
     }))
   );
   return sharedRemarks("rollout-refused", remarks);

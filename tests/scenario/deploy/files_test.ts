@@ -59,7 +59,10 @@ Deno.test("files: they are part of the version, for -skip-current, for deployed 
   await fleet.pass(10_000);
   deepEqual([seen.get(a), seen.get(b), plain.payloads], [["v1 A", "v1 B"], ["v1 A", "v1 B"], ["v1"]]);
 
-  await rejects(fleet.planRollback(leader, { version: "v1" }), /'v1' has had different files/);
+  await rejects(
+    fleet.planRollback(leader, { version: "v1" }),
+    /'v1@\w+' is the newest version.* run: serf rollback deploy 'v1@\w+'$/,
+  );
   const back = await fleet.planRollback(leader, { ...NOW, version: first.files });
   deepEqual([back.plan.wayBack.from[0].version, back.plan.wayBack.to.version], [
     `v1@${canary.files}`,

@@ -153,7 +153,12 @@ Deno.test("After a failed prepare, a check that fails is not explained, and a co
   const { plan, results } = rollout.progress(0);
   equal(results[0].explanation, undefined);
   const typed = { name: "deploy", flags: [], hasPayload: true };
-  const advice = await failureText({ results, notStarted: [] }, plan, typed, () => ({ refusal: "no way" }));
+  const advice = await failureText(
+    { results, notStarted: [] },
+    { plan },
+    typed,
+    () => ({ refusal: "no way" }),
+  );
   match(advice, /^To go on, roll out a corrected version, or repair h1 and repeat the roll-out$/m);
 });
 

@@ -3,6 +3,7 @@
  * version here has a file that its manifest does not match. tests/e2e/signatures_test.ts uses the real program.
  */
 import { createHash } from "node:crypto";
+import { versionsDiffer } from "../../../lib/agent/diagnosis/versions_differ.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { defineCommand } from "./commands.ts";
 import { FILE_HANDLER } from "./file_fleet.ts";
@@ -41,19 +42,24 @@ function start(handlers = [SIGNED]) {
   });
 }
 
-/** The payload `forged` gets a file that differs from the signed one. */
-async function send(fleet, payload, node, options = {}) {
+/** The payload `forged` gets a file that differs from the signed one, and `unsigned` gets no signature. */
+async function uploadFiles(fleet, payload) {
   const [leader] = fleet.hosts;
   const sum = (text) => createHash("sha256").update(text).digest("hex");
   const contents = Object.entries({
     app: payload === "forged" ? "malware" : "code",
     "serf.sig": `${sum(`${payload}\n`)}  -\n${sum("code")}  app\n` +
       `-----BEGIN SSH SIGNATURE-----\n${KEY}\n-----END SSH SIGNATURE-----\n`,
-  });
+  }).filter(([name]) => payload !== "unsigned" || name !== "serf.sig");
   const upload = leader.agent.deployments.files.upload("deploy");
   await upload.announce(contents.map(([name, text]) => ({ name, bytes: text.length })));
   for (const [name, text] of contents) await upload.append(name, bytesOf(text));
-  const files = await fleet.until(upload.finish("deploy", payload));
+  return { upload, files: await fleet.until(upload.finish("deploy", payload)) };
+}
+
+async function send(fleet, payload, node, options = {}) {
+  const [leader] = fleet.hosts;
+  const { upload, files } = await uploadFiles(fleet, payload);
   const filterNodes = node === undefined ? [] : [node];
   const [result] = await fleet.rollOut(leader, payload, { observe: "0s", files, filterNodes, ...options });
   upload.close();
@@ -316,4 +322,81 @@ Deno.test("signers: a handler that a reload removes before verification does not
   const dns = fleet.watchDns(leader);
   equal(await send(fleet, "forged", "h1"), "h1 ok");
   equal(dns.least, 2);
+});
+
+/** Retains an unsigned version, and then lets these hosts require signatures. */
+async function startAfterUnsigned(...strict) {
+  const [fleet] = await start([OPEN]);
+  await send(fleet, "unsigned", undefined, { retain: true });
+  for (const host of fleet.hosts) if (strict.includes(host.name)) host.reload(SIGNED);
+  return fleet;
+}
+
+async function deployed(fleet) {
+  const survey = await fleet.until(fleet.hosts[0].agent.deployments.survey());
+  return await fleet.until(survey.deployed("deploy", false));
+}
+
+async function lastRelease(fleet) {
+  return (await deployed(fleet)).deployments[0].lastRelease;
+}
+
+for (
+  const [strict, maxFailures, isMarked] of [[["h1", "h2"], "0", false], [["h1", "h2"], "2", false], [
+    ["h2"],
+    "0",
+    true,
+  ]]
+) {
+  Deno.test(`A rollback rejected by ${strict.join(" and ")} with -max-failures=${maxFailures} marks ${isMarked ? "the release" : "nothing"}`, async () => {
+    const fleet = await startAfterUnsigned(...strict);
+    await send(fleet, "v2", undefined, { retain: true });
+    const results = await fleet.finish(
+      await fleet.planRollback(fleet.hosts[0], { observe: "0s", maxFailures }),
+    );
+    match(results.at(-1), /not signed/);
+    const { isTakenBack, isRetained } = await lastRelease(fleet);
+    deepEqual([isTakenBack, isRetained], [isMarked, true]);
+  });
+}
+
+Deno.test("A rollback does not retain a version that only failing hosts were offered, and rejected", async () => {
+  const fleet = await startAfterUnsigned("h1", "h2");
+  await send(fleet, "v2", undefined, { retain: true });
+  for (const host of fleet.hosts) host.behave = () => ({ ms: 100, outcome: "fails" });
+  await send(fleet, "v2", undefined, { batch: "2" });
+  const rollback = await fleet.planRollback(fleet.hosts[0], { minHealthy: "0" });
+  deepEqual([rollback.plan.failing, (await fleet.finish(rollback)).length], [["h1", "h2"], 2]);
+  equal((await lastRelease(fleet)).isRetained, true);
+});
+
+Deno.test("A signed rollback marks the release while its first host is still deploying", async () => {
+  const [fleet, leader, h1] = await start();
+  for (const payload of ["slow", "v2"]) await send(fleet, payload);
+  (await fleet.planRollback(leader)).start();
+  await fleet.reach(() => h1.payloads.at(-1) === "slow");
+  await fleet.pass(5_000);
+  equal((await lastRelease(fleet)).isTakenBack, true);
+});
+
+Deno.test("-auto-rollback warns if a host that requires signatures would return to an unsigned version", async () => {
+  const fleet = await startAfterUnsigned("h1");
+  const warningsFor = async (...filterNodes) => {
+    const { upload, files } = await uploadFiles(fleet, "v3");
+    const { plan } = await fleet.plan(fleet.hosts[0], "v3", { files, filterNodes, autoRollback: true });
+    upload.close();
+    return plan.warnings.join();
+  };
+  match(await warningsFor(), /^-auto-rollback cannot restore 'unsigned@\w+', because it is not signed/);
+  equal(await warningsFor("h2"), "");
+  await send(fleet, "v2", "h1");
+  equal(await warningsFor(), "");
+});
+
+Deno.test("After a rejected automatic rollback, the doctor advises signing instead of a repeat", async () => {
+  const fleet = await startAfterUnsigned("h1", "h2");
+  fleet.hosts[2].behave = () => ({ ms: 100, outcome: "fails" });
+  await send(fleet, "v2", undefined, { autoRollback: true, minHealthy: "0" });
+  await fleet.pass(15_000);
+  match(versionsDiffer(await deployed(fleet), [], () => "")[0].advice, /Sign that version, and roll it out/);
 });

@@ -6,7 +6,7 @@
  */
 import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
 import { Judge } from "../../lab/rollouts/sequences/invariants.ts";
-import { parseSequence } from "../../lab/rollouts/sequences/notation.ts";
+import { isOrder, parseSequence } from "../../lab/rollouts/sequences/notation.ts";
 import { Player } from "../../lab/rollouts/sequences/player.ts";
 import { deepEqual } from "../../support/assert.ts";
 
@@ -208,12 +208,26 @@ a b | v2 R A K app=2; v3 R A K app=3 fail=a; rb; paste | v1(1,e1) v1(1,e1), reta
 /** Longer than a host needs to begin a catch-up. */
 const REST_MS = 20_000;
 
-export function testRow(row: string): void {
+/** Lets a test change the hosts, such as the program that they run. */
+interface Variant {
+  readonly title: string;
+  beforeStart(player: Player): void;
+  /** Called right after the second-to-last command. */
+  beforeLastCommand(player: Player): Promise<void>;
+}
+
+export function testRow(row: string, variant?: Variant): void {
   const [hosts, sequence, expected] = row.split(" | ");
-  Deno.test(`${sequence} ends on ${expected}`, async () => {
+  Deno.test(`${variant?.title ?? ""}${sequence} ends on ${expected}`, async () => {
     const steps = parseSequence(sequence);
-    const player = await new Player(hosts.split(" "), steps).start();
-    for (const step of steps) await player.play(step);
+    const player = new Player(hosts.split(" "), steps);
+    variant?.beforeStart(player);
+    await player.start();
+    const previous = steps.slice(0, -1).findLastIndex(isOrder);
+    for (const [index, step] of steps.entries()) {
+      await player.play(step);
+      if (index === previous) await variant?.beforeLastCommand(player);
+    }
     const last = await player.rest(REST_MS);
     // A row can leave out the exit code, and also the retained value.
     const end = `${endText(last)}, exit ${last.exitCode}`.split(", ").slice(0, expected.split(", ").length);

@@ -1,3 +1,3 @@
 import { EVERYDAY_ROWS, ROWS, testRow } from "./rows.ts";
 
-[...ROWS, ...EVERYDAY_ROWS].forEach(testRow);
+for (const row of [...ROWS, ...EVERYDAY_ROWS]) testRow(row);

@@ -38,6 +38,7 @@ const THREE = "v1@10 v2@20 v3@30";
 const DECISIONS = [
   ["the last release", { hosts: { a: THREE, b: "v1@10 v2@20" } }, "v3 since 30: a v2"],
   ["a payload that was released before", { hosts: { a: "v1@10 v2@20 v1@30" } }, "v1 since 30: a v2"],
+  ["a named payload that has had two sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30" }, word: "v1" }, "v2 since 20: a v1+cd"],
   ["a canary and the rest", { hosts: { a: "v1@10 v2@20", b: "v1@10 v2@30" } }, "v2 since 20: a v1, b v1"],
   ["a hotfix between them", { hosts: { a: "v1@10 v2@20 fix@30 v2@40" } }, "v2 since 40: a fix"],
   ["repairs since the release", { hosts: { a: "v1@10 v2@20 v2@30:repair" } }, "v2 since 20: a v1"],
@@ -99,7 +100,7 @@ const DOUBTS = [
   ["one value cannot fit all hosts", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30" }, /: v2 on a; v1 on b$/],
   ["older hosts contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^Older agents do not tell .*: v2 and v3$/],
   ["the named version is the newest", { hosts: { a: THREE }, word: "v3" }, /^v3 is the newest version/],
-  ["the named payload has had two sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30" }, word: "v1" }, /different files: 'v1@cd' and 'v1@ab'/],
+  ["the named payload last worked with different sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30", b: "v1+ab@10 v2@30" }, word: "v1" }, /different files: 'v1@cd' and 'v1@ab'/],
 ];
 
 for (const [title, given, expected] of DOUBTS) {

@@ -87,7 +87,7 @@ export function leftBy({ runs, before }: Act): Version[] {
 }
 
 /** The words after `serf rollback`, if the output suggests such a command. */
-export function adviceOf({ output }: Act): string[] | undefined {
+export function adviceOf({ output }: Pick<Act, "output">): string[] | undefined {
   const words = output.flatMap((line) => /run: serf rollback (.*)$/.exec(line)?.[1] ?? []).at(-1);
   return words?.split(" ").map((word) => word.replaceAll("'", ""));
 }

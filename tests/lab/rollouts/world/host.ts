@@ -175,11 +175,20 @@ export class Host implements Computer {
 
   /** Installs this version of the program in place of the old one, and restarts the agent as its package does. */
   async upgrade(): Promise<void> {
-    const { agent } = this;
     this.oldExecutable = undefined;
     this.upgradedMs = this.#stage.nowMs;
+    await this.#restartAgent("the agent is upgraded");
+  }
+
+  async downgrade(executable: Executable): Promise<void> {
+    this.installOld(executable);
+    await this.#restartAgent("the agent is downgraded");
+  }
+
+  async #restartAgent(why: string): Promise<void> {
+    const { agent } = this;
     if (!this.isUp) return;
-    this.#trouble("the agent is upgraded");
+    this.#trouble(why);
     agent!.signal("SIGTERM");
     await agent!.ended;
     this.#stage.after(AGENT_RESTART_MS, () => this.start());

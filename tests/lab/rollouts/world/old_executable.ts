@@ -1,33 +1,33 @@
-/** Loads the code of version 1.5.0 from the history of the repository, so that simulated hosts can run it. */
+/** Loads the code of a released version from the history of the repository, so that simulated hosts can run it. */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { LIB, loadModules } from "./modules.ts";
 import type { Executable } from "./program.ts";
 
-const COMMIT = "0a01fadc";
+const COMMIT_OF_1_5_0 = "0a01fadc";
 const ROOT = fileURLToPath(new URL("../", LIB));
-const COPY = new URL(`../build/simulated-${COMMIT}/`, LIB);
 /** The simulator makes objects of these modules, and the agent tests their classes. So both must use the same ones. */
 const SHARED = ["base/address.ts", "base/errors.ts", "base/timer_heap.ts"];
 
-export async function loadOldExecutable(): Promise<Executable> {
-  if (!existsSync(COPY)) await copySource();
-  await loadModules(new URL("lib/", COPY));
-  const { runCli } = await import(new URL("lib/cli/all_commands.ts", COPY).href);
+export async function loadOldExecutable(commit: string = COMMIT_OF_1_5_0): Promise<Executable> {
+  const copy = new URL(`../build/simulated-${commit}/`, LIB);
+  if (!existsSync(copy)) await copySource(commit, copy);
+  await loadModules(new URL("lib/", copy));
+  const { runCli } = await import(new URL("lib/cli/all_commands.ts", copy).href);
   return runCli;
 }
 
 /** The directory gets its name last, so that an interrupted run leaves no incomplete copy. */
-async function copySource(): Promise<void> {
+async function copySource(commit: string, copy: URL): Promise<void> {
   await Deno.mkdir(`${ROOT}build`, { recursive: true });
   const directory = await Deno.makeTempDir({ dir: `${ROOT}build` });
-  await run("git", ["archive", `--output=${directory}/source.tar`, COMMIT, "lib"], ROOT);
+  await run("git", ["archive", `--output=${directory}/source.tar`, commit, "lib"], ROOT);
   await run("tar", ["-xf", "source.tar"], directory);
   for (const path of SHARED) {
     await Deno.writeTextFile(`${directory}/lib/${path}`, `export * from "../../../../lib/${path}";\n`);
   }
   // Another process can have made the copy meanwhile.
-  await Deno.rename(directory, COPY).catch(() => Deno.remove(directory, { recursive: true }));
+  await Deno.rename(directory, copy).catch(() => Deno.remove(directory, { recursive: true }));
 }
 
 async function run(command: string, args: string[], cwd: string): Promise<void> {

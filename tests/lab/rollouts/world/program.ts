@@ -24,7 +24,7 @@ export interface Computer {
   readonly ip: string;
   readonly network: SimNetwork;
   readonly random: Random;
-  /** The version 1.5.0, as long as the host has that in place of this one. */
+  /** A released version, as long as the host has that in place of this one. */
   readonly oldExecutable: Executable | undefined;
   readonly skewMs: number;
   readonly bootedMs: number;
@@ -40,7 +40,7 @@ export class Program {
   readonly process: SimProcess;
   /** Resolves with the exit code; with undefined if the process was killed. */
   readonly ended: Promise<number | undefined>;
-  /** True if it is of version 1.5.0. */
+  /** True if it is of a released version. */
   readonly isOld: boolean;
   /** An exception that the real process would die of. */
   crash: unknown;

@@ -1,0 +1,47 @@
+/**
+ * Plays months of ordinary deployments on simulated agents, and lists the commands that did not do what the team wanted.
+ * tests/lab/rollouts/months describes the teams. A month takes about 10 s.
+ *
+ * ```
+ * deno run -A scripts/campaign/months.ts --from 1 --months 40 --keep 5 --compare
+ * deno run -A scripts/campaign/months.ts --from 7 --months 1 --verbose
+ * ```
+ * `--keep` sets `files_versions_kept`. `--compare` also plays each month on the last release, with its default options.
+ *
+ * The exit code is 1 if a host installed an unwanted version, if a refusal does not say how to continue, or if a command
+ * worked only in the last release.
+ */
+import { Month, type MonthResult } from "../../tests/lab/rollouts/months/month.ts";
+import { obstacleLines, summaryOf, violationsOf } from "../../tests/lab/rollouts/months/tally.ts";
+import { loadOldExecutable } from "../../tests/lab/rollouts/world/old_executable.ts";
+import { RELEASED_COMMIT } from "../check/released.ts";
+import { parseOptions } from "../support/arguments.ts";
+
+async function main(): Promise<boolean> {
+  const options = parseOptions(Deno.args, [
+    "--from SEED",
+    "--months COUNT",
+    "--keep COUNT",
+    "--compare",
+    "--verbose",
+  ]);
+  const [from = 1, count = 40, versionsKept] = ["--from", "--months", "--keep"].map((name) =>
+    options.get(name)?.map(Number).at(-1)
+  );
+  const log = options.has("--verbose") ? console.log : undefined;
+  const executable = options.has("--compare") ? await loadOldExecutable(RELEASED_COMMIT) : undefined;
+  const ours: MonthResult[] = [];
+  const released: MonthResult[] = [];
+  for (let seed = from; seed < from + count; seed++) {
+    ours.push(await new Month(seed, { versionsKept, log }).play());
+    for (const line of obstacleLines(ours.at(-1)!)) console.log(line);
+    if (executable !== undefined) released.push(await new Month(seed, { executable }).play());
+  }
+  const violations = ours.flatMap((month, index) => violationsOf(month, released[index]));
+  for (const violation of violations) console.log(`VIOLATION ${violation}`);
+  if (executable !== undefined) console.log(`The last release: ${summaryOf(released)}`);
+  console.log(summaryOf(ours));
+  return violations.length === 0;
+}
+
+if (import.meta.main) Deno.exitCode = await main() ? 0 : 1;

@@ -1,0 +1,48 @@
+/** Sums up simulated months, and finds what must never happen in one. */
+import type { MonthResult } from "./month.ts";
+import type { Verdict } from "./referee.ts";
+
+/** A message without a command to paste must name the flag that gets the user further. */
+const NEXT_STEP = /Add -file=|with -file|all files without -keep-files/;
+
+/** @param released the same month on the last release. */
+export function violationsOf(
+  { seed, verdicts, unwanted, crashes }: MonthResult,
+  released?: MonthResult,
+): string[] {
+  const ofCommands = verdicts.flatMap((verdict, index) => {
+    const violation = violationOf(verdict, released?.verdicts[index]);
+    return violation === undefined ? [] : `command ${index + 1} ${violation}`;
+  });
+  return [...unwanted, ...crashes, ...ofCommands].map((text) => `Month ${seed}: ${text}`);
+}
+
+function violationOf(
+  { result, message, didPasteHelp }: Verdict,
+  released: Verdict | undefined,
+): string | undefined {
+  if (result === "right") return undefined;
+  if (result === "wrong") return "did not do what the team wanted";
+  if (released?.result === "right") return "worked in the last release";
+  return didPasteHelp ?? NEXT_STEP.test(message) ? undefined : "does not say how to reach the goal";
+}
+
+/** The commands that did not work at the first attempt, with their messages. */
+export function obstacleLines({ seed, verdicts }: MonthResult): string[] {
+  return verdicts.flatMap(({ result, line, message }, index) =>
+    result === "right" ? [] : `Month ${seed}, command ${index + 1}, ${result}: serf ${line}\n  ${message}`
+  );
+}
+
+export function summaryOf(months: readonly MonthResult[]): string {
+  const verdicts = months.flatMap((month) => month.verdicts);
+  const count = (result: Verdict["result"]) =>
+    `${verdicts.filter((each) => each.result === result).length} ${result}`;
+  const pasted = verdicts.filter(({ didPasteHelp }) => didPasteHelp).length;
+  return `${months.length} months, ${verdicts.length} commands: ${count("refused")}, ${count("idle")}, ${
+    count("wrong")
+  }. ` +
+    `A suggested command solved ${pasted}. Unwanted installations: ${
+      months.flatMap((month) => month.unwanted).length
+    }`;
+}

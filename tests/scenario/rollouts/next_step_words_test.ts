@@ -1,0 +1,97 @@
+/** Commands warn about surprises, and say how to continue. The sequences use the notation of rows.ts. */
+import { parseSequence, parseStep } from "../../lab/rollouts/sequences/notation.ts";
+import { Player } from "../../lab/rollouts/sequences/player.ts";
+import { equal, match, ok } from "../../support/assert.ts";
+import { longTest } from "../../support/size.ts";
+
+async function play(sequence: string) {
+  const steps = parseSequence(`v1 R app=1 env=e1; ${sequence}`);
+  const player = await new Player(["a", "b"], steps).start();
+  for (const step of steps) await player.play(step);
+  const { world, acts } = player;
+  const { exitCode, output } = acts.at(-1);
+  const type = async (line: string) => (await world.run(world.hosts[0], line)).output;
+  return { player, type, exitCode, output: output.join("\n") };
+}
+
+const JOB = "v2 R A K app=2";
+
+/** Each message, with the sequences that must end with it, and those that must not. */
+const MESSAGES = [{
+  pattern: /If v1 itself is broken, continuing breaks one more host\. .* run: serf rollback -max-failures=1 /,
+  shown: [`join c; ${JOB}; full a; rb`, `join c; ${JOB}; full a; rb; rb`],
+  hidden: [
+    `${JOB}; full a; rb`,
+    `join c; join d; ${JOB}; break v1; rb; paste; paste`,
+    `join c; ${JOB}; sick c; full a; rb`,
+  ],
+}, {
+  pattern: /^Nothing is left to do: .* To go to v1, run: serf rollback (-node=a )?deploy v1$/,
+  shown: [
+    `${JOB}; v3 R A K app=3 fail=a; rb`,
+    `${JOB}; v3 R A K app=3 fail=b; rb; rb`,
+    `${JOB}; v3 A K app=3 fail=a; rb @a`,
+  ],
+  hidden: [`${JOB}; v3 R K app=3; rb; rb`, "v2 K app=2 @a; v3 A K app=3 fail=a; rb"],
+}, {
+  pattern: /^Warning: the rollback also undoes a separate update that sent env\. /m,
+  shown: [
+    `${JOB}; v2 R K env=e2; rb v1`,
+    `keep 5; ${JOB}; v2 R K env=e2; v3 R K app=3; rb v1`,
+    `${JOB}; v2 K env=e2 @b; rb v1`,
+  ],
+  hidden: [`${JOB}; v2 R K env=e2; rb`, `${JOB}; v2 R K env=e2; rb; rb v1`, "v2 R app=2 env=e2; rb v1"],
+}, {
+  pattern: /^Warning: v1 failed on a \d+ s ago, /m,
+  shown: [
+    `${JOB}; break v1; rb v1; rb @b`,
+    `${JOB}; rb @a fail=a; rb v1 @b`,
+    `${JOB}; v1 @a fail=a; rb v1 @b`,
+  ],
+  hidden: [`${JOB}; rb fail=a; rb @a; rb @b`],
+}, {
+  pattern: /b could get the file env of 'v2@\w+', which went only to other hosts\. Add -file=env, or /,
+  shown: ["v2 K env=stage @a; down b; v3 R K", "v2 K env=stage @a; down b; v3 R K app=3 @a"],
+  hidden: ["v2 K env=stage @a; down b; v3 K app=3 @a"],
+}];
+
+for (const { pattern, shown, hidden } of MESSAGES) {
+  for (const sequence of [...shown, ...hidden]) {
+    const test = sequence === shown[0] ? Deno.test : longTest;
+    test(`${sequence} ${shown.includes(sequence) ? "prints" : "does not print"} ${pattern}`, async () => {
+      const { output, exitCode } = await play(sequence);
+      equal(pattern.test(output), shown.includes(sequence), output);
+      if (output.startsWith("Nothing is left")) equal(exitCode, 0);
+    });
+  }
+}
+
+Deno.test("After a stray retained event, the CI job names a command that unblocks it", async () => {
+  const { player, type, output } = await play(`ev oops R; ${JOB}`);
+  match(output, /an event retained oops\. .* run: serf retained -delete deploy$/);
+  await type(output.split("run: serf ")[1]);
+  await player.rest(2_000);
+  const { exitCode, runs } = await player.play(parseStep(JOB));
+  equal(`${exitCode} ${runs.map(({ version }) => version.text)}`, "0 v2(2,e1),v2(2,e1)");
+});
+
+Deno.test("When a version's files are gone, the history says so, and the refusal names the option", async () => {
+  const { type, output } = await play(`${JOB}; v3 R K app=3; v4 R K app=4; rb v1`);
+  equal(output.match(/raise the agent option files_versions_kept/g).length, 1, output);
+  const gone = (await type("deployed -history deploy")).match(/^.*No live host has its files$/gm);
+  match(gone.join("\n"), /^deploy +v1 .*$/);
+});
+
+longTest("The history does not call files gone while one host still has them", async () => {
+  const { type } = await play("keep 1; v2 K app=2 @a; v3 K app=3 @a");
+  const history = await type("deployed -history deploy");
+  ok(history.includes("v1") && !history.includes("its files"), history);
+});
+
+longTest("A host can keep nine earlier sets of one payload, despite repeated runs", async () => {
+  const updates = Array.from({ length: 9 }, (_, index) => `v1 R K env=e${index + 2} x3`);
+  const { player } = await play(`keep 9; ${updates.join("; ")}`);
+  const [first] = player.acts[2].output.join().match(/v1@\w+/);
+  const { exitCode, after } = await player.play(parseStep(`rb ${first}`));
+  equal(`${exitCode} ${after.get("b").version.text}`, "0 v1(1,e1)");
+});
