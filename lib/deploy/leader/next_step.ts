@@ -100,8 +100,8 @@ export function canPassFailedHost({ targets, services }: FleetEvidence): boolean
   const [failed, ...more] = targets.filter(({ phase, wasBrokenByRollback }) =>
     phase !== "pending" && phase !== "skipped" || wasBrokenByRollback
   );
-  // After a success on any host, a plain repeat gets past the failed one.
-  if (failed?.phase !== "failed" || more.length > 0) return false;
+  // A plain repeat gets past a host that is excused, as it will be after a success on any other host.
+  if (failed?.phase !== "failed" || isExcused(failed) || more.length > 0) return false;
   const healthy = targets.filter((target) =>
     target !== failed && target.presence === "alive" && !isFailing(target)
   );

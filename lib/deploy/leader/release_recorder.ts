@@ -32,7 +32,6 @@ import {
 import { peersOf } from "../peers/cluster.ts";
 import { askTwice } from "../peers/peer_calls.ts";
 import { isRunning, lastRunOf, releasesOf } from "../rollback/history.ts";
-import { receiversOf } from "./file_plan.ts";
 import type { Fleet } from "./fleet.ts";
 import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -226,7 +225,7 @@ export class ReleaseRecorder {
     await waitAtMost(this.#leader.cluster.clock, this.#tell(members, () => "current"), TELL_MS);
   }
 
-  /** Lets the targets of a rollback mark what it takes back. @param until the revision of its first turn. */
+  /** Lets the targets of a rollback mark what it undoes, unless that is postponed. @param until the revision of its first turn. */
   async sendMarks({ targets }: RolloutPlan, until: Revision): Promise<void> {
     if (this.#postponed !== undefined) return;
     const { calls, roster } = this.#leader.cluster;
@@ -253,7 +252,10 @@ export class ReleaseRecorder {
   async recordRollback(plan: RolloutPlan): Promise<void> {
     const { facts } = this.#fleet;
     this.#postponed = this.nextRevision();
-    const mayBeRejected = receiversOf(plan, facts).some((member) => facts.get(member)!.needsSignature);
+    const skipped = new Set(plan.current);
+    const mayBeRejected = plan.targets.some((member) =>
+      !skipped.has(member) && facts.get(member)!.needsSignature
+    );
     if (!mayBeRejected || this.#settings.isAutomatic) await this.confirmRollback(plan);
   }
 

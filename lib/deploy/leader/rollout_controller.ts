@@ -213,11 +213,10 @@ export class RolloutController {
 
   /** The main loop: it decides on a step and takes it, until the roll-out is over. */
   async #lead(): Promise<void> {
+    const { state, lease, recorder } = this.#context;
     for (;;) {
-      if (this.#context.recorder.isPostponed && this.#context.state.hasChangedHost) {
-        await this.confirmRollback();
-      }
-      await this.#context.lease.confirmAfterPause();
+      if (recorder.isPostponed && state.hasChangedHost) await this.confirmRollback();
+      await lease.confirmAfterPause();
       this.#wakeUp = Promise.withResolvers();
       const step = this.#decide();
       if (step.action !== "acquire-batch-lease" && (step.action !== "wait" || step.shortage === undefined)) {

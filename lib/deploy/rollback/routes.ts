@@ -105,13 +105,17 @@ export function brokenByRollback(
     intent === "rollback" && !(revision && last && isNewer(last.revision, revision));
   // The last run can also be the user's attempt to repair the host.
   const attempts = [...history.hosts].flatMap(([member, host]) => {
-    const first = host.runs.findIndex(isAttempt);
-    return first < 0 ? [] : {
-      member,
-      run: lastRunOf(host)!,
-      since: host.runs[first]!.revision,
-      wasWorking: host.runs[first - 1]?.state === "ok",
-    };
+    const { runs } = host;
+    // An earlier rollback to another version may have repaired the host before this one broke it.
+    const onWorkingHost = runs.findLast((run, index) => isAttempt(run) && runs[index - 1]?.state === "ok");
+    return runs.some(isAttempt)
+      ? {
+        member,
+        run: lastRunOf(host)!,
+        since: onWorkingHost?.revision,
+        wasWorking: onWorkingHost !== undefined,
+      }
+      : [];
   });
   const successes = attempts.map(({ run }) => run).filter(({ state }) => state === "ok");
   // Hosts restored by the same attempt share a version and a revision, so one run can represent them all.

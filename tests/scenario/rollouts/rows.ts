@@ -189,6 +189,8 @@ a b c | v2 R A K app=2; nobuild a; rb; paste | v2(2,e1) v1(1,e1) v1(1,e1), retai
 a b c | v2 R A K app=2; rb @b; full a; rb; paste | v1(1,e1) v1(1,e1) v1(1,e1), retained v1, exit 1
 a b c d | v2 R A K app=2; break v1; rb; paste x4 | v1(1,e1) v1(1,e1) v2(2,e1) v2(2,e1), retained v2, exit 1
 a b | v2 R A K app=2; break v1; rb; paste x3 | v1(1,e1) v2(2,e1), retained v2, exit 1
+a b c | v2 R A K app=2; v3 R A K app=3 fail=a; break v1; rb v1; paste x3 | v1(1,e1) v1(1,e1) v2(2,e1), retained v2, exit 1
+a b c d | v2 R K app=2; v3 R K app=3; rb; rb v1 @b; break v1; rb v1; paste | v1(1,e1) v1(1,e1) v1(1,e1) v2(2,e1), retained v2, exit 1
 a b s | v2 R A K app=2; break v1; rb; paste x3 | v1(1,e1) v2(2,e1) v2(2,e1), retained v2, exit 1
 a b c | v2 R A K app=2; down c; break v1; rb; paste x2 | v1(1,e1) v2(2,e1), retained v2, exit 1
 a b c | v2 K app=2 @a,c; v2 K app=2 @b; v2 S R K app=2; down c; v3 R A K app=3 | v3(3,e1) v3(3,e1), retained v3, exit 0
