@@ -190,8 +190,8 @@ export class Deployments implements RunAdmitter {
   }
 
   /** See {@linkcode Deployer.forget}. */
-  forget(name: string, command: string): Promise<boolean> {
-    return this.#deployer.forget(name, command);
+  forget(name: string, command: string, keepsHistory = false): Promise<boolean> {
+    return this.#deployer.forget(name, command, keepsHistory);
   }
 
   /** A reload has replaced the handlers. */

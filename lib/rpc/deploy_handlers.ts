@@ -84,7 +84,8 @@ export const DEPLOY_HANDLERS = {
   "deployed-log": async ({ context }, { member, name }) =>
     await (await context.backend.deployments.survey()).log(member, name),
 
-  "deployed-forget": ({ context }, { name, command }) => context.backend.deployments.forget(name, command),
+  "deployed-forget": ({ context }, { name, command, keepsHistory }) =>
+    context.backend.deployments.forget(name, command, keepsHistory),
 
   retained: ({ context }) => ({ values: context.backend.deployments.retained.list() }),
 

@@ -104,6 +104,9 @@ function AutoRollback({ view: { autoRollback } }: Pick<RolloutProps, "view">) {
 function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
   const { name, end, rollback, autoRollback } = view;
   const command = <code>{rollbackCommand(name)}</code>;
+  if ((rollback === undefined ? autoRollback?.end : end)?.isSignatureRejected) {
+    return <p class="advice">To go back, sign the earlier version and roll it out</p>;
+  }
   if (autoRollback !== undefined) {
     if (autoRollback.end?.exitCode !== 1) return null;
     return <p class="advice">To finish the rollback, repair the hosts and run {command}</p>;

@@ -35,6 +35,16 @@ Deno.test({
               /FAILED on web1 5 min ago, and was taken back.*KeyError/,
             );
           });
+          await test.step("a rollback whose signature was rejected is not to be repeated", async () => {
+            const end = {
+              summary: "Failed: 0 ok, 1 failed",
+              fault: "",
+              exitCode: 1,
+              isSignatureRejected: true,
+            };
+            await showRollouts([{ ...view, autoRollback: { ...view.autoRollback, end } }]);
+            match(await textOf(page, ".rollout"), /To go back, sign the earlier version/);
+          });
           await test.step("a failed rollback is to be finished", async () => {
             const end = { summary: "Failed: 0 ok, 1 failed", fault: "", exitCode: 1 };
             await showRollouts([{ ...view, autoRollback: { ...view.autoRollback, end } }]);

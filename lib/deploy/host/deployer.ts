@@ -20,6 +20,7 @@ import { DEFAULT_LIMITS, type RunLimits } from "../model/limits.ts";
 import { isOrdered, isSameRevision, revisionOf } from "../model/revision.ts";
 import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import { type Cluster, isAlone, peersOf } from "../peers/cluster.ts";
+import { withRewoundCursor } from "../records/handler_cursors.ts";
 import { emptyNote } from "../records/older_agents.ts";
 import { isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
 import { Explanations } from "./explanations.ts";
@@ -161,9 +162,10 @@ export class Deployer {
   /**
    * Forgets what a name has installed here, so that the host catches up like a new one. Its open runs are killed first.
    * @param command the handler whose work is gone. Nothing is forgotten unless that one has run.
+   * @param keepsHistory true to keep the runs and their files, so that a restored host can still roll back.
    * @returns false if nothing was forgotten. @throws {Error} if a run does not end.
    */
-  async forget(name: string, command: string): Promise<boolean> {
+  async forget(name: string, command: string, keepsHistory: boolean): Promise<boolean> {
     const { clock, handlers, records } = this.#host;
     const open = () => this.#state.runs.all.filter(({ request }) => request.name === name);
     if (!records.of(name).cursors.some(({ script }) => script === hashScript(command))) return false;
@@ -172,8 +174,11 @@ export class Deployer {
       for (const run of open()) run.kill(failureOf("it was removed from this host", "killed"));
       handlers.startAll();
     }
-    records.forget(name);
-    handlers.notes?.append(emptyNote(name));
+    if (keepsHistory) this.#rewind(name, command);
+    else {
+      records.forget(name);
+      handlers.notes?.append(emptyNote(name));
+    }
     this.review();
     await records.save();
     return true;
@@ -183,6 +188,14 @@ export class Deployer {
     this.#isClosed = true;
     this.#host.clock.disarm(this.#timer);
     for (const run of this.#state.runs.all) run.close();
+  }
+
+  /** Makes the catch-up of one handler due again, even if it has used up its retries. */
+  #rewind(name: string, command: string): void {
+    const { records } = this.#host;
+    const failed = failedAttempt(this.#state.deploymentStateOf(name));
+    if (failed !== undefined) records.drop(name, failed.id);
+    records.put(withRewoundCursor(records.of(name), command));
   }
 
   /** The handlers with `retained`. */

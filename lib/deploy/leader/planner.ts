@@ -8,6 +8,7 @@ import type { Revision } from "../model/revision.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { releasedAgainText } from "../rollback/warnings.ts";
 import { repeatsRelease } from "../rollback/scope.ts";
+import { reasonsToAvoid } from "../rollback/outcomes.ts";
 import type { Target } from "./evidence.ts";
 import { chooseFallback } from "./fallback.ts";
 import type { Fleet } from "./fleet.ts";
@@ -132,7 +133,7 @@ async function planForward(
     ...plan,
     outside: settings.retain ? members.outside : [],
     warnings: [...plan.warnings, ...warnings.filter((text) => text !== undefined)],
-    ...isRepair && { isRepair },
+    ...isRepair && { isRepair, ...await findBadMark(leader, fleet, settings, members) },
     ...isRepeat && { isRepeat },
     ...label && { label },
     ...settings.kept && { kept: settings.kept },
@@ -158,6 +159,18 @@ async function planFailure(
     isRepeat: isPresent && repeatsRelease(history, identityOf(settings)),
     ...autoRollback && await chooseFallback(leader, fleet, history, settings),
   };
+}
+
+/** For `serf app restart`, which must not clear a bad mark. */
+async function findBadMark(
+  leader: LeaderContext,
+  fleet: Fleet,
+  settings: Settings,
+  members: SelectedMembers,
+): Promise<Pick<RolloutPlan, "isMarkedBad">> {
+  if (!settings.keepFiles || settings.namedFiles.length > 0) return {};
+  const history = await askHistory(leader, fleet, settings, members);
+  return { isMarkedBad: reasonsToAvoid(history, identityOf(settings), members.targets).length > 0 };
 }
 
 /** Sorts the targets, and adds what the rules say before the first host starts. */

@@ -95,6 +95,8 @@ export const ROLLOUT_PLAN = objectOf({
   ]),
   /** True for a roll-out that changes no target's good version. There is nothing to take back after it. */
   isRepair: FLAG,
+  /** Only for a repair that keeps all files, since version 1.9.0: true if its success would clear a bad mark. */
+  isMarkedBad: FLAG,
   /** True if an earlier release has brought the version to all its targets. A failure then says nothing against it. */
   isRepeat: FLAG,
   /** In a rollback: the targets that may have the bad version, but have lost their records. */
@@ -103,7 +105,7 @@ export const ROLLOUT_PLAN = objectOf({
   label: LABEL,
   /** Only with `-keep-files`. It can change until the roll-out has its turn. */
   kept: KEPT_FILES,
-}, ["previous", "wayBack", "fallback", "isRepair", "isRepeat", "forgotten", "label", "kept"]);
+}, ["previous", "wayBack", "fallback", "isRepair", "isMarkedBad", "isRepeat", "forgotten", "label", "kept"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
 const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");

@@ -78,6 +78,17 @@ export function withCursors(
   return { ...record, cursors: cursors.slice(-CURSORS_MAX) };
 }
 
+/** Moves a handler's cursor before all deployments. Without a cursor, the handler could inherit another one. */
+export function withRewoundCursor({ name, cursors, runs }: NameRecord, command: string): NameRecord {
+  const start = { revision: { stamp: 0, log: 0, number: 0 }, lTime: "0" };
+  const script = hashScript(command);
+  return {
+    name,
+    runs,
+    cursors: cursors.map((each) => each.script === script ? { ...each, ...start } : each),
+  };
+}
+
 export function newestOf<T extends { readonly revision: Revision }>(items: readonly T[]): T | undefined {
   return items.length === 0 ? undefined : items.reduce((a, b) => isNewer(b.revision, a.revision) ? b : a);
 }

@@ -34,3 +34,29 @@ Deno.test("a run that is open does not bring a forgotten record back", async () 
   equal(rollout.progress(0).results[0].failure, "it was removed from this host: installed v1");
   deepEqual(await hostsOf(fleet, leader), []);
 });
+
+Deno.test("a restored host reinstalls the retained version once, and can still roll back", async () => {
+  for (const restartsFirst of [false, true]) {
+    const [fleet, leader, h1] = await startWithFiles(1);
+    await send(fleet, leader, "v1", "A", { retain: true });
+    await send(fleet, leader, "v2", "B", { retain: true });
+    await fleet.rollOut(leader, "v2", { observe: "0s" });
+    equal(await fleet.until(h1.agent.deployments.forget("deploy", "deploy", true)), true);
+    if (!restartsFirst) await fleet.pass(20_000);
+    await h1.restart("agent", 100, leader);
+    await fleet.pass(90_000);
+    deepEqual(await fleet.finish(await fleet.planRollback(leader)), ["h1 ok"]);
+    deepEqual(seen.get(h1), ["v1 A", "v2 B", "v2 B", "v2 B", "v1 A"]);
+  }
+});
+
+Deno.test("a restored host repeats a catch-up that failed while its scripts were missing", async () => {
+  const [fleet, leader, , h2] = await startWithFiles(2, undefined, 1);
+  await send(fleet, leader, "v1", "A", { retain: true });
+  h2.behave = () => ({ ms: 100, outcome: h2.runs.length === 0 ? "fails" : "works" });
+  await h2.start(leader);
+  await fleet.pass(30_000);
+  await fleet.until(h2.agent.deployments.forget("deploy", "deploy", true));
+  await fleet.pass(30_000);
+  deepEqual([seen.get(h2), h2.isInDns], [["v1 A", "v1 A"], true]);
+});
