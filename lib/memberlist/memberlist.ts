@@ -390,19 +390,9 @@ export class Memberlist implements TransportSink {
     return this.#engine.table.aliveCount;
   }
 
-  /** True if any live node failed to answer its latest direct ping. Other members may still be able to reach it. */
-  get missesLiveNode(): boolean {
-    return !this.#unreached.isEmpty;
-  }
-
-  /** True if this live node failed to answer its latest direct ping. */
-  isUnreached(name: string): boolean {
-    return this.#unreached.has(name);
-  }
-
-  /** True if a ping to a running node was lost recently, even if the node has answered since. */
-  get hasRecentLoss(): boolean {
-    return this.#unreached.hasRecentLoss;
+  /** The live nodes that failed to answer their latest direct ping. Other members may still be able to reach them. */
+  get unreached(): Pick<UnreachedNodes, "isEmpty" | "has" | "hasRecentLoss"> {
+    return this.#unreached;
   }
 
   /** True until this node has exchanged its state with a member. */

@@ -27,19 +27,9 @@ import { Recovery } from "./snapshot/recovery.ts";
 import type { SnapshotFault } from "./snapshot/snapshot.ts";
 import { createSerfParts, type SerfParts } from "./serf_parts.ts";
 import type { SerfPorts } from "./serf_ports.ts";
-import { figuresOf, SerfStats } from "./stats.ts";
+import { figuresOf, type SerfSizes, SerfStats, sizesOf } from "./stats.ts";
 import type { ServiceCopy } from "../base/service_copy.ts";
 import { encodeMeta } from "./members/tags.ts";
-
-/** The sizes of Serf's member table, buffers and queues. */
-export interface SerfSizes {
-  readonly members: number;
-  readonly recentIntents: number;
-  readonly intentQueue: number;
-  readonly eventQueue: number;
-  readonly queryQueue: number;
-  readonly runningQueries: number;
-}
 
 /**
  * The local member of a cluster. It moves through these states:
@@ -413,15 +403,7 @@ export class Serf {
 
   /** Counts of members, buffered join/leave messages, queued messages and running queries. */
   get sizes(): SerfSizes {
-    const { table, intentBuffer, broadcasts, collector } = this.#engine;
-    return {
-      members: table.size,
-      recentIntents: intentBuffer.size,
-      intentQueue: broadcasts.depth("intent"),
-      eventQueue: broadcasts.depth("event"),
-      queryQueue: broadcasts.depth("query"),
-      runningQueries: collector.size,
-    };
+    return sizesOf(this.#engine);
   }
 
   /** The error from the last snapshot write. Undefined if the write succeeded or there is no snapshot. */

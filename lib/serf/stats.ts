@@ -1,4 +1,4 @@
-/** The `serf` section of an agent's statistics. See interfaces.md 1.7. */
+/** The `serf` section of an agent's statistics (interfaces.md 1.7), and the sizes in its metrics. */
 import type { SerfEngine } from "./engine.ts";
 
 /** Caches Serf's statistics, which rarely change but are polled often by monitoring clients. */
@@ -32,5 +32,26 @@ export function figuresOf(engine: SerfEngine, healthScore: number): Parameters<S
     members: table.size,
     query_queue: broadcasts.depth("query"),
     query_time: queryClock.time,
+  };
+}
+
+/** The sizes of Serf's member table, buffers and queues. */
+export interface SerfSizes {
+  readonly members: number;
+  readonly recentIntents: number;
+  readonly intentQueue: number;
+  readonly eventQueue: number;
+  readonly queryQueue: number;
+  readonly runningQueries: number;
+}
+
+export function sizesOf({ table, intentBuffer, broadcasts, collector }: SerfEngine): SerfSizes {
+  return {
+    members: table.size,
+    recentIntents: intentBuffer.size,
+    intentQueue: broadcasts.depth("intent"),
+    eventQueue: broadcasts.depth("event"),
+    queryQueue: broadcasts.depth("query"),
+    runningQueries: collector.size,
   };
 }

@@ -209,7 +209,7 @@ Deno.test("direct events: gossip ends when the member answers again, or has fail
     const cluster = create();
     const { memberlist, life } = cluster.node(0);
     cluster.world.faults.cut(cluster.node(0).host, cluster.node(1).host);
-    ok(cluster.runUntil(() => memberlist.missesLiveNode, 30_000));
+    ok(cluster.runUntil(() => !memberlist.unreached.isEmpty, 30_000));
     end(cluster);
     cluster.runFor(30_000);
     life.serf.userEvent("deploy", null, false);
@@ -224,7 +224,7 @@ Deno.test("direct events: a single lost ping does not make a member gossip its e
   ok(cluster.runUntil(() => cluster.world.network.counters.packetsCut > 0, 30_000, 0));
   cluster.world.faults.heal();
   cluster.runFor(600);
-  equal(memberlist.missesLiveNode, false);
+  equal(memberlist.unreached.isEmpty, true);
 });
 
 Deno.test("direct events: of a burst of long events, a member that is cut off from another gossips only the first", () => {
@@ -232,7 +232,7 @@ Deno.test("direct events: of a burst of long events, a member that is cut off fr
   cluster.formAtOnce();
   const { memberlist, life, host } = cluster.node(0);
   cluster.world.faults.cut(host, cluster.node(1).host, CutKind.datagrams);
-  ok(cluster.runUntil(() => memberlist.missesLiveNode, 30_000));
+  ok(cluster.runUntil(() => !memberlist.unreached.isEmpty, 30_000));
   const { counters } = cluster.world.network;
   const before = counters.exchangesOpened;
   for (let i = 0; i < 100; i++) life.serf.userEvent(`e${i}`, new Uint8Array(5_000), false);

@@ -1,5 +1,6 @@
 /** Implements `serf force-leave`, which moves a failed member to the `left` state. */
-import { type CommandContext, defineCommand, orFail, UsageFailure } from "../command.ts";
+import type { RpcClient } from "../../rpc/rpc_client.ts";
+import { defineCommand, orFail, UsageFailure } from "../command.ts";
 import { isHashicorp } from "../diagnostics/agent_reports.ts";
 import { flag } from "../flags.ts";
 import { printable } from "../output.ts";
@@ -30,7 +31,8 @@ export default defineCommand({
   const prune = context.flags.bool("prune") ?? false;
   return withClient(context, async (client) => {
     const known = await client.members().catch(() => undefined);
-    const isUnknown = known?.some(({ name }) => name === node) === false && !await isMissing(context, node);
+    const isUnknown = known?.some(({ name }) => name === node) === false &&
+      !await isMissing(client, node).catch(() => false);
     await orFail("Error force leaving", client.forceLeave(node, prune));
     if (isUnknown) {
       context.platform.ui.err(printable`Warning: no member has the name '${node}'\n`);
@@ -38,14 +40,9 @@ export default defineCommand({
   }, connectToStartingAgent);
 });
 
-/**
- * True if the agent is warning that it cannot reach this member from its snapshot. Uses a separate connection, because
- * an agent that does not support reports closes it.
- */
-async function isMissing(context: CommandContext, name: string): Promise<boolean> {
-  let missing: readonly string[] = [];
-  await withClient(context, async (client) => {
-    if (!isHashicorp(await client.stats())) missing = (await client.report()).rejoinFault?.members ?? [];
-  }).catch(() => {});
-  return missing.includes(name);
+/** True if the agent is warning that it cannot reach this member from its snapshot. */
+async function isMissing(client: RpcClient, name: string): Promise<boolean> {
+  // HashiCorp's agent would close the connection when asked for a report.
+  if (isHashicorp(await client.stats())) return false;
+  return (await client.report()).rejoinFault?.members.includes(name) === true;
 }

@@ -28,6 +28,7 @@ export class UnreachedNodes {
     return this.#names.size === 0;
   }
 
+  /** True if a ping to a running node was lost recently, even if the node has answered since. */
   get hasRecentLoss(): boolean {
     return this.#ticks - this.#lossTick <= RECENT_TICKS;
   }

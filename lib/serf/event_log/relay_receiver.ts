@@ -61,6 +61,6 @@ export class RelayReceiver {
     this.#rate.take(1);
     const members = groups.own(count).filter(({ name }) => name !== from);
     this.#peers.sendDatagram(members, { events, groups: FORWARDED, isRepeat });
-    return groups.isSupported && !members.some(({ name }) => memberlist.isUnreached(name));
+    return groups.isSupported && !members.some(({ name }) => memberlist.unreached.has(name));
   }
 }

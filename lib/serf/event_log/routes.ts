@@ -73,15 +73,16 @@ export class Routes {
   }
 
   #canRelay(event: LoggedEvent): boolean {
-    const { missesLiveNode, hasRecentLoss } = this.#engine.memberlist;
+    const { unreached } = this.#engine.memberlist;
+    if (!unreached.isEmpty || unreached.hasRecentLoss) return false;
     const groups = this.#groups;
-    return !missesLiveNode && !hasRecentLoss && !groups.isBusy && groups.isSupported && groups.fits([event]);
+    return !groups.isBusy && groups.isSupported && groups.fits([event]);
   }
 
   /** During a burst, only the first few events are gossiped. Their receivers announce the rest (spreader.ts). */
   #backsUpDirect(isLong: boolean): boolean {
     const { broadcasts, clock, memberlist, options } = this.#engine;
-    if (!memberlist.missesLiveNode || broadcasts.depth("event") >= QUEUE_DEPTH_MAX) return false;
+    if (memberlist.unreached.isEmpty || broadcasts.depth("event") >= QUEUE_DEPTH_MAX) return false;
     if (!isLong) return true;
     // Allow only one long event per gossip round.
     if (clock.nowMs() < this.#burstEndMs) return false;

@@ -1,4 +1,6 @@
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { repair } from "../../../lib/base/schema.ts";
+import { REPORT } from "../../../lib/report/report.ts";
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { type Answer, FakeAgent, type Request } from "./fake_agent.ts";
 import { FakeFiles } from "../../lab/platform/fake_files.ts";
@@ -353,8 +355,25 @@ Deno.test("leave prints its success, and force-leave prints nothing", async () =
     deepEqual(await run(agent, "force-leave", ...args), { code: 0, out: "", err: "" });
     deepEqual(agent.bodyOf("force-leave"), { Node: "x", Prune: prune });
   }
-  const { code, err } = await run(answering("members", members), "force-leave", "nobody");
-  deepEqual([code, err], [0, "Warning: no member has the name 'nobody'\n"]);
+});
+
+Deno.test("force-leave warns of an unknown name, unless the agent is searching for that member", async () => {
+  const rejoinFault = { members: ["lost"], count: 1, error: "" };
+  for (
+    const [version, name, warns] of [["deno2", "nobody", true], ["deno2", "lost", false], [
+      "go1.19",
+      "lost",
+      true,
+    ]]
+  ) {
+    const answers = {
+      members: { body: { Members: [member("x")] } },
+      stats: { body: { runtime: { version } } },
+      report: { body: { Report: JSON.stringify({ ...repair(REPORT, {}), rejoinFault }) } },
+    };
+    const { code, err } = await run(new FakeAgent(({ command }) => answers[command]), "force-leave", name);
+    deepEqual([code, err], [0, warns ? `Warning: no member has the name '${name}'\n` : ""]);
+  }
 });
 
 Deno.test("tags sends the tags to set and to delete, and validates them only after it has connected", async () => {
