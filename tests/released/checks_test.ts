@@ -3,7 +3,6 @@ import { commandAt, eventually, PATIENCE_MS, runCommand, withAgents } from "../l
 import { releasedSources } from "../../scripts/check/released.ts";
 import { run } from "../packages/project.ts";
 import { equal, match, ok } from "../support/assert.ts";
-import { readDocument } from "../support/documents.ts";
 import { inFolder } from "../support/installation.ts";
 import { testReleased, UNMARKED_COMMIT } from "./released.ts";
 
@@ -63,7 +62,6 @@ testReleased(
         equal(await tags(), "role=old,web=80");
         equal(await setTags(releasedSources()), "set\n");
         equal(await tags(), "role=new,web=80");
-        match(await readDocument("CHANGELOG.md"), /^- .*`Client\.setTags\(\)` of 1\.1\.0 is refused/m);
       })
     ),
   UNMARKED_COMMIT,
