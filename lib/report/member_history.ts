@@ -111,10 +111,27 @@ export class MemberHistory implements MemberObserver {
       problems.returns++;
       problems.returnsMs = [this.#nowMs(), ...problems.returnsMs].slice(0, RETURNS_MAX);
     }
+    if (record.status === "left") this.#passOnCopyCounts(record);
     const copies = status === "left" ? this.countCopies(member) : undefined;
     if (copies !== record.problems?.copiesAtLeave) problemsOf(record).copiesAtLeave = copies;
     record.status = status;
     record.statusMs = this.#nowMs();
+  }
+
+  /**
+   * The members that left while this one was away did not count its copies. They take over its counts, so that its return
+   * is not mistaken for their replacement.
+   */
+  #passOnCopyCounts(returning: MemberRecord): void {
+    const counts = new Map(Object.entries(returning.problems?.copiesAtLeave ?? {}));
+    if (counts.size === 0) return;
+    for (const { problems, statusMs } of this.#records.values()) {
+      if (problems?.copiesAtLeave === undefined || statusMs < returning.statusMs) continue;
+      problems.copiesAtLeave = Object.fromEntries(
+        Object.entries(problems.copiesAtLeave)
+          .map(([service, own]) => [service, Math.max(own, counts.get(service) ?? 0)]),
+      );
+    }
   }
 
   onErased(member: string): void {

@@ -80,3 +80,14 @@ Deno.test("doctor: the hosts that left share one remark, until they are forgotte
   for (const { name } of hosts) await site.until(site.lb.agent.forceLeave(name, true));
   deepEqual(await reducedLater(site, 5_000), []);
 });
+
+Deno.test("doctor: a host that returns does not replace one that left in its absence", async () => {
+  const [site, n1, n2] = await start();
+  await leave(site, n1);
+  await site.run(3_000);
+  await leave(site, n2);
+  site.start(n1);
+  deepEqual(await reducedLater(site), ["The service web has 1 passing copy: n2 has left."]);
+  await site.until(reload(site.lb, { checks: [WEB_CHECK] }, WEB_FILE));
+  deepEqual(await reducedLater(site, 5_000), []);
+});
