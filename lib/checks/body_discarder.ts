@@ -14,9 +14,10 @@ const TOTAL_MS = 5_000;
  */
 const SILENCE_MS = 750;
 const SILENCE_SHARE = 0.75;
-/** Once the announced length has arrived, the server has this long to close the connection first. */
+/** Once the whole response has arrived, the server has this long to close the connection first. */
 const CLOSE_MS = 100;
 const HEAD_LENGTH_MAX = 16 * 1024;
+const LAST_CHUNK = "\r\n0\r\n\r\n";
 
 /** Holds at most one connection. */
 export class BodyDiscarder {
@@ -40,15 +41,19 @@ export class BodyDiscarder {
     this.#stream = stream;
     const endMs = this.#clock.nowMs() + TOTAL_MS;
     let head = start;
+    let tail = start.slice(-LAST_CHUNK.length);
     let expected = announcedBytes(head);
     for (let total = start.length; total <= BYTES_MAX;) {
-      const waitMs = total >= (expected ?? Infinity) ? CLOSE_MS : Infinity;
+      // A body can also contain the bytes of the last chunk, but mistaking them only shortens one wait.
+      const isComplete = total >= (expected ?? Infinity) || expected === Infinity && tail === LAST_CHUNK;
+      const waitMs = isComplete ? CLOSE_MS : Infinity;
       const leftMs = Math.max(0, endMs - this.#clock.nowMs());
       this.#clock.arm(this.#timer, Math.min(waitMs, this.#silenceMs, leftMs));
       const bytes = await stream.read().catch(() => null);
       if (this.#stream !== stream) return;
       if (bytes === null || leftMs === 0) break;
       total += bytes.length;
+      tail = (tail + responseText(bytes.subarray(-LAST_CHUNK.length))).slice(-LAST_CHUNK.length);
       if (expected !== undefined) continue;
       head += responseText(bytes);
       expected = announcedBytes(head);
@@ -72,6 +77,7 @@ export function responseText(bytes: Uint8Array): string {
 function announcedBytes(start: string): number | undefined {
   const end = /\n\r?\n/.exec(start);
   if (end === null) return start.length > HEAD_LENGTH_MAX ? Infinity : undefined;
+  if (/^\S+ [23]04\b/.test(start)) return end.index + end[0].length;
   const length = /^content-length: *(\d+)/im.exec(start.slice(0, end.index))?.[1] ?? Infinity;
   return end.index + end[0].length + Number(length);
 }

@@ -7,6 +7,7 @@ import { deepEqual, equal, ok } from "../../support/assert.ts";
 import { FakePlatform, pass } from "../../support/fakes/platform.ts";
 
 const HEAD = "HTTP/1.1 200 OK\r\n\r\n";
+const CHUNKED = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
 const FOREVER_MS = 1e9;
 
 /** @param pieces what the server sends before it closes the connection. A number is a pause in milliseconds. */
@@ -40,6 +41,7 @@ const repeated = (count: number, ...pieces) => Array(count).fill(pieces).flat();
 Deno.test("An HTTP check reads a large or slow page to its end, even after a bad status", async () => {
   const cases = [
     [[HEAD, ...repeated(20, "x".repeat(10_000))], ""],
+    [[CHUNKED, "1\r\n0\r\n", 400, "0\r\n\r\n"], ""],
     [[HEAD, 400, "slow"], ""],
     [["HTTP/1.1 503 Down\r\n\r\n", ...repeated(4, 100, "slow")], "HTTP status 503"],
   ];
@@ -55,6 +57,9 @@ Deno.test("An HTTP check limits the size and duration of a body, and the wait fo
     [[HEAD, ...repeated(100, "x".repeat(65_536))], 50],
     [[HEAD, ...repeated(100, 500, "x")], 5_100],
     [[HEAD, FOREVER_MS], 800],
+    [["HTTP/1.1 204 No Content\r\n\r\n", FOREVER_MS], 200],
+    [[`${CHUNKED}0\r\n\r\n`, FOREVER_MS], 200],
+    [[CHUNKED, "2\r\nok\r\n0\r", "\n\r\n", FOREVER_MS], 200],
     [["HTTP/1.1 200 OK\r\n", "Content-Length: 2\r\n\r\n", "\u00e9", FOREVER_MS], 200],
   ];
   for (const [pieces, limitMs] of cases) {
