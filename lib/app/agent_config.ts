@@ -9,6 +9,7 @@ import {
   SCRIPTS_PARENT,
   serviceOf,
 } from "./app.ts";
+import { isLocalIn, LOCAL_FLAG, PROXY_FLAG } from "./scripts.ts";
 
 /** A check or a handler. The keys that the file has for it replace the defaults. */
 interface Entry {
@@ -21,8 +22,6 @@ interface Entry {
 
 /** The agent's limit for the name of a check. */
 const CHECK_NAME_LENGTH_MAX = 64;
-/** Ends the `address` command of a process that is meant to listen only on loopback. */
-const LOCAL_FLAG = " -l";
 
 /** @param agentUnit such as `serf` or `serf@cache`. */
 export function configPath(app: string, agentUnit: string): string {
@@ -56,8 +55,14 @@ export function signersIn(text: string): string | undefined {
  * Recovers the process arguments of the last `serf app add`, such as `web=8080/health`. The config file is the only source
  * that has all their parts, and the only one that a backup contains.
  * @param installed the services that have a unit. Their checks count even if the user has replaced our scripts in them.
+ * @param restart the text of the installed `restart` script, which a restored host lacks.
  */
-export function processArguments(app: string, present: JsonObject, installed: readonly string[]): string[] {
+export function processArguments(
+  app: string,
+  present: JsonObject,
+  installed: readonly string[],
+  restart = "",
+): string[] {
   const checks = generatedFirst(listIn(present["checks"]));
   const scripts = new RegExp(`${scriptDirectory(app)}/(?:explain|check|address) (\\w+)`, "g");
   const names = new Set([
@@ -72,8 +77,8 @@ export function processArguments(app: string, present: JsonObject, installed: re
     if (main === undefined) return [];
     const port = String(objectIn(main["tags"])[serviceOf(app, name)]);
     if (!/^\d+$/.test(port)) return name;
-    // Before version 1.9.0, a process on loopback had no address check.
-    const isLocal = address === undefined || String(address["command"]).endsWith(LOCAL_FLAG);
+    // Before version 1.9.0, a process on loopback had no address check. Before 1.7.0, no process had one.
+    const isLocal = address === undefined ? isLocalIn(restart, name) : hasFlag(address, LOCAL_FLAG);
     const path = typeof main["http"] === "string" ? main["http"].replace(/^\w+:\/\/[^/]*\/?/, "/") : "";
     return `${name}=${isLocal ? "127.0.0.1:" : ""}${port}${path}`;
   });
@@ -130,9 +135,13 @@ function addressCheck(app: App, process: Process): Entry[] {
   return [{
     matches: (check) => hasTag(check, service) && isAddressCheck(check, app),
     defaults: { name: `${service} address`.slice(-CHECK_NAME_LENGTH_MAX), interval: "10s", timeout: "10s" },
-    fixed: () => ({
+    fixed: (present) => ({
       tags: { [service]: String(port) },
-      command: `${scriptDirectory(app.name)}/address ${process.name} ${port}${isLocal ? LOCAL_FLAG : ""}`,
+      command: [
+        `${scriptDirectory(app.name)}/address ${process.name} ${port}`,
+        ...isLocal ? [LOCAL_FLAG] : [],
+        ...hasFlag(present, PROXY_FLAG) ? [PROXY_FLAG] : [],
+      ].join(" "),
     }),
   }];
 }
@@ -167,6 +176,10 @@ function handlers({ name, processes, signers }: App, stopped: readonly string[])
 
 function isAddressCheck({ command }: JsonObject, app: Pick<App, "name">): boolean {
   return String(command).startsWith(`${scriptDirectory(app.name)}/address `);
+}
+
+function hasFlag({ command }: JsonObject, flag: string): boolean {
+  return String(command).split(" ").includes(flag);
 }
 
 function hasTag({ tags }: JsonObject, service: string): boolean {

@@ -1,5 +1,7 @@
 /** Creates an application's user account and its directories. This code runs as root. */
+import { attempt } from "../base/attempt.ts";
 import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
+import { shellWord } from "../base/shell_command.ts";
 import type { Platform } from "../platform/platform.ts";
 import { STATE_PARENT, stateDirectory, userOf } from "./app.ts";
 import { asUserOf } from "./running_version.ts";
@@ -7,24 +9,34 @@ import { outputOf } from "./shell.ts";
 
 type Host = Pick<Platform, "files" | "runScript">;
 
-export async function provideUser(app: string, host: Host): Promise<void> {
+/** The types of file systems that other hosts may use too, as `stat -f` names them. */
+const SHARED_FILE_SYSTEM = /^(?:nfs|cifs|smb|ceph|fuse|v9fs|gfs|gpfs|ocfs|lustre|(?:k-)?afs)/;
+
+/** @returns a warning, if there is one. */
+export async function provideUser(app: string, host: Host): Promise<string | undefined> {
   const user = userOf(app);
   const root = stateDirectory(app);
   await host.files.ownDirectory(STATE_PARENT, 0o755);
+  let warning: string | undefined;
   if (await homeOf(user, host) === undefined) {
     const options =
       `--system --user-group --no-create-home --home-dir ${root}/home --shell /usr/sbin/nologin`;
     await outputOf(`useradd ${options} ${user}`, host);
-    await adoptFiles(app, host);
+    await adoptFiles(app, host).catch(() => {
+      warning =
+        `could not make ${user} the owner of all files in ${root}. To list the others: find ${root} ! -user ${user}`;
+    });
   }
   // Others can only see whether the link `current` exists.
   await outputOf(`install -d -o ${user} -g ${user} -m 751 ${root}`, host);
   await outputOf(asUserOf(app, `mkdir -p -m 750 ${root}/home ${root}/data`), host);
+  return warning;
 }
 
 /**
  * Data that was restored before the user existed has the wrong owner. Root can change that only now, while no process of
- * the application can interfere. Links are not followed, and a mounted volume is left alone, because it may be shared.
+ * the application can interfere. Symbolic links are not followed. Mounted volumes, network file systems and files with
+ * several hard links are left alone, because they may be shared.
  */
 async function adoptFiles(app: string, host: Host): Promise<void> {
   const root = stateDirectory(app);
@@ -32,16 +44,21 @@ async function adoptFiles(app: string, host: Host): Promise<void> {
   // A strict umask during the restore would lock the application out.
   await outputOf(`chmod go+x ${STATE_PARENT}`, host);
   if (mountPointsIn(Deno.realPathSync(root), Deno.readTextFileSync(MOUNT_TABLE_PATH)).length > 0) return;
-  await outputOf(`chown -hR ${userOf(app)}: ${root}`, host);
+  if (SHARED_FILE_SYSTEM.test(await outputOf(`stat -f -c %T ${root}`, host))) return;
+  // With -execdir, the old owner cannot redirect chown by replacing a directory. It refuses a PATH with relative entries.
+  const chown = `-execdir chown -h ${userOf(app)}: {} +`;
+  await outputOf(`PATH=/usr/bin:/bin find ${root} -depth '(' -type d -o -links 1 ')' ${chown}`, host);
 }
 
 /** Undefined if the application can write to its data directory. */
 export function findDataProblem(app: string, host: Host): Promise<string | undefined> {
   const [user, data] = [userOf(app), `${stateDirectory(app)}/data`];
+  // If `data` is a link, the advice names its target, so that the operator sees which files would change.
+  const target = shellWord(attempt(() => Deno.realPathSync(data)) ?? data) ?? "DIRECTORY";
   return outputOf(asUserOf(app, `test -w ${data}`), host).then(
     () => undefined,
     () =>
-      `${user} cannot write to ${data}. If the data belongs to ${app} alone, run: chown -hR ${user}: ${data}`,
+      `${user} cannot write to ${data}. If the data belongs to ${app} alone, run: chown -hR ${user}: ${target}`,
   );
 }
 

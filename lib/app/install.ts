@@ -58,7 +58,8 @@ export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
 export function presentProcesses(app: string, agentUnit: string, host: Host): string[] {
   const own = ownUnits(app, host).filter(isProcess);
   const config = readConfig(configPath(app, own[0]?.agentUnit ?? agentUnit), host);
-  const found = processArguments(app, config, own.map(serviceIn));
+  const restart = readFile(`${scriptDirectory(app)}/restart`, host)?.text;
+  const found = processArguments(app, config, own.map(serviceIn), restart);
   // If the file has lost a check, the incomplete list would remove that process.
   return found.length < own.length ? [] : found;
 }
@@ -86,9 +87,10 @@ export async function findAgentService(unit: string, host: Host): Promise<AgentS
 
 /**
  * Can be repeated. It restarts only a process whose port changes. After a failure, the host is as it was.
+ * @returns a warning, if there is one.
  * @throws {AppError}
  */
-export async function addApp(app: App, agent: AgentService, host: Host): Promise<void> {
+export async function addApp(app: App, agent: AgentService, host: Host): Promise<string | undefined> {
   const own = ownUnits(app.name, host);
   await checkNames(app, agent, own, host);
   await checkPorts(app, host);
@@ -98,13 +100,15 @@ export async function addApp(app: App, agent: AgentService, host: Host): Promise
   const root = stateDirectory(app.name);
   const hasHadRoot = host.files.stat(root) !== undefined;
   const hasHadUser = await homeOf(userOf(app.name), host) !== undefined;
+  const earlierConfig = readFile(files[0]!.path, host);
   await writeConfig(files[0]!, agent, host);
   try {
-    await provideUser(app.name, host);
+    const warning = await provideUser(app.name, host);
     await install(app.name, files, agent.unit, host);
+    return warning;
   } catch (error) {
     const patient = ignoringFailures(host);
-    if (own.length === 0) await uninstall(app.name, [agent.unit], patient);
+    if (own.length === 0) await uninstall(app.name, [agent.unit], patient, earlierConfig);
     else await install(app.name, earlier, agent.unit, patient);
     if (!hasHadRoot) await outputOf(`rm -r ${root}`, patient);
     if (!hasHadUser) await outputOf(`userdel ${userOf(app.name)}`, patient);
@@ -150,9 +154,16 @@ async function install(
   await systemctl("start", processes, host);
 }
 
-async function uninstall(app: string, agentUnits: readonly string[], host: Host): Promise<void> {
+/** @param restored the config file to leave in place. On a restored host, nothing else has the processes and signers. */
+async function uninstall(
+  app: string,
+  agentUnits: readonly string[],
+  host: Host,
+  restored?: HostFile,
+): Promise<void> {
   for (const agentUnit of agentUnits) {
-    await host.files.remove(configPath(app, agentUnit));
+    if (restored === undefined) await host.files.remove(configPath(app, agentUnit));
+    else await writeFile(restored, host);
     await reloadAgent(agentUnit, host);
   }
   await removeUnits(ownUnits(app, host), host);

@@ -1,12 +1,12 @@
 /** Defines shell functions that inspect the sockets that listen on a port. */
 
 /**
- * Defines `listeners PORT`, which prints the address and the inode of each socket, on one line each. The tables of Linux
- * begin with the listeners, whose state is 0A. The inode is in the tenth column.
+ * Defines `listeners PORT`, which prints the address, inode and user ID of each socket, on one line each. The tables of
+ * Linux begin with the listeners, whose state is 0A. The user ID is in the eighth column, and the inode in the tenth.
  */
 export const LISTENERS_FUNCTION = `listeners() {
   for table in /proc/self/net/tcp /proc/self/net/tcp6; do
-    sed -En "1d; / 0A /!q; s/^ *[0-9]+: ([0-9A-F]+):$(printf %04X "$1")( +[^ ]+){7} +([0-9]+).*/\\1 \\3/p" "$table" 2>/dev/null
+    sed -En "1d; / 0A /!q; s/^ *[0-9]+: ([0-9A-F]+):$(printf %04X "$1")( +[^ ]+){5} +([0-9]+) +[^ ]+ +([0-9]+).*/\\1 \\4 \\3/p" "$table" 2>/dev/null
   done
 }`;
 

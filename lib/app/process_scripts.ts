@@ -42,10 +42,15 @@ if [ ! -e "$version/run/$1" ]; then
   exec sleep infinity
 fi
 # systemd has killed all earlier processes of this unit, so a socket that is already listening belongs to another program.
-# The script address compares them with the later ones. The agent can read a link without opening an application's file.
+# So does a later one of another user, unless this is root, which can switch users. The script address reads these links,
+# which the agent can do without opening an application's file. With LISTEN_FDS, systemd listens on behalf of the process.
 ${LISTENERS_FUNCTION}
-foreign=$(test -z "\${PORT-}" || listeners "$PORT")
-test -z "$foreign" || ln -s "$(echo "$foreign" | cut -d ' ' -f 2)" "$RUNTIME_DIRECTORY/foreign"
+if [ -n "\${PORT-}" ] && [ -z "\${LISTEN_FDS-}" ]; then
+  foreign=$(listeners "$PORT" | cut -d ' ' -f 2)
+  test -z "$foreign" || ln -s "$foreign" "$RUNTIME_DIRECTORY/foreign"
+  uid=$(id -u)
+  test "$uid" = 0 || ln -s "$uid" "$RUNTIME_DIRECTORY/uid"
+fi
 # The journal is a socket, which no process can open as /dev/stdout. cat ends after the last process that writes.
 output=$RUNTIME_DIRECTORY/output
 if mkfifo -m 600 "$output"; then

@@ -5,6 +5,11 @@ import { type App, killedLink, publicLink, publicPortOf, RUNTIME_PARENT, stateDi
 import { REACH_FUNCTION } from "./listeners.ts";
 import { processScripts } from "./process_scripts.ts";
 
+/** Tells the `address` script that the process is meant to listen only on loopback. */
+export const LOCAL_FLAG = "-l";
+/** The user adds this to the `address` command if another program listens on behalf of the process. */
+export const PROXY_FLAG = "-proxy";
+
 /** A process without a port passes its check after this time. A process that crashes earlier never does. */
 const UPTIME_S_MIN = 5;
 /** The longest wait for a process to listen. Only a note depends on it. */
@@ -48,26 +53,36 @@ exit 1
 
 /**
  * The check that fails if another program would answer the main check, or if a process is no longer public. Its arguments
- * are the process, its port, and a third one if the process is meant to listen only on loopback.
+ * are the process, its port, and optionally {@linkcode LOCAL_FLAG} and {@linkcode PROXY_FLAG}.
  */
 function addressScript(app: string): string {
   return `${REACH_FUNCTION}
 run=/run/${RUNTIME_PARENT}/${app}-$1
 is_running() { test ! -L "$run/started" && test -f "$run/started"; }
-# Succeeds if the port has listeners, and the process has opened none of them.
+# Succeeds if sockets accept connections to 127.0.0.1, and the process has opened none of them.
 is_taken() {
-  is_running && test ! -L "$run/foreign" && return 1
-  inodes=$(listeners "$1" | cut -d ' ' -f 2)
-  test -n "$inodes" || return
-  ! is_running || ! echo "$inodes" | grep -qvxFe "$(readlink "$run/foreign")"
+  sockets=$(listeners "$1" | grep -E '^(0{32}|(0{16}FFFF0000)?(0{8}|0100007F)) ') || return
+  is_running || return 0
+  uid=$(readlink "$run/uid")
+  foreign=$(test ! -L "$run/foreign" || readlink "$run/foreign")
+  ! echo "$sockets" | while read -r _ inode owner; do
+    test "$owner" != "\${uid:-$owner}" || echo "$inode"
+  done | grep -qvxFe "$foreign"
 }
-is_taken "$2" && { echo "${TAKEN_PORT_TEXT}"; exit 1; }
-test -z "\${3-}" || exit 0
+arguments=" $* "
+has_flag() { case $arguments in *" $1 "*) ;; *) return 1 ;; esac; }
+! has_flag ${PROXY_FLAG} && is_taken "$2" && { echo "${TAKEN_PORT_TEXT}"; exit 1; }
+has_flag ${LOCAL_FLAG} && exit
 test -L "${publicLink(stateDirectory(app), "$1")}" && test "$(reach "$2")" = loopback || exit 0
 echo "it listens only on loopback, unlike the version before, so no other host can connect." \\
   "Listen on 0.0.0.0, or repeat 'serf app add' with NAME=127.0.0.1:PORT"
 exit 1
 `;
+}
+
+/** Whether an installed `restart` script has no public port for the process. Those before version 1.7.0 don't say. */
+export function isLocalIn(restart: string, process: string): boolean {
+  return restart.includes(`\nrestart ${process} "" `);
 }
 
 /** It runs as root. All processes restart at once, and each is reported when it has, so that none waits for another. */

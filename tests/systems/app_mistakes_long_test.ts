@@ -10,7 +10,10 @@ testHost(
   oldUnit,
   sameUserOnLoopback,
   proxyOnAnotherAddress,
+  lateListener,
   mountedData,
+  failedRestore,
+  sharedFiles,
   configError,
 );
 
@@ -48,6 +51,52 @@ async function sameUserOnLoopback(host: BootedDebian): Promise<void> {
 async function proxyOnAnotherAddress(host: BootedDebian): Promise<void> {
   await startOldUnit(host, "root", "127.0.0.2");
   await deploy(host, "v3", WEB.replace("$PORT", "127.0.0.1:$PORT"));
+  await pack(host, { Procfile: "web: exit 1\n" });
+  const output = await failure(host, `${ROLLOUT} -check-timeout=4s shop crash`);
+  const { stdout } = await host.try("serf doctor");
+  ok(!(output + stdout).includes(TAKEN) && stdout.includes("serf rollback"), output + stdout);
+}
+
+/** Another user opens the port after the process has started, as an old unit or a container's port proxy does. */
+async function lateListener(host: BootedDebian): Promise<void> {
+  await pack(host, { Procfile: "web: sleep infinity\n" });
+  await host.run(`systemctl stop old; systemd-run --unit=late sh -c \
+    'until pgrep -u app-shop -xf "sleep infinity"; do sleep 0.1; done; exec busybox httpd -f -p 8080'`);
+  await host.try(`${ROLLOUT} -check-timeout=4s shop v4`);
+  await host.untilSucceeds(`serf doctor | grep '${TAKEN}'`);
+  await host.run("sed -i 's/web 8080 -l/& -proxy/' /etc/serf/app-shop.json && systemctl reload serf");
+  match(await host.run("serf app add shop"), /^Keeping the processes: web=127.0.0.1:8080$/m);
+  await host.run(`${ROLLOUT} shop v5`);
+}
+
+/** @returns the prefix for a command that should run `script` in place of `program`. */
+async function replacing(host: BootedDebian, program: string, script: string): Promise<string> {
+  const folder = (await host.run("mktemp -d -p /root")).trim();
+  await host.run(`cd ${folder}; printf '#!/bin/sh\\n${script}\\n' >${program}; chmod +x ${program}`);
+  return `PATH=${folder}:$PATH`;
+}
+
+async function failedRestore(host: BootedDebian): Promise<void> {
+  const config = "/etc/serf/app-blog.json";
+  await host.run(`cp ${config} /root/saved && serf app remove blog && cp /root/saved ${config}`);
+  const failing = await replacing(host, "install", "exit 1");
+  match(await failure(host, `${failing} serf app add blog other`), /'install -d /);
+  await host.run(`cmp /root/saved ${config}`);
+  match(await host.run("serf app add blog"), /runs blog-worker /);
+}
+
+async function sharedFiles(host: BootedDebian): Promise<void> {
+  const run = (command: string) => host.run(`set -e; cd /var/lib/serf-apps; ${command}`);
+  await run(`mkdir -p links remote/data broken/data /opt/data; touch links/own /var/lib/old
+    ln /var/lib/old links/hard; ln -s /opt/data links/data`);
+  match(await run("serf app add links worker"), /chown -hR app-links: \/opt\/data$/m);
+  await run(`${await replacing(host, "stat", "echo nfs")} serf app add remote worker`);
+  equal(
+    await run("stat -c %U links/own links/hard /opt/data remote/data | xargs"),
+    "app-links root root root\n",
+  );
+  const failing = await replacing(host, "stat", "exit 1");
+  match(await run(`${failing} serf app add broken worker`), /^Warning: could not make app-broken the owner/m);
 }
 
 async function mountedData(host: BootedDebian): Promise<void> {

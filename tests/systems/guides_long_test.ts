@@ -83,7 +83,9 @@ async function sign(site) {
   await expectVersion(site, "v2", "second");
 }
 
+/** One host keeps its data on another disk, behind a link. */
 async function backUp({ hosts, webs }) {
+  await webs[1].run(`mv ${ROOT}/data /srv/data && ln -s /srv/data ${ROOT}/data`);
   for (const host of hosts) await runBlock(host, "service", 'tar -czf "$BACKUP"');
   for (const host of webs) {
     await host.run(`: >${ROOT}/data/uploads/seen; ln -s /etc/serf ${ROOT}/data/link`);
@@ -93,6 +95,7 @@ async function backUp({ hosts, webs }) {
 
 /** Another account takes the application's user ID, as can happen on a new host. */
 async function loseAllHosts({ hosts, webs }) {
+  await webs[1].run("rm -r /srv/data");
   await webs[0].run("serf app remove blog && userdel app-blog");
   for (const host of webs) {
     await host.run(`set -e; id=$(id -u app-shop); serf app remove shop; rm -r /var/lib/serf-apps

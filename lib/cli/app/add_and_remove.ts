@@ -57,6 +57,7 @@ export async function add(context: Context, name: string, named: readonly string
     ...parseApp(name, processes, flags.text("host")),
     signers: parseSignersFlag(flags.text("signers"), platform.files),
   };
+  if (named.length === 0) platform.ui.err(`Keeping the processes: ${processes.join(" ")}\n`);
   for (const note of notesOnPorts(app)) platform.ui.err(`${note}\n`);
   if (flags.bool("dry-run") === true) {
     const agent = await findAgentService(agentUnit(chosenCluster(context)), platform);
@@ -92,7 +93,7 @@ async function setUp(
   client: RpcClient,
   app: App,
   agent: AgentService,
-  { name: member, deployed = [] }: AgentReport,
+  { name: member, version, deployed = [] }: AgentReport,
   platform: Platform,
 ): Promise<void> {
   const isNew = ownUnits(app.name, platform).length === 0;
@@ -105,18 +106,31 @@ async function setUp(
   const hasLostVersions = isEmpty && (isNew || isListed);
   // A restored host has the config file. One whose `remove` could not reach the agent does not.
   const keepsHistory = readFile(configPath(app.name, agent.unit), platform) !== undefined;
+  if (hasLostVersions && keepsHistory && deployed.some(({ name }) => name === app.name)) {
+    refuseLossOfHistory(version, agent.unit);
+  }
   const correctRecord = () =>
     forget(client, app.name, keepsHistory).catch((error) =>
       isUnsupported(error) ? false : Promise.reject(error)
     );
   if (hasLostVersions && !keepsHistory) await correctRecord();
   const [stopped, enabled] = [servicesLostBy(app, platform), disabledServices(app, platform)];
-  await addApp(app, agent, platform);
+  const warning = await addApp(app, agent, platform);
+  if (warning !== undefined) platform.ui.err(`Warning: ${warning}\n`);
   platform.ui.out(addedText(app, { stopped, enabled, idle: await idleProcesses(app, platform) }));
   // The agent already has the handler, so its catch-up must not begin before the scripts exist.
   if (hasLostVersions && keepsHistory && await correctRecord()) {
     platform.ui.out(await reinstallText(client, app.name, member));
   }
+}
+
+/** Agents before version 1.9.0 ignore `keepsHistory`. */
+export function refuseLossOfHistory(agentVersion: string, unit: string): void {
+  if (!/^1\.[0-8]\./.test(agentVersion)) return;
+  throw new CommandFailure(
+    `The running agent is version ${agentVersion}, which would erase this host's deployment history. ` +
+      `Upgrade it, run 'systemctl restart ${unit}', and try again`,
+  );
 }
 
 /** Afterwards, the host catches up like a new one. @returns false if the application has never been deployed here. */

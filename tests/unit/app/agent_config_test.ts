@@ -61,7 +61,8 @@ Deno.test("a check by HTTP acts as a proxy, and keeps its Host until -host is gi
 });
 
 Deno.test("the processes can be read back from the file, even after edits", () => {
-  const read = (config, installed = []) => processArguments("shop", config, installed).join(" ");
+  const read = (config, installed = [], restart = "") =>
+    processArguments("shop", config, installed, restart).join(" ");
   const all = "web=8080/health?a=%20 admin=127.0.0.1:81 api=127.0.0.1:82/ raw=83 worker";
   equal(read(added(all)), all);
   const config = edited();
@@ -69,5 +70,15 @@ Deno.test("the processes can be read back from the file, even after edits", () =
   equal(read(config), "web=8080/health worker");
   // Version 1.8.0 wrote no address check for a process on loopback.
   const older = { checks: [{ tags: { "shop-web": "81" }, tcp: "127.0.0.1:81", explain: "mine" }] };
-  equal(read(older, ["shop-web"]), "web=127.0.0.1:81");
+  equal(read(older, ["shop-web"], 'jobs= code=0\nrestart web "" & jobs="$jobs $!"'), "web=127.0.0.1:81");
+  // Version 1.6.0 had neither address checks nor that script.
+  equal(read(older, ["shop-web"]), "web=81");
+});
+
+Deno.test("the address check keeps the -proxy flag", () => {
+  const config = added("web=127.0.0.1:81");
+  config.checks[1].command += " -proxy";
+  deepEqual(processArguments("shop", config, []), ["web=127.0.0.1:81"]);
+  const { checks } = JSON.parse(configText(parseApp("shop", ["web=82"]), config, []));
+  equal(checks[1].command, "/etc/serf-apps/shop/address web 82 -proxy");
 });

@@ -107,3 +107,50 @@ Deno.test({
     await Deno.remove(root, { recursive: true });
   }
 });
+
+Deno.test({
+  name: "a port is taken only if another program would answer at 127.0.0.1",
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  const root = await Deno.makeTempDir();
+  const scripts = scriptsOf(parseApp("shop", ["web=8080"]), "serf");
+  const sh = (command) => outputOf(`cd ${root}; ${command}`, createPlatform());
+  const socket = (uid, inode = 1, address = "00000000") =>
+    `   0: ${address}:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000   ${uid}        0 ${inode} 1\n`;
+  const listen = (rows) => Deno.writeTextFile(`${root}/tcp`, `head\n${rows}`);
+  const start = async (uid, rows = "", variables = "") => {
+    await listen(rows);
+    await sh(`rm -rf shop-web; mkdir shop-web; id() { echo ${uid}; }
+      PORT=8080 RUNTIME_DIRECTORY=shop-web ${variables}; set -- web; . ./start`);
+  };
+  const isTaken = async (rows, flags = "") => {
+    await listen(rows);
+    const output = await sh(`sh address web 8080 ${flags}; echo $?`);
+    match(output, /^(?:0|another program .*\n1)$/);
+    return output !== "0";
+  };
+  try {
+    for (const name of ["start", "address"]) {
+      const text = scripts.get(name).replace(/\/(?:run|var\/lib)\/serf-apps|\/proc\/self\/net/g, root);
+      await Deno.writeTextFile(`${root}/${name}`, text);
+    }
+    await sh("mkdir -p shop/current; cd shop/current; mkdir app run; touch label run/web");
+    for (const address of ["00000000", "0100007F", "0".repeat(32), `${"0".repeat(16)}FFFF00000100007F`]) {
+      equal(await isTaken(socket(0, 1, address)), true, address);
+    }
+    equal(await isTaken(socket(0, 1, "0500000A")), false, "another address");
+    await start(999);
+    equal(await isTaken(socket(999)), false, "its own socket");
+    equal(await isTaken(socket(0)), true, "a later socket of another user");
+    equal(await isTaken(socket(0), "-l -proxy"), false, "a declared proxy");
+    await start(999, socket(999));
+    equal(await isTaken(socket(999)), true, "an older socket");
+    equal(await isTaken(socket(999) + socket(999, 2)), false, "a shared port");
+    await start(0);
+    equal(await isTaken(socket(33)), false, "root has switched users");
+    await start(999, socket(0), "LISTEN_FDS=1");
+    equal(await isTaken(socket(0)), false, "a socket unit");
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+});

@@ -1,7 +1,8 @@
 /** `serf app`, as far as it needs no systemd. */
 import { runCli } from "../../../lib/cli/all_commands.ts";
+import { refuseLossOfHistory } from "../../../lib/cli/app/add_and_remove.ts";
 import { readInvocation } from "../../../lib/cli/invocation.ts";
-import { deepEqual, equal, match } from "../../support/assert.ts";
+import { deepEqual, equal, match, throws } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
 async function run(agent: FakeAgent, ...args: string[]) {
@@ -177,4 +178,9 @@ Deno.test("serf app logs -exclude also filters the answers of hosts that ignore 
     search: { exclude: ["/health", "ping"], count: 2 },
   });
   match((await run(answering(), "logs", "-exclude=", "shop")).out, /^-exclude needs a text/);
+});
+
+Deno.test("a restore is refused if the agent is too old to keep the history", () => {
+  throws(() => refuseLossOfHistory("1.8.0", "serf@eu"), /would erase .* 'systemctl restart serf@eu'/);
+  for (const version of ["1.9.0", "1.10.0", "2.0.0"]) refuseLossOfHistory(version, "serf");
 });
