@@ -75,7 +75,7 @@ class Host {
 
   async metrics(): Promise<string[]> {
     const lines = (await processMetrics(this.agent, this.platform)()).split("\n");
-    return lines.filter((line) => /^serf_(user_events|recent|\w+_dropped)/.test(line));
+    return lines.filter((line) => /^serf_(user_events(?!_sent)|recent|\w+_dropped)/.test(line));
   }
 
   /** The metrics about losses that are not 0. */
