@@ -24,6 +24,13 @@ const NEW_ROWS = [
 /** This one also needs a member that has recorded the promotion. */
 const PROMOTION_ROW =
   "a b c | down c; v2 K app=2 @a,b; v2 S R; up c; v3 R app=3 env=e1; down c; rb | v2(2,e1) v2(2,e1), retained v2, exit 0";
+/** 1.8.0 does not record where kept files came from, and the previous release is not always their source. */
+const UNKNOWN_BASE_ROWS = [
+  "a b | v1 K env=stage @a; v2 A app=2 env=e1 fail=a; v3 K app=3 @a; down b; v4 R K app=4 | v3(3,stage), retained v1, exit 1",
+  "a b | v1 K env=stage @a; v2 app=2 env=e1; rb; v3 K app=3 @a; down b; v4 R K app=4 | v3(3,stage), retained v1, exit 1",
+  "a b | v1 K env=stage @a; v2 app=2 env=e1 nobuild; v3 K app=3 @a; down b; v4 R K app=4 | v3(3,stage), retained v1, exit 1",
+  "a b | v1 K env=stage @a; rb; v3 K app=3 @a; down b; v4 R K app=4 | v4(4,e1), retained v4, exit 0",
+];
 
 const GROUPS = {
   "no host": () => false,
@@ -36,7 +43,7 @@ const GROUPS = {
 const MIXES = [
   ["the leader", "the leader", COMMON_ROWS],
   ["no host", "all hosts", COMMON_ROWS],
-  ["all hosts", "no host", [...COMMON_ROWS, ...NEW_ROWS]],
+  ["all hosts", "no host", [...COMMON_ROWS, ...NEW_ROWS, ...UNKNOWN_BASE_ROWS]],
   ["the targets", "the targets", [...COMMON_ROWS, ...NEW_ROWS, PROMOTION_ROW]],
   ["the leader", "no host", [PROMOTION_ROW]],
 ];

@@ -152,7 +152,8 @@ async function finishAdvice(
   const refusal = isRollback ? undefined : (await preview()).refusal;
   if (refusal !== undefined) return `Repair ${hosts}. '${commandWith()}' would refuse: ${refusal}`;
   if (end?.canPassFailure) {
-    return `Repair ${hosts}, or continue past it. If ${target} itself is broken, continuing breaks one more host. ` +
+    const them = failed.length === 1 ? "it" : "them";
+    return `Repair ${hosts}, or continue past ${them}. If ${target} itself is broken, continuing breaks one more host. ` +
       `To finish the rollback, run: ${commandWith("-max-failures=1")}`;
   }
   const isInDoubt = plan.wayBack!.broken !== undefined && failed.length === results.length;

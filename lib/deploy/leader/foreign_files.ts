@@ -3,9 +3,19 @@
  * protects itself by reporting a different version. This check covers the hosts that cannot report one.
  */
 import { listNames } from "../../base/human_text.ts";
+import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Base } from "../file_sets/command_upload.ts";
-import type { KnownRelease } from "../model/release.ts";
-import { type DeploymentHistory, isForAllHosts, quoted, targetsOf } from "../rollback/history.ts";
+import { isGoodRun, type KnownRelease } from "../model/release.ts";
+import { identityOf, isSameIdentity } from "../model/version_identity.ts";
+import {
+  type DeploymentHistory,
+  isForAllHosts,
+  knows,
+  quoted,
+  releaseOf,
+  targetsOf,
+} from "../rollback/history.ts";
+import { hasEndedWell, hasNotBegun, isInEffect } from "../rollback/outcomes.ts";
 import { fileFlags, filesText } from "./payload_files.ts";
 
 export interface KeptFiles {
@@ -23,21 +33,14 @@ export interface KeptFiles {
 export function foreignFilesText(
   history: DeploymentHistory,
   releases: readonly KnownRelease[],
-  { base, names, retains }: KeptFiles,
+  kept: KeptFiles,
 ): string | undefined {
-  const empty = [...history.hosts.values()].filter(({ takesFiles, runs }) => takesFiles && runs.length === 0);
-  // A member that was never a target is new, or may not even have a handler.
-  const known = targetsOf(releases);
-  const members = [...empty.map(({ member }) => member), ...retains ? history.away : history.absent]
-    .filter((member) => known.has(member));
-  // If a release does not list the selected hosts that were down, doubt it only when a host is about to get its files.
-  const hasSelected = ({ targets, away }: KnownRelease, member: string) =>
-    (targets?.includes(member) ?? true) || (away?.includes(member) ?? empty.length === 0);
+  const { base, names, retains } = kept;
+  const members = [...emptyHosts(history), ...retains ? history.away : history.absent];
+  if (members.length === 0) return undefined;
+  const ownership = new FileOwnership(history, releases, kept);
   const foreign = names.flatMap((file) => {
-    const sets = setsWith(file, base, releases);
-    const carriers = releases.filter(({ files = "" }) => sets.includes(files));
-    if (carriers.length === 0 || carriers.some((release) => isForAllHosts(history, release))) return [];
-    const leftOut = members.filter((member) => !carriers.some((release) => hasSelected(release, member)));
+    const leftOut = ownership.leftOut(file, members);
     return leftOut.length === 0 ? [] : { file, leftOut };
   });
   if (foreign.length === 0) return undefined;
@@ -49,17 +52,112 @@ export function foreignFilesText(
     }`;
 }
 
-/** The ids of the sets through which `-keep-files` has carried a file, from the base back to the set that introduced it. */
-function setsWith(file: string, { files, holder }: Base, releases: readonly KnownRelease[]): string[] {
-  const sets: string[] = [];
-  for (let set: string | undefined = files; set && !sets.includes(set);) {
-    sets.push(set);
-    const index = releases.findIndex((release) => release.files === set);
-    const first = releases[index];
-    if (first?.namedFiles?.includes(file) !== false) break;
-    // Leaders before version 1.9.0 did not record the base. It was most likely the host's previous release.
-    set = first.keptFrom ??
-      releases.slice(0, index).findLast(({ targets }) => targets?.includes(holder) ?? true)?.files;
+function emptyHosts({ hosts }: DeploymentHistory): string[] {
+  return [...hosts.values()].filter(({ takesFiles, runs }) => takesFiles && runs.length === 0).map((
+    { member },
+  ) => member);
+}
+
+/**
+ * A kept file belongs to a member if the base was released to that member, or if the last release that gave the member a
+ * file of that name is a _carrier_: a release whose set has the same copy of the file as the base.
+ */
+class FileOwnership {
+  readonly #history: DeploymentHistory;
+  readonly #releases: readonly KnownRelease[];
+  readonly #kept: KeptFiles;
+  readonly #hasEmptyHost: boolean;
+  /** The releases that worked on a selected host and were not rolled back there, even if they failed elsewhere. */
+  readonly #working: ReadonlySet<KnownRelease | undefined>;
+
+  constructor(history: DeploymentHistory, releases: readonly KnownRelease[], kept: KeptFiles) {
+    this.#history = history;
+    this.#releases = releases;
+    this.#kept = kept;
+    this.#hasEmptyHost = emptyHosts(history).length > 0;
+    const begun = releases.filter((release) => !hasNotBegun(history, release));
+    const runs = history.hosts.values().flatMap((host) => host.runs);
+    this.#working = new Set(
+      runs.filter((run) => isGoodRun(run) && run.intent === "release").map((run) => releaseOf(run, begun)),
+    );
   }
-  return sets;
+
+  /** The members to which this file of the base does not belong. */
+  leftOut(file: string, members: readonly string[]): string[] {
+    const { base } = this.#kept;
+    const sets = this.#setsWith(file, base.files);
+    const carriers = this.#releases.filter(({ files = "" }) => sets.includes(files));
+    if (carriers.length === 0) return [];
+    return members.filter((member) => {
+      const given = carriers.filter((release) => this.#gives(release, member));
+      if (given.some(({ files }) => files === base.files)) return false;
+      if (given.length === 0) return !this.#isNew(member, file, carriers);
+      return this.#releases.slice(this.#releases.indexOf(given.at(-1)!)).some((release) =>
+        !carriers.includes(release) && this.#replaces(release, file, member)
+      );
+    });
+  }
+
+  /** A carrier that worked nowhere or was rolled back gives nothing, because its selection may have been the mistake. */
+  #gives(release: KnownRelease, member: string): boolean {
+    const history = this.#history;
+    if (history.value !== undefined && isSameIdentity(history.value, identityOf(release))) return true;
+    if (!this.#isMeantFor(release, member)) return false;
+    const isWorking = this.#working.has(release);
+    if (isWorking && release.files === this.#kept.base.files) return true;
+    return (isWorking || release.isPromoted || hasEndedWell(release)) && isInEffect(history, release, member);
+  }
+
+  /** Even a failed release shows that a member has its own file, if it left out the host that holds the base. */
+  #replaces(release: KnownRelease, file: string, member: string): boolean {
+    return release.namedFiles?.includes(file) === true && this.#isMeantFor(release, member) &&
+      isInEffect(this.#history, release, member) &&
+      (hasEndedWell(release) || !this.#isMeantFor(release, this.#kept.base.holder));
+  }
+
+  #isMeantFor(release: KnownRelease, member: string): boolean {
+    // If a release does not list the selected hosts that were down, doubt it only when a host is about to get its files.
+    return isForAllHosts(this.#history, release) || (release.targets?.includes(member) ?? true) ||
+      (release.away?.includes(member) ?? !this.#hasEmptyHost);
+  }
+
+  /**
+   * True if no release sets the member apart from the hosts that have the file. It was never a target, or only of
+   * releases that kept the same file, or that it shared with those hosts and never began.
+   */
+  #isNew(member: string, file: string, carriers: readonly KnownRelease[]): boolean {
+    const host = this.#history.hosts.get(member);
+    const owners = targetsOf(carriers);
+    const keepsFile = ({ files }: KnownRelease) =>
+      this.#setsWith(file, files).slice(1).some((set) => carriers.some((each) => each.files === set));
+    const isSharedAttempt = (release: KnownRelease) =>
+      host !== undefined && knows(host, release) && isNewer(release.revision, carriers[0]!.revision) &&
+      release.targets!.some((target) => owners.has(target));
+    return this.#releases.filter(({ targets }) => targets?.includes(member))
+      .every((release) => keepsFile(release) || isSharedAttempt(release));
+  }
+
+  /** The ids of the sets through which `-keep-files` carried a file, from this set back to the one that introduced it. */
+  #setsWith(file: string, newest: string | undefined): string[] {
+    const sets: string[] = [];
+    for (let set = newest; set && !sets.includes(set);) {
+      sets.push(set);
+      const first = this.#releases.find((release) => release.files === set);
+      if (first?.namedFiles?.includes(file) !== false) break;
+      set = first.keptFrom ?? this.#setBefore(first);
+    }
+    return sets;
+  }
+
+  /** Leaders before version 1.9.0 did not record the base, so use the set that last worked on the targets, if they agree. */
+  #setBefore({ revision, targets }: KnownRelease): string | undefined {
+    const { hosts, others } = this.#history;
+    const sets = [...hosts.values(), ...others]
+      .filter(({ member }) => targets?.includes(member) ?? member === this.#kept.base.holder)
+      .flatMap(({ runs }) =>
+        runs.findLast((run) => run.state === "ok" && run.revision && isNewer(revision, run.revision))
+          ?.files ?? []
+      );
+    return new Set(sets).size === 1 ? sets[0] : undefined;
+  }
 }

@@ -81,7 +81,11 @@ export function nextStep(rollout: RolloutEvidence): LeaderStep {
       stamp !== undefined || phase === "skipped" && presence !== "left"
     );
   // A failure within `-max-failures` must not leave the bad version retained, if the restored one works on another host.
-  const isTolerated = isRollback(settings) && targets.some(({ phase }) => phase === "ok");
+  const isTolerated = isRollback(settings) &&
+    targets.some(({ phase, current, failure, presence }) =>
+      phase === "ok" ||
+      phase === "skipped" && presence === "alive" && current === settings.version && failure === ""
+    );
   const retains = settings.retain && hasPayload && (failures.length === 0 || isTolerated);
   return retains ? { action: "retain" } : { action: "end", isFailure: false, isBusy };
 }
@@ -97,11 +101,13 @@ export function canStart(fleet: FleetEvidence): boolean {
  * host from a broken version, but it must not put the last healthy host of a service at risk.
  */
 export function canPassFailedHost({ targets, services }: FleetEvidence): boolean {
-  const [failed, ...more] = targets.filter(({ phase, wasBrokenByRollback }) =>
-    phase !== "pending" && phase !== "skipped" || wasBrokenByRollback
-  );
   // A plain repeat gets past a host that is excused, as it will be after a success on any other host.
-  if (failed?.phase !== "failed" || isExcused(failed) || more.length > 0) return false;
+  const [failed, ...more] = targets.filter((target) =>
+    target.phase === "failed"
+      ? !isExcused(target)
+      : target.phase !== "pending" && target.phase !== "skipped" || target.wasBrokenByRollback
+  );
+  if (failed?.phase !== "failed" || more.length > 0) return false;
   const healthy = targets.filter((target) =>
     target !== failed && target.presence === "alive" && !isFailing(target)
   );

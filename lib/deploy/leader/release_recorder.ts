@@ -267,9 +267,11 @@ export class ReleaseRecorder {
   async confirmRollback(plan: RolloutPlan, until = this.#postponed!): Promise<void> {
     this.#postponed = undefined;
     const mark = markOf(this.#settings, until);
+    const alreadyFailing = plan.failing.filter((member) => !plan.wayBack?.broken?.includes(member));
     const outcome: ReleaseOutcome = {
       kind: this.#settings.isAutomatic ? "auto-rollback" : "rollback",
       mark: { ...mark, versions: mark.versions.slice(-MARK_VERSIONS_MAX) },
+      ...alreadyFailing.length > 0 && areFew(alreadyFailing) && { alreadyFailing },
     };
     await Promise.all([this.sendMarks(plan, until), this.#tellOutcome(plan, outcome)]);
   }

@@ -29,7 +29,9 @@ export const RELEASE_OUTCOME = objectOf({
   wasStopped: FLAG,
   /** True for a success without `-tag` or `-node`. A missing `hosts` does not prove that: it may have been too long. */
   isForAll: FLAG,
-}, ["hosts", "failedHosts", "wasStopped", "isForAll"]);
+  /** The hosts that something else had broken before a rollback. Missing if they are many, and before version 1.9.0. */
+  alreadyFailing: listOf(TEXT),
+}, ["hosts", "failedHosts", "wasStopped", "isForAll", "alreadyFailing"]);
 export type ReleaseOutcome = Of<typeof RELEASE_OUTCOME>;
 
 /** The field `mark` for a roll-out. */
@@ -37,8 +39,10 @@ export function markOfRollout(version: VersionIdentity, revision: Revision): Rol
   return { versions: [version], since: revision, until: revision };
 }
 
-export function isValidOutcome({ kind, mark, hosts = [], failedHosts = [] }: ReleaseOutcome): boolean {
-  return KINDS.includes(kind) && isValidMark(mark) && areFew(hosts) && areFew(failedHosts);
+export function isValidOutcome(
+  { kind, mark, hosts = [], failedHosts = [], alreadyFailing = [] }: ReleaseOutcome,
+): boolean {
+  return KINDS.includes(kind) && isValidMark(mark) && [hosts, failedHosts, alreadyFailing].every(areFew);
 }
 
 /** When it has happened, in the order of its name. */

@@ -9,7 +9,7 @@ import {
   type VersionIdentity,
 } from "../model/version_identity.ts";
 import { type DeploymentHistory, isForAllHosts, quoted, Refusal, targetsOf } from "./history.ts";
-import { hasEndedWell, reasonsToAvoid, rollbacksOf } from "./outcomes.ts";
+import { hasEndedWell, isInEffect, reasonsToAvoid } from "./outcomes.ts";
 
 /** The versions of the runs of the selected hosts, and of all releases. */
 export function knownVersions(
@@ -56,18 +56,23 @@ function lastSuccesses(
   releases: readonly KnownRelease[],
   payload: string,
 ): VersionIdentity[] {
-  const { hosts, absent } = history;
-  const own = releases.filter((each) => each.version === payload && each.files && hasEndedWell(each));
+  const { hosts, absent, away, value } = history;
+  const own = releases.filter((each) => each.version === payload && each.files);
   const targets = targetsOf(own);
-  const lastReleaseFor = (member: string) =>
-    own.findLast((each) =>
+  const possibleReleases = (member: string) => {
+    const sent = own.filter((each) =>
       (isForAllHosts(history, each) || each.targets?.includes(member) || each.away?.includes(member)) &&
-      !rollbacksOf(history, each).some(({ hasSelected }) => hasSelected(member))
+      isInEffect(history, each, member)
     );
-  const members = [...hosts.keys(), ...absent].filter((member) => hosts.get(member)?.takesFiles !== false);
+    // A later release that failed elsewhere may still have succeeded on this member.
+    return sent.slice(Math.max(0, sent.findLastIndex(hasEndedWell)));
+  };
+  // The rollback may replace the retained value, which also reaches unselected hosts when they return.
+  const members = [...hosts.keys(), ...value === undefined ? absent : away]
+    .filter((member) => hosts.get(member)?.takesFiles !== false);
   return distinct(members.flatMap((member) => {
     const run = hosts.get(member)?.runs.findLast((each) => each.version === payload && isGoodRun(each));
-    const last = run ?? (targets.has(member) ? lastReleaseFor(member) : undefined);
-    return last?.files ? identityOf(last) : [];
+    if (run !== undefined) return run.files ? [identityOf(run)] : [];
+    return targets.has(member) ? possibleReleases(member).map(identityOf) : [];
   }));
 }

@@ -76,6 +76,14 @@ export function wasNamedAfter(
   );
 }
 
+/** False if no host began the release, or if it was rolled back for this member and not restored by name since. */
+export function isInEffect(history: DeploymentHistory, release: KnownRelease, member: string): boolean {
+  return !hasNotBegun(history, release) &&
+    rollbacksOf(history, release).every((rollback) =>
+      !rollback.hasSelected(member) || wasNamedAfter(history, rollback, identityOf(release), member)
+    );
+}
+
 function outcomesAfter(history: DeploymentHistory, { revision }: KnownOutcome): KnownOutcome[] {
   return outcomesOf(history).filter((each) => isNewer(each.revision, revision));
 }

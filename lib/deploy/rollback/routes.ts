@@ -5,6 +5,7 @@
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
 import {
+  byRevision,
   isGoodRun,
   isMarkedBy,
   type KnownRelease,
@@ -125,12 +126,19 @@ export function brokenByRollback(
     working.some((run) =>
       isCompatible(identityOf(run), version) && !(since && run.revision && isNewer(since, run.revision))
     );
-  return attempts.filter(({ member, run, since, wasWorking }) => {
+  const failed = attempts.filter(({ member, run, since, wasWorking }) => {
     const version = destinations.get(member);
     return wasWorking && run.state !== "ok" && version !== undefined &&
       isCompatible(identityOf(run), version) &&
       !hasWorkedSince(version, since);
   }).map(({ member }) => member);
+  // A host's runs do not show that its health check was failing before the first attempt, but the outcomes do.
+  const rollbacks = outcomesOf(history).filter(isRollbackOutcome).sort(byRevision);
+  const broken = failed.filter((member) =>
+    !rollbacks.findLast(({ hasSelected }) => hasSelected(member))?.alreadyFailing?.includes(member)
+  );
+  // The version has only failed so far, so at least one failure must count.
+  return broken.length > 0 ? broken : failed;
 }
 
 /** Where the hosts would go if a release failed on all of them, the most common version first. */

@@ -163,6 +163,32 @@ a b c | v1 R; v2 R; full b; rb; rb | v1 v1 v1, retained v1
 a b | v1; v2 @a; v3; break v2; rb v2; rb | v2 v3, nothing retained, exit 1
 a b | v1 R; v2 R; rb; v3 R nobuild; break v2; rb v2; rb v3; rb | v3 v1, retained v1, exit 1
 a b | v1 app=1 env=stage; v1 K env=prod @a; v2 K app=2 @a; rb v1 @a | v1(1,prod) v1(1,stage), nothing retained, exit 0
+a b | v1 R app=1 env=e1; v2 app=2 env=stage @a; v2 app=2 env=stage nobuild; down b; v3 R K app=3; up b | v2(2,stage) v1(1,e1), retained v1
+a b | v1 R app=1 env=e1; v2 app=2 env=stage nobuild; v2 app=2 env=stage @a; down b; v3 R K app=3; up b | v2(2,stage) v1(1,e1), retained v1
+a b | v1 R app=1 env=e1; v2 A app=2 env=stage fail=a; v2 app=2 env=stage @a; v3 K app=3 @a; down b; v4 R K app=4; up b | v3(3,stage) v1(1,e1), retained v1
+a b | v1 R app=1 env=e1; v2 app=2 env=stage fail=a; v2 app=2 env=stage @a; v3 K app=3 @a; down b; v4 R K app=4; up b | v3(3,stage) v1(1,e1), retained v1
+a b | v1 R app=1 env=e1; v2 app=2 env=stage; rb; v2 app=2 env=stage @a; down b; v3 R K app=3; up b | v2(2,stage) v1(1,e1), retained v1
+a b | v1 R app=1 env=e1; v2 app=2 env=e2; rb @b; down b; v3 R K app=3; up b | v3(3,e2) v3(3,e2), retained v3
+a b | v1 app=1 env=e1 fail=b; down b; v2 R K app=2 | v2(2,e1), retained v2, exit 0
+a b | v1 app=1 env=e1 @a,b; join c; v2 A app=2 env=e1 @a,b,c fail=a; v3 K app=3 @a,b,c | v3(3,e1) v3(3,e1) v3(3,e1), nothing retained, exit 0
+a b | v1 app=1 env=stage @a; v1 app=1 env=prod @b nobuild; v2 K app=2 | v1(1,stage) none, nothing retained, exit 1
+a b | v1 app=1 env=stage; v1 K env=prod @b; v2 K app=2 @a; down b; v3 R K app=3; up b | v2(2,stage) v1(1,prod), nothing retained
+a b | v1 app=1 env=stage; v1 K env=prod @b; v2 K app=2 @a; lose b; v3 K app=3 | v2(2,stage) none, nothing retained, exit 1
+a b | v1 R app=1 env=stage; v2 K app=2 @a; v1 K env=prod @b; down b; v3 R K app=3; up b | v2(2,stage) v1(1,prod), retained v1
+a b | v1 R app=1 env=e1; v1 K env=typo @b; rb; v2 K app=2 @a; down b; v3 R K app=3; up b | v3(3,e1) v3(3,e1), retained v3
+a b | v1 R app=1 env=e1; v2 app=2 env=e1 @b; down b; v3 R K app=3; up b | v3(3,e1) v3(3,e1), retained v3
+a b | v1 R app=1 env=stage; v1 K env=prod @a; v2 R app=2 env=prod; down a; rb v1 @b; up a | v2(2,prod) v2(2,prod), retained v2
+a b | v1 app=1 env=stage; v1 K env=prod @a; v2 app=2 env=prod; down a; rb v1 @b; up a | v2(2,prod) v1(1,stage), nothing retained
+a b | v1 R app=1 env=e1; v1 R K env=e2; v2 R K app=2; down a; rb v1 @b; up a | v1(1,e2) v1(1,e2), retained v1
+a b | v1 R app=1 env=e1; v1 R K env=e2 fail=b; v2 R app=2 env=e2; down a; rb v1; up a | v2(2,e2) v2(2,e2), retained v2
+a b | v1 R app=1 env=e1; v1 R A K env=typo fail=b; v2 R K app=2; down a; rb v1; up a | v1(1,e1) v1(1,e1), retained v1
+a b | v1 R app=1 env=e1; down b; v1 R K env=e2; v2 R K app=2; up b; down a; rb v1 @b; up a | v2(2,e2) v2(2,e2), retained v2
+a b c d | v1 R app=1 env=e1; v2 R K app=2; sick d; full a; rb; paste; paste | v1(1,e1) v1(1,e1) v1(1,e1) v1(1,e1), retained v1
+a b c d | v1 R app=1 env=e1; v2 R K app=2; sick a; full b; rb v1; rb v1; paste | v1(1,e1) v1(1,e1) v1(1,e1) v1(1,e1), retained v1
+a b | v1 R app=1 env=e1; v1 K env=prod @b; down b; v2 app=2 env=e1 @a; v3 R K app=3; up b | v2(2,e1) v1(1,prod), retained v1
+a b c | v1 R app=1 env=e1; v2 R K app=2; rb @b,c; full a; rb max=1 | v1(1,e1) v1(1,e1) v1(1,e1), retained v1
+a b c | v1 R app=1 env=e1; v2 R K app=2; rb @b,c; full a; rb v1 max=1 | v1(1,e1) v1(1,e1) v1(1,e1), retained v1
+a b c | v1 R app=1 env=e1; v1 R K env=e2; rb @b,c; full a; rb max=1; join d | v1(1,e1) v1(1,e1) v1(1,e1) v1(1,e1), retained v1
 `.trim().split("\n");
 
 /** Everyday commands that must be accepted, each followed by similar ones. All begin with a retained `v1(1,e1)`. */

@@ -1,0 +1,28 @@
+/**
+ * Rows in the notation of rows.ts, for two things that the rules allow but the sequence checker does not:
+ * - A host that joins later gets the files of the hosts that it is selected with.
+ * - A host that was already failing is not one of the two hosts that a rollback with `-max-failures=1` may break.
+ */
+import { actText, endText } from "../../lab/rollouts/sequences/act.ts";
+import { parseSequence } from "../../lab/rollouts/sequences/notation.ts";
+import { Player } from "../../lab/rollouts/sequences/player.ts";
+import { deepEqual } from "../../support/assert.ts";
+
+const ROWS = `
+a b | v1 app=1 env=e1 @a,b; join c; v2 A K app=2 @a,b,c fail=a; v3 K app=3 @a,b,c | v3(3,e1) v3(3,e1) v3(3,e1), nothing retained, exit 0
+a b | v1 app=1 env=e1 @a,b; join c; v2 K app=2 @a,b,c nobuild; v2 K app=2 @a,b,c | v2(2,e1) v2(2,e1) v2(2,e1), nothing retained, exit 0
+a b | v1 app=1 env=e1 @a,b; join c; v2 K app=2 @a,b,c; rb; down c; v3 K app=3 @a,b,c | v3(3,e1) v3(3,e1), nothing retained, exit 0
+a b c d | v1 R app=1 env=e1; v2 R K app=2; sick d; break v1; rb; paste x3 | v1(1,e1) v1(1,e1) v2(2,e1) v1(1,e1), retained v2, exit 1
+`.trim().split("\n");
+
+for (const row of ROWS) {
+  const [hosts, sequence, expected] = row.split(" | ");
+  Deno.test(`${sequence} ends on ${expected}`, async () => {
+    const steps = parseSequence(sequence);
+    const player = await new Player(hosts.split(" "), steps).start();
+    for (const step of steps) await player.play(step);
+    const last = player.acts.at(-1);
+    deepEqual(`${endText(last)}, exit ${last.exitCode}`, expected, player.acts.map(actText).join("\n"));
+    deepEqual(player.world.crashes, []);
+  });
+}
