@@ -13,6 +13,7 @@ const COMMON_ROWS = [
   "a b | v2 R K app=2; rb; v3 R K env=e2; rb | v1(1,e1) v1(1,e1), retained v1, exit 0",
   "a b | v2 R K app=2 fail=b; v3 R K app=3; rb | v3(3,e1) v3(3,e1), retained v3, exit 1",
   "a b | v1 K env=stage @a; v2 K app=2 @a; down b; v3 R K app=3 | v2(2,stage), retained v1, exit 1",
+  "a b c | v2 R K app=2; sick c; rb; fix c; v3 R app=3 env=e1; rb v1 | v1(1,e1) v1(1,e1) v1(1,e1), retained v1, exit 0",
 ];
 /** These need the current version to lead the last command. */
 const NEW_ROWS = [
