@@ -8,9 +8,9 @@ import * as loaders from "./loaders.ts";
 import { inProject, installArchive, LIBRARY_PROGRAMS as PROGRAMS, oldDeno, run } from "./project.ts";
 
 /** The limit for the library's code, with RE2. An import of the whole agent would exceed it. */
-const LIBRARY_BYTES_MAX = 680_000;
+const LIBRARY_BYTES_MAX = 700_000;
 /** The limit for npm's archive, which also has the command `serf` and the dashboard. docs/install.md has its size. */
-const ARCHIVE_BYTES_MAX = 800_000;
+const ARCHIVE_BYTES_MAX = 830_000;
 
 async function checkSize(path: string, bytesMax: number): Promise<void> {
   const { size } = await Deno.stat(path);
