@@ -119,6 +119,19 @@ Deno.test("repair: one push/pull runs at a time, and the next waits for three ti
   }
 });
 
+Deno.test("repair: the next push/pull starts as soon as a slow one fails", () => {
+  for (const isConnected of [true, false]) {
+    const f = fixture(true);
+    for (const port of [1, 2]) f.report("cutOff", port);
+    if (isConnected) f.running[0]!.connect();
+    f.clock.runFor(200);
+    deepEqual(f.exchanged, [1]);
+    f.running[0]!.end(new Error("connection reset by peer"));
+    f.clock.runFor(1);
+    deepEqual(f.exchanged, [1, 2]);
+  }
+});
+
 Deno.test("repair: a join occupies the slot, and a request that it settles causes no push/pull", () => {
   const f = fixture();
   const join = f.slot.occupy();
