@@ -1,4 +1,4 @@
-# What the scripts of both packages and install.sh share.
+# Functions shared by install.sh and the scripts of both packages.
 serf=/usr/bin/serf
 invoke=systemctl
 
@@ -14,7 +14,7 @@ add_accounts() {
   if lacks_home; then set_home; fi
 }
 
-# Earlier versions made the user without a home. One that the administrator has provided stays.
+# Earlier versions made the user without a home. A home that the administrator set up is kept.
 lacks_home() {
   present_home=$(getent passwd _serf | cut -d : -f 6)
   [ "$present_home" = /nonexistent ] || [ ! -d "$present_home" ]
@@ -24,10 +24,10 @@ lacks_home() {
 set_home() {
   editor="sed -i '/^_serf:/s|:[^:]*\(:[^:]*\)\$|:$home\1|'"
   usermod --home "$home" _serf 2>/dev/null || VISUAL=$editor vipw --quiet </dev/null || true
-  if lacks_home; then echo "serf: The user _serf has no home. Stop its agents, and run: usermod --home $home _serf" >&2; fi
+  if lacks_home; then echo "serf: The user _serf has no home directory. Stop its agents, and run: usermod --home $home _serf" >&2; fi
 }
 
-# The units whose agents run or are starting. serf@NAME.service is that of the cluster NAME.
+# Lists the units that are running or starting. serf@NAME.service runs the cluster NAME.
 running_units() {
   systemctl list-units --plain --no-legend --state=active,activating,reloading "$@" | cut -d ' ' -f 1
 }
@@ -66,9 +66,9 @@ after_handler() {
     systemd-run --quiet --collect --no-block --unit="$delayed" --description="Delayed $1 of $name" /bin/sh -c "
       while [ -d /proc/$handler ]; do sleep 0.2; done
       if [ -d /proc/$(agent_of "$2") ] && systemctl --quiet is-active $2; then $3; fi"; then
-    echo "$name: The agent will $1 when the event handler (process $handler) has ended."
+    echo "$name: The agent will $1 when the event handler (process $handler) exits."
   else
-    echo "$name: The agent still runs. When the event handler has ended, run: systemctl $1 $name" >&2
+    echo "$name: The agent is still running. After the event handler exits, run: systemctl $1 $name" >&2
   fi
 }
 
@@ -96,7 +96,7 @@ harmful_settings() {
     ;;
   esac
   if property_of "$1" Type | grep -q ^notify && forbids "$1" RestrictAddressFamilies AF_UNIX; then
-    echo "  RestrictAddressFamilies: The agent could not tell systemd that it has started. Allow AF_UNIX."
+    echo "  RestrictAddressFamilies: The agent would be unable to tell systemd that it has started. Allow AF_UNIX."
   fi
   # The comparison fails for "infinity".
   if [ "$(property_of "$1" LimitASSoft)" -lt $((96 << 30)) ] 2>/dev/null; then
@@ -109,7 +109,7 @@ check_unit() {
   settings=$(harmful_settings "$2")
   [ -n "$settings" ] || return 0
   cat >&2 <<END
-${2%.service}: The agent was not $1ed, because this version cannot run with these settings of its unit:
+${2%.service}: The agent was not $1ed, because this version cannot run with these unit settings:
 $settings
 Correct them before the next reboot ('systemctl cat $2' shows the files), and run: systemctl daemon-reload && systemctl $1 $2
 END

@@ -3,7 +3,7 @@
 #
 #     install.sh [--replace] [FLAGS OF serf init]
 #
-# With flags, it also runs `serf init` and starts the service. --replace replaces HashiCorp's agent without a question.
+# With flags, it also runs `serf init` and starts the service. --replace replaces HashiCorp's agent without asking.
 # SERF_RELEASE_URL names another folder with the files of the release, such as a mirror.
 
 # The shell runs nothing before it has read the closing brace. So a download that was cut short does nothing.
@@ -50,17 +50,17 @@ find_system() {
   case $(uname -m) in
   x86_64 | amd64) processor=amd64 rpm_processor=x86_64 ;;
   aarch64 | arm64) processor=arm64 rpm_processor=aarch64 ;;
-  *) fail "There is no executable for the processor $(uname -m), only for x86-64 and ARM64" ;;
+  *) fail "Unsupported architecture $(uname -m): Serf is available only for x86-64 and ARM64" ;;
   esac
   case $(uname -s) in
   Linux) system=linux ;;
   Darwin) system=darwin && return ;;
-  *) fail "This script is for Linux and macOS, not for $(uname -s). For Windows, download the zip of the release" ;;
+  *) fail "This script is for Linux and macOS, not for $(uname -s). For Windows, download the release's zip file" ;;
   esac
   glibc=$(getconf GNU_LIBC_VERSION 2>/dev/null) ||
-    fail "The executable needs glibc, and this system has another C library, such as musl. Use the container image"
-  [ "$(getconf LONG_BIT)" = 64 ] || fail "The executable needs a system with 64 bits, and this one has 32"
-  if is_lower "${glibc#glibc }" 2.27; then fail "The executable needs glibc 2.27, and this system has $glibc"; fi
+    fail "The executable needs glibc, but this system uses a different C library, such as musl. Use the container image"
+  [ "$(getconf LONG_BIT)" = 64 ] || fail "The executable needs a 64-bit system, but this one is 32-bit"
+  if is_lower "${glibc#glibc }" 2.27; then fail "The executable needs glibc 2.27 or later, but this system has $glibc"; fi
 }
 
 # Sets $present to the installed executable and $present_version to its version, or both to "".
@@ -116,19 +116,19 @@ download_fault() {
   printf %s "${reason%.}"
   case $reason in *"error: "[45]* | *"ERROR "[45]* | *"error: HTTP/"*) return ;; esac
   [ -n "${https_proxy-}${HTTPS_PROXY-}${all_proxy-}${ALL_PROXY-}" ] ||
-    printf %s ". If this host needs a proxy, set https_proxy, and keep it with 'sudo -E sh'"
+    printf %s ". If this host needs a proxy, set https_proxy, and preserve it with 'sudo -E sh'"
 }
 
 # NAME: downloads a file of the release into $work, and verifies it.
 fetch() {
-  [ -n "$url" ] || fail "This script belongs to no published release. Set SERF_RELEASE_URL to the folder of its files"
+  [ -n "$url" ] || fail "This script is not from a published release. Set SERF_RELEASE_URL to the location of the release files"
   has curl || has wget || fail "The download needs curl or wget. Install one of them"
   download SHA256SUMS
   download "$1"
   wanted=$(while read -r sum file; do if [ "$file" = "$1" ]; then echo "$sum"; fi; done <"$work/SHA256SUMS")
   actual=$(if has sha256sum; then sha256sum; else shasum -a 256; fi <"$work/$1")
   if [ -z "$wanted" ] || [ "$wanted" != "${actual%% *}" ]; then
-    fail "$1 does not have the checksum in SHA256SUMS, so nothing was installed. Try again"
+    fail "$1 does not match its checksum in SHA256SUMS, so nothing was installed. Try again"
   fi
 }
 
@@ -151,7 +151,7 @@ install_rpm() {
       cat "$work/error" >&2
       fail "rpm could not install $package"
     fi
-    [ "$attempts" != 0 ] || echo "serf: Waiting up to 5 minutes for another program to release the lock of rpm." >&2
+    [ "$attempts" != 0 ] || echo "serf: Waiting up to 5 minutes for another program to release the rpm lock." >&2
     attempts=$((attempts + 1))
     sleep 2
   done
@@ -164,7 +164,7 @@ install_archive() {
   tar -xzf "$work/$folder.tar.gz" -C "$work"
   if [ -n "$present" ]; then
     [ "$(head -c 2 "$present")" != '#!' ] ||
-      fail "$present is a script, for example of npm, so it was not replaced. Upgrade it as you installed it, or remove it"
+      fail "$present is a script, possibly from npm, so it was not replaced. Upgrade it the way you installed it, or remove it"
     serf=$present
   elif [ "$system" = darwin ]; then
     serf=/usr/local/bin/serf
@@ -186,7 +186,7 @@ install_archive() {
 install_service() {
   add_accounts
   mkdir -p /etc/serf
-  # Without a unit, an agent that was there before is started in another way, and has the ports.
+  # An existing agent without a unit is started some other way, and is already using the ports.
   is_first=$([ -z "$present" ] && ! has_unit serf.service && echo yes) || true
   for unit in serf.service serf@.service; do install_unit "$1/$unit" "/etc/systemd/system/$unit"; done
   if [ -d /etc/needrestart/conf.d ] && [ ! -e /etc/needrestart/conf.d/serf.conf ]; then
@@ -202,18 +202,18 @@ start_service() {
   [ -n "$present" ] || return 0
   running=$(running_units serf.service 'serf@*.service')
   for unit in $running; do restart_agent "$unit"; done
-  [ -n "$running" ] || echo "serf: The service does not run. If you start the agent in another way, restart it."
+  [ -n "$running" ] || echo "serf: The service is not running. If you run the agent some other way, restart it yourself."
 }
 
 # SOURCE TARGET. TARGET.dist is the unit of the version that this script has installed last. A unit that differs from
-# it can have changes of the administrator, such as another user, so it stays.
+# it may have been edited, for example to change the user, so it is kept.
 install_unit() {
   name=${2##*/}
   sed "s|/usr/bin/serf|$serf|g" "$1" >"$work/unit"
   if { [ ! -e "$2" ] && ! has_unit "$name"; } || are_equal "$2" "$2.dist"; then
     install -m 644 "$work/unit" "$2"
   elif ! are_equal "$2" "$work/unit"; then
-    echo "serf: $name can have changes of your own, so it was not replaced. Compare it with $2.dist."
+    echo "serf: $name may contain local changes, so it was not replaced. Compare it with $2.dist."
   fi
   install -m 644 "$work/unit" "$2.dist"
 }
@@ -226,7 +226,7 @@ lacks_service() {
 warn_of_old_systemd() {
   systemd=$(systemctl --version 2>/dev/null | sed -n '1s/^systemd \([0-9][0-9]*\).*/\1/p')
   [ "${systemd:-244}" -ge 244 ] ||
-    echo "serf: With systemd $systemd, the agent leaves its cluster at each restart. The service needs systemd 244." >&2
+    echo "serf: With systemd $systemd, the agent leaves its cluster on every restart. The service needs systemd 244 or later." >&2
 }
 
 # An earlier run can have been interrupted after it had replaced the executable.
@@ -238,7 +238,7 @@ finish_installation() {
   for unit in $(running_units serf.service 'serf@*.service'); do
     case $(readlink "/proc/$(agent_of "$unit")/exe") in
     "$serf"*" (deleted)")
-      echo "serf: $unit still runs an earlier executable, so it needs a restart."
+      echo "serf: $unit is still running the old executable, so it needs a restart."
       systemctl daemon-reload
       restart_agent "$unit"
       ;;
@@ -267,12 +267,12 @@ choose_input() {
   if [ -f "$0" ] && grep -qs '^# Installs or upgrades Serf' "$0"; then return; fi
   input=/dev/null
   case " $* " in *" -join=- "* | *" --join=- "* | *" -join - "* | *" --join - "*) ;; *) return ;; esac
-  has_terminal || fail "-join=- needs a terminal, because standard input can be this script. Use -join=FILE"
+  has_terminal || fail "-join=- needs a terminal, because standard input may be the script itself. Use -join=FILE"
   input=/dev/tty
 }
 
 fail_set_up() {
-  fail "The setup was not completed${has_systemd:+, so no service was enabled}. Correct the cause, and repeat this command"
+  fail "The setup was not completed${has_systemd:+, so no service was enabled}. Fix the problem, then rerun this command"
 }
 
 # NAME: prints a field of the JSON that `serf init` has printed.
@@ -301,7 +301,7 @@ set_up() {
   unit=$(result_field unit)
   [ -n "$unit" ] || return 0
   systemctl cat "$unit" | grep -q /etc/serf ||
-    fail "Your unit $unit.service would run without the key. Give its agent -config-dir=/etc/$unit, and restart it"
+    fail "Your unit $unit.service would run without the key. Add -config-dir=/etc/$unit to its command line, and restart it"
   if [ "$(result_field restart)" = true ]; then verb=restart; else verb=start; fi
   # If an agent that is started in another way has the ports, the start fails, and the unit must stay disabled.
   { check_unit "$verb" "$unit.service" && launch "$verb" "$unit.service"; } || fail_set_up

@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: A member of the cluster has failed.
           description: >-
-            `serf status` names it, and `serf doctor` looks for the cause. If its host will not return, remove it with
+            Run `serf status` to see which one, and `serf doctor` to find the cause. If the host is gone for good, run
             `serf force-leave -prune NAME`.
 
       - alert: SerfMemberFlaps
@@ -22,8 +22,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The member {{ $labels.member }} fails and returns again and again.
-          description: "`serf history -since=1h` tells when and why, and `serf doctor` what to do."
+          summary: The member {{ $labels.member }} keeps failing and recovering.
+          description: "Run `serf history -since=1h` to see when and why, and `serf doctor` for advice."
 
       - alert: SerfAgentNotReady
         expr: serf_ready == 0 or up{job="serf"} == 0
@@ -31,10 +31,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The agent at {{ $labels.instance }} does not answer, or is cut off from its cluster.
+          summary: The agent at {{ $labels.instance }} is not responding, or is cut off from its cluster.
           description: >-
-            `systemctl status serf` on this host tells whether the agent runs, `serf doctor` why it reaches no other
-            member.
+            On this host, run `systemctl status serf` to see whether the agent is running, and `serf doctor` to see why
+            it cannot reach other members.
 
       - alert: SerfProblemFound
         # Needs the option `diagnosis_interval` on an agent. One `serf doctor` is not enough: its findings last 10 minutes.
@@ -44,8 +44,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "`serf doctor` finds the problem {{ $labels.code }}."
-          description: Run `serf doctor` on any member. It names the hosts, and what to do.
+          summary: "`serf doctor` found the problem {{ $labels.code }}."
+          description: Run `serf doctor` on any member to see which hosts are affected and what to do.
 
       - alert: SerfDiagnosisStale
         # Only in a cluster in which an agent has `diagnosis_interval`. An agent that no longer answers counts for a day.
@@ -56,10 +56,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: No agent searches for problems any more, so SerfProblemFound cannot fire.
+          summary: No agent is checking for problems, so SerfProblemFound cannot fire.
           description: >-
-            Check that an agent with `diagnosis_interval` runs, that Prometheus reads its metrics, and that its clock is
-            right. Its log says why a diagnosis has failed.
+            Check that an agent with `diagnosis_interval` is running, that Prometheus scrapes it, and that its clock is
+            correct. If a diagnosis failed, the agent's log says why.
 
       - alert: SerfAgentRestarts
         expr: serf_restarts_last_hour > 3
@@ -67,7 +67,7 @@ groups:
           severity: warning
         annotations:
           summary: The agent at {{ $labels.instance }} was started {{ $value }} times in the last hour.
-          description: "`journalctl --unit=serf` on this host has the reason in the last lines before each start."
+          description: "Run `journalctl --unit=serf` on this host. The last lines before each start show the reason."
 
       - alert: SerfQueueLong
         expr: serf_queue_messages >= 1000
@@ -75,10 +75,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} messages about {{ $labels.queue }} wait at {{ $labels.instance }}."
+          summary: "{{ $value }} messages are waiting in the {{ $labels.queue }} queue at {{ $labels.instance }}."
           description: >-
-            More is sent than gossip can spread. Send fewer events or queries. In the queue `members`: look for members
-            that fail and return again and again, with `serf history -since=1h`.
+            Gossip cannot keep up. Send fewer events or queries. If this is the `members` queue, run
+            `serf history -since=1h` and look for members that keep failing and recovering.
 
       - alert: SerfCheckFails
         # The average also finds a check that flaps. During a drain, a service is expected to be down.
@@ -90,8 +90,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The check {{ $labels.check }} fails at {{ $labels.instance }}, so its tags are removed.
-          description: "`serf status` on this host tells why, and since when. Repair the service, or correct the check."
+          summary: The check {{ $labels.check }} is failing at {{ $labels.instance }}, so its tags are removed.
+          description: "Run `serf status` on this host to see why and for how long. Fix the service or the check."
 
       - alert: SerfServiceDown
         # At least half of the agents must agree. If all copies are drained, that is maintenance.
@@ -102,8 +102,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No copy of the service {{ $labels.service }} passes.
-          description: "`serf services {{ $labels.service }}` lists its copies, and tells why they fail."
+          summary: No copy of the service {{ $labels.service }} is passing its health check.
+          description: "Run `serf services {{ $labels.service }}` to see its copies and why they are failing."
 
       - alert: SerfHandlerFails
         # Some scripts fail for events that do not concern them. So most runs must fail. increase() misses the runs
@@ -115,7 +115,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The event handler {{ $labels.command }} fails at {{ $labels.instance }}.
+          summary: The event handler {{ $labels.command }} is failing at {{ $labels.instance }}.
           description: >-
             `serf doctor` shows its last error. `serf monitor -log-level=debug` shows its output when the next event
             arrives.
@@ -127,7 +127,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A host sends messages to {{ $labels.instance }} that are encrypted with another key, or not at all.
+          summary: A host is sending messages to {{ $labels.instance }} that are unencrypted or use a different key.
           description: >-
             `serf doctor` names the host. Copy the keyring file or `encrypt_key` of another member to it, and restart its
             agent.
@@ -152,8 +152,8 @@ groups:
         annotations:
           summary: The agent at {{ $labels.instance }} cannot write its snapshot.
           description: >-
-            `serf doctor` names the cause: a full disk, the rights of the file, or the path of another file. After a
-            restart, the agent would search for members where they were when the last write succeeded.
+            `serf doctor` names the cause: a full disk, wrong permissions, or a path that points to an unrelated file.
+            After a restart, the agent would use the member addresses from the last successful write.
 
       - alert: SerfEventsMissed
         # Missed events can still arrive. If they do not, this alert and the next two last for an hour.
@@ -164,16 +164,16 @@ groups:
         annotations:
           summary: The agent at {{ $labels.instance }} has missed {{ $value }} user events.
           description: >-
-            `serf history` names their senders. Repeat on this host what the events would have done, or send them again.
+            `serf history` names their senders. Apply the events' effects on this host by hand, or resend the events.
 
       - alert: SerfHandlerRunsDropped
         expr: sum by (job, instance) (serf_recent_losses{kind="runs-dropped"}) > 0
         labels:
           severity: warning
         annotations:
-          summary: The agent at {{ $labels.instance }} has dropped {{ $value }} runs of event handlers.
+          summary: The agent at {{ $labels.instance }} has dropped {{ $value }} event handler runs.
           description: >-
-            `serf history` names the handlers and the reason. Repeat on this host what they would have done.
+            `serf history` names the handlers and the reason. Do their work on this host by hand.
 
       - alert: SerfStreamDropped
         expr: sum by (job, instance) (serf_recent_losses{kind="stream-dropped"}) > 0
@@ -182,5 +182,5 @@ groups:
         annotations:
           summary: The agent at {{ $labels.instance }} has dropped {{ $value }} events for RPC clients that read too slowly.
           description: >-
-            Its log has the addresses of the clients, after `Dropping event to ipc.client`. Let these programs read without
-            a pause, or ask for fewer events.
+            Search its log for `Dropping event to ipc.client` to find the clients' addresses. Make these clients read
+            continuously, or subscribe to fewer events.

@@ -3,7 +3,7 @@ import { LogLimiter } from "../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
 import type { AccessToken } from "./access_tokens.ts";
 import type { Role } from "./roles.ts";
-import { HOW_TO_GET_A_TOKEN, TOKEN_FILES } from "./token_files.ts";
+import { HOW_TO_GET_A_TOKEN, NEEDS_ROLE, TOKEN_FILES, USE_SUDO } from "./token_files.ts";
 
 /** Writes the log lines that begin with `agent.audit:`. Commands and refused requests have separate rate limits. */
 export class AuditLog {
@@ -16,7 +16,7 @@ export class AuditLog {
   }
 
   /**
-   * Call this method before the command runs, because `leave` ends the agent.
+   * Call this method before the command runs, because `leave` stops the agent.
    * @param text such as `drain -off`.
    */
   onCommand(text: string, token: AccessToken, remote: string): void {
@@ -38,13 +38,13 @@ export class AuditLog {
 /** The error text for a command that the client's role does not allow. */
 export function refusalText(command: string, needed: Role, { name, role }: AccessToken): string {
   const denial = `Permission denied: ${neededRoleText(command, needed)}`;
-  if (role === "guest") return `${denial}. ${needed === "admin" ? "Use sudo" : HOW_TO_GET_A_TOKEN}`;
+  if (role === "guest") return `${denial}. ${needed === "admin" ? USE_SUDO : HOW_TO_GET_A_TOKEN}`;
   const isFromFile = TOKEN_FILES.some((file) => file.name === name);
-  return `${denial}. The role of '${name}' is ${role}${isFromFile ? ". Use sudo" : ""}`;
+  return `${denial}. The role of '${name}' is ${role}${isFromFile ? `. ${USE_SUDO}` : ""}`;
 }
 
 function neededRoleText(command: string, needed: Role): string {
-  return `${command} needs a token with the role ${needed}`;
+  return `${command} ${NEEDS_ROLE} ${needed}`;
 }
 
 function clientText({ name }: AccessToken, remote: string): string {

@@ -17,6 +17,8 @@ export function warnIfOpen(
   effect: string,
 ): void {
   if (initial === undefined || isLoopback(parseIp(host)!)) return;
-  const advice = `every host that reaches it can ${initial.role === "guest" ? "read" : effect}. Set rpc_auth`;
+  const advice = `any host that can reach it can ${
+    initial.role === "guest" ? "read cluster state" : effect
+  }. Set rpc_auth`;
   logger.log(LogLevel.warn, `agent: The ${server} requires no token: ${advice}`);
 }

@@ -15,14 +15,18 @@ export const TOKEN_FILES = [
   { name: `${GROUP_DIRECTORY}/token`, role: "write", mode: 0o640 },
 ] as const;
 /**
- * Has the RPC address of the agent, as {@linkcode comparableAddress} writes it. A service has this
- * file also without tokens.
+ * Contains the agent's RPC address, as {@linkcode comparableAddress} writes it. A service has this
+ * file even without tokens.
  */
 export const ADDRESS_FILE = "address";
 
 export const TOKEN_PREFIX = "serf-token-";
 
-export const HOW_TO_GET_A_TOKEN = "Use sudo, or run 'sudo usermod -aG serf USER' and log in again";
+/** Released commands recognize a refused guest by these two phrases, so don't reword them. */
+export const NEEDS_ROLE = "needs a token with the role";
+export const USE_SUDO = "Use sudo";
+
+export const HOW_TO_GET_A_TOKEN = `${USE_SUDO}, or run 'sudo usermod -aG serf USER' and log in again`;
 
 /** What a client needs of its host to find a token. */
 export interface TokenHost {
@@ -80,6 +84,6 @@ export function findGroupFault(tokenDir: string, files: Pick<Files, "stat">): st
     attempt(() => files.stat(path)?.gid)
   );
   if (actual === undefined || actual === wanted) return undefined;
-  return `the group of ${directory} cannot deploy, because the token there has another group. The directory needs the ` +
-    "setgid bit (chmod 2750) before the agent starts";
+  return `the group that owns ${directory} cannot deploy, because the token file belongs to a different group. ` +
+    "Set the directory's setgid bit (chmod 2750) before starting the agent";
 }

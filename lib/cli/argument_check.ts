@@ -29,11 +29,9 @@ export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[
   return [
     ...flagsAsValues.map((arg) => `'${nameIn(arg)}' was read as the value of the flag before it`),
     ...isIgnored ? [`'serf ${spec.name}' ignores the argument '${firstArgument(spec, flags)}'`] : [],
-    ...flagsInRest.map((arg) =>
-      `'${nameIn(arg)}' was not read as a flag. Write it before the other arguments`
-    ),
+    ...flagsInRest.map((arg) => `'${nameIn(arg)}' was not read as a flag. Put it before the other arguments`),
     ...inner.map((name) => `'-${name}' has no effect inside another argument. ${SEPARATE}`),
-    ...empty.map((name) => `-${name} has no value, and no effect. Check the variable that it comes from`),
+    ...empty.map((name) => `-${name} has no value, so it is ignored. Check for an unset shell variable`),
   ];
 }
 
@@ -56,11 +54,11 @@ export function lostProtection(spec: CommandSpec, flags: ParsedFlags): string | 
   if (lost === undefined) return undefined;
   if (nameIn(flags.rest[0]!) !== lost) {
     const end = firstArgument(spec, flags);
-    return `'${lost}' would have no effect, because flags end at '${end}'. Remove that argument`;
+    return `'${lost}' would have no effect, because flag parsing stops at '${end}'. Remove that argument`;
   }
   return lost.startsWith("-")
-    ? `'${lost}' would have no effect, because flags end at '--'. Remove the '--'`
-    : `'${lost}' does not begin with a hyphen. Type it again`;
+    ? `'${lost}' would have no effect, because flag parsing stops at '--'. Remove the '--'`
+    : `'${lost}' starts with a typographic dash. Retype it with a plain hyphen`;
 }
 
 /** Returns the first argument that is not a flag. Hides it if it can be a secret, or a part of the secret before it. */

@@ -16,11 +16,11 @@ export function clusterFlag(about: string): FlagSpec {
   return { ...flag("cluster", "text", "=name", about, "cluster"), isNeverPayload: true };
 }
 
-/** The value of `-cluster`. @throws {CommandFailure} if it is empty, which would choose another cluster in silence. */
+/** The value of `-cluster`. @throws {CommandFailure} if it is empty, which would silently select another cluster. */
 export function flaggedCluster({ flags }: Pick<CommandContext, "flags">): string | undefined {
   const cluster = flags.text("cluster");
   if (cluster !== "") return cluster;
-  throw new CommandFailure("-cluster has no value. Check the variable that it comes from");
+  throw new CommandFailure("-cluster has no value. Check for an unset shell variable");
 }
 
 /** @throws {CommandFailure} if the choice is contradictory, or if its cluster is unknown or stopped. */
@@ -34,14 +34,14 @@ export function chosenAgent(context: CommandContext): LocalAgent {
   return owner === undefined ? { address, host: platform } : agentOfCluster(owner, platform);
 }
 
-/** The cluster that a command is to find by its name; undefined if an address counts. @throws {CommandFailure} */
+/** The name of the selected cluster; undefined if the agent is selected by address. @throws {CommandFailure} */
 export function chosenCluster(context: CommandContext): string | undefined {
   const flagged = flaggedCluster(context);
   if (context.flags.text("rpc-addr") === undefined) {
     return flagged ?? orCommandFailure(() => clusterOfVariables(context.platform));
   }
   if (flagged === undefined) return undefined;
-  throw new CommandFailure("-cluster does not go with -rpc-addr. Remove one of them");
+  throw new CommandFailure("-cluster cannot be used with -rpc-addr. Remove one of them");
 }
 
 /** @throws {CommandFailure} if the host has no such cluster. */

@@ -46,8 +46,8 @@ export async function dispatch<P extends ClientPlatform>(
 }
 
 function unknownCommand({ name, hasLeadingFlags }: Invocation, commands: readonly Listed[]): string {
-  // The name is perhaps the value of that flag, and a secret.
-  if (hasLeadingFlags) return "unknown command after a flag. Write the command first";
+  // The name may really be the flag's value, which could be a secret.
+  if (hasLeadingFlags) return "unknown command after a flag. Put the command first";
   const nearest = SYNONYMS.get(name) ?? nearestWord(name, commands.map((each) => each.name));
   const hint = nearest === undefined ? "" : `. Did you mean '${nearest}'?`;
   return `unknown command '${hideKeys(printableLine(name))}'${hint}`;
@@ -83,7 +83,7 @@ function groupedUsage(commands: readonly Listed[]): string {
   const groups = Object.entries(COMMAND_GROUPS).map(([heading, names]) =>
     `${heading}:\n${names.map((name) => lines.get(name) ?? "").join("")}\n`
   );
-  return `${USAGE}\n\n${groups.join("")}'serf help COMMAND' shows the options of a command.\n`;
+  return `${USAGE}\n\n${groups.join("")}Run 'serf help COMMAND' to see a command's options.\n`;
 }
 
 function linesByName(commands: readonly Listed[]): Map<string, string> {

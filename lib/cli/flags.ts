@@ -230,7 +230,7 @@ function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
   const beginsWithFlag = specs.some((each) => each.name === word);
   if (beginsWithFlag && name[word.length] !== "_") {
     return new FlagError(
-      `-${word} needs an equals sign, or an ordinary space outside of quotes, before its value`,
+      `-${word} must be separated from its value by '=' or by an ordinary, unquoted space`,
     );
   }
   // Keys of the configuration file, such as `node_name`, can begin with the flag's name.

@@ -31,13 +31,15 @@ export async function nameAndPayload(
     throw new UsageFailure(`${what === "event" ? "An" : "A"} ${what} name must be specified.`);
   }
   if (flags.rest.length > 2) {
-    // The shell makes several words of `-file dist/*`.
+    // The shell expands `-file dist/*` to several arguments.
     const hint = flags.get("file") === undefined ? "" : " -file takes one path, so repeat it for each file.";
     throw new UsageFailure(
       `Too many command line arguments. Only a name and payload must be specified.${hint}`,
     );
   }
   if (path === undefined) return { name, payload: encodeText(payload ?? "") };
-  if (payload !== undefined) throw new UsageFailure("Write the payload, or -payload-file, but not both.");
+  if (payload !== undefined) {
+    throw new UsageFailure("Specify either a payload or -payload-file, but not both.");
+  }
   return { name, payload: await orFail("Error reading the payload", platform.readPayload(path)) };
 }

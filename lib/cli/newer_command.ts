@@ -9,7 +9,7 @@ export function orFailIfOlder<T>(prefix: string, work: Promise<T>): Promise<T> {
     work.catch((cause) => {
       if (!isUnsupported(cause)) throw cause;
       throw new Error(
-        `this agent is older than ${cause.since}, and has done nothing. Ask another one with -rpc-addr`,
+        `this agent is older than ${cause.since}, so nothing was done. Use -rpc-addr to connect to a newer agent`,
         { cause },
       );
     }),

@@ -5,10 +5,12 @@ import {
   findToken,
   HOW_TO_GET_A_TOKEN,
   issuerAddress,
+  NEEDS_ROLE,
   TOKEN_FILES,
   TOKEN_PREFIX,
   tokenDirectory,
   type TokenHost,
+  USE_SUDO,
 } from "../access/token_files.ts";
 import { sleep } from "../support/timing.ts";
 import { attempt } from "../base/attempt.ts";
@@ -28,17 +30,17 @@ import { printable } from "./output.ts";
 const START_MS_MAX = 1_000;
 const START_POLL_MS = 50;
 
-/** Matches an address with quotes or spaces. A path can contain them, but hardly at its ends. */
+/** Matches an address with quotes or spaces. A path can contain them, but rarely at either end. */
 const STRAY_QUOTE = unicodePattern(
   String.raw`^[\s\p{Quotation_Mark}]|[\s\p{Quotation_Mark}]$|^(?!unix:).*[\s\p{Quotation_Mark}]`,
 );
 
 /** Matches the refusal of a client without a token (audit_log.ts). */
-const GUEST_REFUSAL = /needs a token with the role \w+\. Use sudo/;
+const GUEST_REFUSAL = new RegExp(String.raw`${NEEDS_ROLE} \w+\. ${USE_SUDO}`);
 
 const PASS_TOKEN =
-  "The agent requires a token. Set SERF_RPC_AUTH to it, or SERF_RPC_AUTH_FILE to the path of a file " +
-  "with it, or use -rpc-auth";
+  "The agent requires a token. Put it in SERF_RPC_AUTH, set SERF_RPC_AUTH_FILE to a file that " +
+  "contains it, or use -rpc-auth";
 
 /** The start of the error message after a failed connection. */
 export const NOT_CONNECTED = "Error connecting to Serf agent";
@@ -132,7 +134,7 @@ export async function connectToAgent(
 
 /**
  * Like {@linkcode connectToAgent}, for commands that change something. Service managers and scripts often run such a
- * command right after the start of the agent, which does not listen yet. So this function tries again for a second.
+ * command right after starting the agent, before it is listening. So this function tries again for a second.
  */
 export async function connectToStartingAgent(context: CommandContext): Promise<RpcClient> {
   const { clock } = context.platform;
@@ -163,15 +165,17 @@ export function adviseOnConnection(context: CommandContext, failure: unknown): v
     const source = flags.text("rpc-addr") === undefined ? "SERF_RPC_ADDR" : "-rpc-addr";
     ui.err(`Remove the quotes and spaces in the value of ${source}\n`);
   } else if (isAbsence(failure)) {
-    ui.err(printable`No agent runs at ${address}. ${absenceAdvice(address, context.platform)}\n`);
+    ui.err(printable`No agent is running at ${address}. ${absenceAdvice(address, context.platform)}\n`);
   }
 }
 
 function absenceAdvice(address: string, host: TokenHost): string {
   const running = clustersInsteadOf(address, host);
-  const status = hasServiceUnit(host) ? "'systemctl status serf' shows the state of the service" : undefined;
-  if (running === "") return `${status ?? "'serf agent' starts one"}, and -rpc-addr names another address`;
-  const others = `Use -cluster with one of the clusters that run here: ${running}`;
+  const status = hasServiceUnit(host) ? "Check the service with 'systemctl status serf'" : undefined;
+  if (running === "") {
+    return `${status ?? "Start one with 'serf agent'"}, or use -rpc-addr to connect to another address`;
+  }
+  const others = `Use -cluster to select a cluster that is running on this host: ${running}`;
   return status === undefined ? others : `${status}. ${others}`;
 }
 
@@ -189,7 +193,7 @@ function tokenAdvice(context: CommandContext, failure: string): string | undefin
     }. Use a token from its configuration, such as 'rpc_auth'`;
   }
   if (failure.endsWith(RpcErrorText.authRequired)) {
-    if (source === "-rpc-auth") return "-rpc-auth has no value. Check the variable that it comes from";
+    if (source === "-rpc-auth") return "-rpc-auth has no value. Check for an unset shell variable";
     return tokenIssuer(context) === undefined ? PASS_TOKEN : whyNoToken(context) ?? HOW_TO_GET_A_TOKEN;
   }
   return GUEST_REFUSAL.test(failure) ? whyNoToken(context) : undefined;
@@ -203,7 +207,8 @@ function whyNoToken(context: CommandContext): string | undefined {
   if (issuer === undefined) return "No tokens were found. Set SERF_TOKEN_DIR to the agent's 'token_dir'";
   if (findToken(tokenHost(context)) === undefined) return undefined;
   const unset = context.platform.env("SERF_RPC_AUTH") === undefined ? "" : "unset SERF_RPC_AUTH and ";
-  return printable`Your token is sent only to ${issuer}. Give that to -rpc-addr, or ${unset}set SERF_TOKEN_DIR for another agent`;
+  return printable`Your token is sent only to ${issuer}. Pass that address to -rpc-addr. ` +
+    `To use another agent, ${unset}set SERF_TOKEN_DIR`;
 }
 
 /** Undefined if the choice is contradictory, or if its cluster is unknown or stopped. */

@@ -43,7 +43,7 @@ export const DEPLOY_HANDLERS = {
 
   async upload(session, { name, content }) {
     const { upload } = attachmentOf(session);
-    if (upload?.isOver !== false) throw new Error("this connection has begun no upload");
+    if (upload?.isOver !== false) throw new Error("no upload is in progress on this connection");
     await upload.append(name, content);
     return true;
   },
@@ -66,7 +66,7 @@ export const DEPLOY_HANDLERS = {
 
   async "rollout-progress"(session, { known, stop, id }) {
     const rollout = await session.context.backend.deployments.rollout(id) ?? attachmentOf(session).rollout;
-    if (rollout === undefined) throw new Error("this connection has planned no roll-out");
+    if (rollout === undefined) throw new Error("no rollout has been planned on this connection");
     if (stop) rollout.stop();
     rollout.start();
     return rollout.progress(known);

@@ -65,7 +65,8 @@ export class RpcLog {
   }
 
   clientDropped(remote: string, bufferedBytes: number): void {
-    const why = `it uses ${bufferedBytes} bytes of buffers, and all clients exceed their limit`;
+    const why =
+      `it is using ${bufferedBytes} bytes of buffers, and the total for all clients is over the limit`;
     this.#faults.log(LogLevel.warn, `${DROP_NOTICE}client: ${remote}: ${why}`);
   }
 

@@ -229,7 +229,7 @@ export class Faults {
 function validated(conditions: LinkConditions): LinkConditions {
   for (const field of ["lossRatio", "duplicateRatio", "reorderRatio", "breakRatio"] as const) {
     const ratio = conditions[field];
-    if (!(ratio >= 0 && ratio <= 1)) throw new OptionError(field, `${field} is between 0 and 1`);
+    if (!(ratio >= 0 && ratio <= 1)) throw new OptionError(field, `${field} must be between 0 and 1`);
   }
   for (const field of ["latencyMs", "jitterMs", "reorderDelayMs", "idleLimitMs"] as const) {
     if (!(conditions[field] >= 0)) throw new OptionError(field, `${field} must not be negative`);

@@ -61,7 +61,7 @@ process.on("SIGUSR1", () => {});
 
 if (!existsSync(PROGRAM)) {
   fail(
-    "npm has not built this package: install it again with --ignore-scripts=false, or install the .tgz of a release",
+    "npm did not build this package: reinstall it with --ignore-scripts=false, or install a release's .tgz file",
   );
 }
 const options = JSON.parse(readFileSync(join(PROGRAM, "options.json"), "utf8"));

@@ -7,7 +7,7 @@ import { flag } from "../flags.ts";
 import { printable } from "../output.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
-const ENDED_TEXT = "All drains have ended. The tags of each check return as soon as it passes";
+const ENDED_TEXT = "All drains have ended. Each health check's tags are restored as soon as it passes";
 const ENDED_TEXT_FOR_SCRIPTS = "The agent is not drained";
 
 export default defineCommand({
@@ -34,7 +34,7 @@ export default defineCommand({
   ],
 }, (context) => {
   const targets = context.flags.rest;
-  if (targets.includes("off")) throw new CommandFailure("To end a drain, write -off");
+  if (targets.includes("off")) throw new CommandFailure("To stop draining, use -off (with a hyphen)");
 
   return withClient(context, async (client) => {
     const { ui } = context.platform;
@@ -50,7 +50,7 @@ export default defineCommand({
       ui.out(`${isOn ? "Drained: the tags of all checks are removed" : ended}\n`);
       return;
     }
-    const report = isOn ? undefined : await orFail("Error asking for the remaining drains", client.report());
+    const report = isOn ? undefined : await orFail("Error listing the remaining drains", client.report());
     const stateOf = (target: string) =>
       report === undefined
         ? "Drained"
@@ -63,7 +63,7 @@ export default defineCommand({
   }, connectToStartingAgent);
 });
 
-/** True if the drain of all services, or that of the target's service, includes the target. */
+/** True if the target is covered by a drain of the whole host or of the whole service. */
 function isStillDrained(target: string, { drainedAtMs, drains = [] }: AgentReport): boolean {
   const [service] = target.split("=");
   return drainedAtMs !== undefined || drains.some((drain) => drain.target === service);
@@ -74,7 +74,7 @@ function explainOlderAgent(error: unknown, targets: readonly string[]): never {
   if (targets.length > 0) {
     throw new Error("this agent is older than 1.3.0, and cannot drain a single service", { cause: error });
   }
-  throw new Error("this agent has neither checks nor this command. Use 'serf tags' instead", {
+  throw new Error("this agent does not support health checks or draining. Use 'serf tags' instead", {
     cause: error,
   });
 }

@@ -41,7 +41,7 @@ export default defineCommand({
   const coalesce = flags.bool("coalesce") ?? true;
   const retains = flags.bool("retain") ?? false;
   if (retains && !coalesce) {
-    throw new CommandFailure("A retained event always coalesces. Leave out -coalesce=false");
+    throw new CommandFailure("Retained events are always coalesced. Remove -coalesce=false");
   }
   if (retains) checkPayload(flags, payload, true);
   const user = requesterOf(context.platform);

@@ -35,7 +35,7 @@ export default defineCommand({
       !await isMissing(client, node).catch(() => false);
     await orFail("Error force leaving", client.forceLeave(node, prune));
     if (isUnknown) {
-      context.platform.ui.err(printable`Warning: no member has the name '${node}'\n`);
+      context.platform.ui.err(printable`Warning: there is no member named '${node}'\n`);
     }
   }, connectToStartingAgent);
 });

@@ -57,7 +57,7 @@ const test = defineCommand<Platform>({
   const event = sampleEvent(name, payload, self);
   if (event === undefined) {
     throw new CommandFailure(
-      `'${name}' is not an event. Write user:NAME, query:NAME or, for example, member-join`,
+      `Invalid event '${name}': use user:NAME, query:NAME or a member event such as member-join`,
     );
   }
   const matching = handlersFor(event, eventHandlers);
@@ -137,7 +137,7 @@ function describe({ script, tags, once, signers }: EventHandler): string {
 }
 
 /**
- * Runs event handlers one after another. Ctrl-C ends the running handler and skips the others.
+ * Runs event handlers one at a time. Ctrl-C stops the running handler and skips the others.
  * @returns the exit code: 1 if a handler failed.
  */
 async function runAll(

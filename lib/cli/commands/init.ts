@@ -98,20 +98,24 @@ export default defineCommand<Platform>({
   const { flags, platform } = context;
   const path = flags.text("join");
   if ([path ?? "", ...flags.rest].some(hasSecret)) {
-    throw new CommandFailure(`Every user of this host can see a secret in an argument. ${HOW_TO_JOIN}`);
+    throw new CommandFailure(
+      `Do not pass the secret as an argument, where any user on this host can see it. ${HOW_TO_JOIN}`,
+    );
   }
   if (flags.rest.length > 0) {
-    throw new CommandFailure(`'serf init' has only flags. To join a cluster: ${HOW_TO_JOIN}`);
+    throw new CommandFailure(`'serf init' takes no positional arguments. To join a cluster: ${HOW_TO_JOIN}`);
   }
   if (flags.list("retry-join")?.some((address) => address.trim() === "")) {
-    throw new CommandFailure("-retry-join has no value. Check the variable that it comes from");
+    throw new CommandFailure("-retry-join has no value. Check for an unset shell variable");
   }
   if (flags.bool("print") === true) {
     refuseFlags(flags, SET_UP_FLAGS.map(({ name }) => name), "-print, which changes nothing");
     const { printSecret } = await import("../init/print_secret.ts");
     return await printSecret(context);
   }
-  if (path !== undefined) refuseFlags(flags, ["profile", "label"], "-join, which takes it from the secret");
+  if (path !== undefined) {
+    refuseFlags(flags, ["profile", "label"], "-join, which takes this setting from the secret");
+  }
   if (!ACCESS_VALUES.includes(flags.text("access") ?? "open")) {
     throw new CommandFailure("-access must be 'group' or 'open'");
   }
@@ -124,7 +128,9 @@ export default defineCommand<Platform>({
 
 function refuseFlags(flags: ParsedFlags, names: readonly string[], other: string): void {
   const given = names.find((name) => flags.get(name) !== undefined);
-  if (given !== undefined) throw new CommandFailure(`-${given} does not go with ${other}. Remove it`);
+  if (given !== undefined) {
+    throw new CommandFailure(`-${given} cannot be used with ${other}. Remove -${given}`);
+  }
 }
 
 function optionsOf(flags: ParsedFlags): ConfigLayer {

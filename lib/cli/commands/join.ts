@@ -29,10 +29,10 @@ export default defineCommand({
   const addresses = rest.filter((address) => address.trim() !== "");
   if (addresses.length === 0) {
     throw new CommandFailure(
-      "Error joining the cluster: the address is empty. Check the variable that it comes from",
+      "Error joining the cluster: the address is empty. Check for an unset shell variable",
     );
   }
-  if (addresses.length < rest.length) ui.err("Warning: an empty address to join is ignored\n");
+  if (addresses.length < rest.length) ui.err("Warning: ignoring an empty join address\n");
   const replay = context.flags.bool("replay") ?? false;
   return withClient(context, async (client) => {
     const joined = client.join(addresses, replay).catch((error) => {

@@ -100,7 +100,7 @@ function keyFlag(name: string, about: string): FlagSpec {
 /** The maximum number of members that a warning names. */
 const NAMED_MAX = 10;
 
-/** Prints what members have said although the change has succeeded. */
+/** Prints the warnings that members returned for a successful change. */
 function showWarnings({ messages }: KeyRequestResult, ui: Ui): void {
   for (const [message, same] of Map.groupBy(messages, ([, message]) => message)) {
     ui.err(printable`Warning: ${same.map(([node]) => node).sort().join(", ")}: ${message}\n`);
@@ -108,7 +108,7 @@ function showWarnings({ messages }: KeyRequestResult, ui: Ui): void {
 }
 
 /**
- * Names the members that have not received the change because they do not run. They do not count as failures. An error
+ * Names the members that missed the change because they are not running. They do not count as failures. An error
  * is ignored, because the keys have already changed.
  */
 async function warnOfAbsent(client: RpcClient, ui: Ui): Promise<void> {
@@ -118,8 +118,10 @@ async function warnOfAbsent(client: RpcClient, ui: Ui): Promise<void> {
   const names = absent.slice(0, NAMED_MAX).map(({ name, status }) => printable`${name} (${status})`);
   const more = absent.length > NAMED_MAX ? ` and ${absent.length - NAMED_MAX} more` : "";
   ui.err(
-    `Warning: these members do not run, and keep their old keys: ${names.join(", ")}${more}. ` +
-      "Copy the keyring file of another member to them before their agents start\n",
+    `Warning: these members are not running, so they still have their old keys: ${
+      names.join(", ")
+    }${more}. ` +
+      "Copy another member's keyring file to them before starting their agents\n",
   );
 }
 

@@ -32,7 +32,7 @@ export default defineCommand({
 
 function explainOlderAgent(error: unknown): never {
   if (!isUnsupported(error)) throw error;
-  throw new Error("this agent does not have the command. Send SIGHUP to its process instead", {
+  throw new Error("this agent does not support this command. Send SIGHUP to its process instead", {
     cause: error,
   });
 }

@@ -36,10 +36,10 @@ export default defineCommand({
   const [name, ...more] = flags.rest;
   const deleted = flags.text("delete");
   if (more.length > 0 || name !== undefined && deleted !== undefined) {
-    throw new CommandFailure("Name at most one value, after the options");
+    throw new CommandFailure("Too many arguments. Specify at most one event name, after the options");
   }
   const missing = (name: string) =>
-    new CommandFailure(printable`No value is retained for '${name}'. 'serf retained' lists all`);
+    new CommandFailure(printable`No value is retained for '${name}'. Run 'serf retained' to list all values`);
   return withClient(context, async (client) => {
     if (deleted !== undefined) {
       if (!await orFailIfOlder("Error deleting the value", client.deleteRetained(deleted))) {

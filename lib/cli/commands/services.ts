@@ -27,27 +27,32 @@ export default defineCommand({
   const [name = "", ...more] = context.flags.rest;
   const { ui } = context.platform;
   const paint = paintFor(context.platform);
-  if (more.length > 0) throw new CommandFailure("Name at most one service, after the options");
+  if (more.length > 0) {
+    throw new CommandFailure("Too many arguments. Specify at most one service, after the options");
+  }
   return withEitherAgent(
     context,
     async (client) => {
       const found = await client.services(name);
       const { services, unreported, absent = [] } = found;
       if (name !== "" && services.length === 0) {
-        const hint = textOf(absent.map(partOf)) || "'serf services' lists all";
+        const hint = textOf(absent.map(partOf)) || "Run 'serf services' to list all services";
         throw new CommandFailure(printableLine(`No member has the service '${name}'. ${hint}`));
       }
       const lines = name === "" ? overview(found, paint) : copyLines(found, paint);
       if (format === "json") ui.out(`${goJson(found as unknown as JsonValue)}\n`);
-      else if (lines.length === 0) ui.err("No member reports a service. A service is a tag of a check\n");
-      else ui.out(`${lines.join("\n")}\n`);
+      else if (lines.length === 0) {
+        ui.err("No services found. To publish one, add a health check to an agent's configuration\n");
+      } else ui.out(`${lines.join("\n")}\n`);
       if (format === "text" && unreported.length > 0) {
         ui.err(`${printableLine(unreportedText(unreported))}\n`);
       }
       return 0;
     },
     () =>
-      Promise.reject(new CommandFailure("This agent is older than 1.3.0. Ask another one with -rpc-addr")),
+      Promise.reject(
+        new CommandFailure("This agent is older than 1.3.0. Use -rpc-addr to connect to a newer agent"),
+      ),
   );
 });
 
@@ -87,7 +92,7 @@ function failedRunLines(failedRuns: readonly FailedRuns[], paint: Paint): string
 
 function unreportedText(names: readonly string[]): string {
   const count = names.length === 1 ? "1 member cannot" : `${names.length} members cannot`;
-  return `${count} report copies that do not pass: ${
+  return `${count} report copies that are not passing: ${
     listNames(names)
-  }. That needs version 1.3.0, and room beside the tags`;
+  }. This requires version 1.3.0 or later, and spare room within the size limit for tags`;
 }

@@ -19,7 +19,7 @@ import { CommandFailure, defineCommand } from "../command.ts";
 import { flag, type FlagSpec, type ParsedFlags } from "../flags.ts";
 import { goJson, type JsonValue } from "../output.ts";
 
-/** The interval between two lines about the progress. */
+/** The interval between progress lines. */
 const PROGRESS_MS = 5_000;
 
 const FLAGS: readonly FlagSpec[] = [
@@ -101,7 +101,7 @@ const FLAG_OF: Readonly<Record<string, string>> = {
 
 const RENDERERS: Readonly<Record<string, (report: TrialReport) => string>> = {
   text: renderReportText,
-  // The names `falseAlarms` and `falseAlarmsMs` are those of an earlier version. Scripts use them.
+  // The names `falseAlarms` and `falseAlarmsMs` come from an earlier version. Scripts use them.
   json: (report) => {
     const { falsePositives, falsePositivesMs } = report;
     const all = { ...report, falseAlarms: falsePositives, falseAlarmsMs: falsePositivesMs };
@@ -129,7 +129,7 @@ export default defineCommand<Platform>({
   const format = flags.text("format") ?? "text";
   const render = Object.hasOwn(RENDERERS, format) ? RENDERERS[format] : undefined;
   if (render === undefined) {
-    throw new CommandFailure(`Invalid -format: ${format} is none of text, json and svg`);
+    throw new CommandFailure(`Invalid -format: ${format} is not one of text, json or svg`);
   }
   const scenario = readScenario(flags);
   checkMemory(scenario, platform.memoryRoom());
@@ -190,7 +190,7 @@ function checkMemory(scenario: Scenario, room: MemoryRoom): void {
     `This simulation needs about ${gib(needed[lacking])} of memory, but only ${
       gib(room[lacking])
     } ${present}. ` +
-      "Choose fewer -nodes, or fewer that fail",
+      "Reduce -nodes, or simulate fewer failures",
   );
 }
 

@@ -34,7 +34,9 @@ export default defineCommand<Platform>(
     const cluster = flaggedCluster({ flags }) ?? inherited;
     const ofCluster = cluster === undefined ? [] : [existingDirectory(cluster, { platform })];
     const paths = [...ofCluster, ...named];
-    if (paths.length === 0) throw new UsageFailure("Name the files or directories, such as /etc/serf");
+    if (paths.length === 0) {
+      throw new UsageFailure("Specify the files or directories to check, such as /etc/serf");
+    }
     const { checkFiles, findingText } = await import("../../daemon/validate/config_faults.ts");
     const migration = flags.get("rollback") === true ? "rollback" : "upgrade";
     const { files, findings } = await checkFiles(paths, platform, migration);

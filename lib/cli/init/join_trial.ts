@@ -13,14 +13,15 @@ import { FAULTS, tryAddresses } from "./try_addresses.ts";
 export interface JoinTrial {
   /** The address of a member that has the key. */
   readonly accepting: string | undefined;
-  /** This host's addresses in the connections to all such members. */
+  /** This host's addresses on its connections to the members that have the key. */
   readonly sources: readonly string[];
   readonly warnings: readonly string[];
 }
 
 /**
  * @param config the configuration that the agent would have.
- * @throws {CommandFailure} if no agent accepts the key, and one has another, or all addresses lead to this host.
+ * @throws {CommandFailure} if no agent accepts the key, and either an agent uses a different key or all addresses
+ *   belong to this host.
  */
 export async function tryJoin(
   invitation: Invitation,
@@ -35,24 +36,24 @@ export async function tryJoin(
   if (accepting !== undefined) return { accepting, sources, warnings };
   if (wouldJoinItself(config, places, platform)) {
     throw new CommandFailure(
-      `The secret has only addresses of this host (${
+      `The join secret lists only this host's own addresses (${
         invitation.addresses.join(", ")
       }), so the agent would join ` +
-        `itself. On a member, set 'advertise' to an address that this host reaches, restart the agent, and get a new ` +
+        `itself. On a member, set 'advertise' to an address that this host can reach, restart the agent, and get a new ` +
         `secret with '${places.printCommand}'`,
     );
   }
   const refusing = trials.find(({ fault }) => fault === FAULTS.otherKey);
   if (refusing !== undefined) {
     throw new CommandFailure(
-      `The agent at ${refusing.address} has another key, so the key of the secret was probably replaced. ` +
-        `Get the present secret with '${places.printCommand}' on a member`,
+      `The agent at ${refusing.address} uses a different key, so the join secret is probably outdated. ` +
+        `Get the current secret by running '${places.printCommand}' on a member`,
     );
   }
   return {
     accepting,
     sources,
-    warnings: [...warnings, "No member has accepted the key. The agent will keep trying to join"],
+    warnings: [...warnings, "No member accepted the key. The agent will keep trying to join"],
   };
 }
 
@@ -60,7 +61,7 @@ export async function tryJoin(
 function wouldJoinItself(config: AgentConfig, { user }: Places, platform: Platform): boolean {
   const { bind, retryJoin, startJoin, joinCommand, discover } = config;
   if (joinCommand.length > 0 || discover.length > 0) return false;
-  // With -dir, another port can be that of a further agent on this host, which has not started yet.
+  // With -dir, a different port may belong to another agent on this host that has not started yet.
   const isOwnPort = ({ port }: Address) => user !== undefined || port === bind.port;
   return [...retryJoin, ...startJoin].every((text) => {
     const address = literalJoinAddress(text, bind.port);

@@ -24,11 +24,11 @@ const NAMED_MAX = 5;
 
 export interface OwnAddress {
   readonly address: Address;
-  /** The other addresses among which the agent has chosen, such as `172.17.0.1 (docker0)`; "" for none. */
+  /** The other addresses that the agent could have chosen, such as `172.17.0.1 (docker0)`; "" for none. */
   readonly others: string;
 }
 
-/** @throws {Error} if there is none that other members can use. */
+/** @throws {Error} if the host has no address that other members can use. */
 export async function findOwnAddress(
   config: Pick<AgentConfig, "bind" | "advertise" | "nodeName" | "snapshotPath">,
   platform: Pick<Platform, "interfaces" | "defaultRoute" | "files">,
@@ -41,7 +41,9 @@ export async function findOwnAddress(
     attempt(() => addressIn(encodeText(platform.files.readText(config.snapshotPath)), config.nodeName));
   const address = keepEarlierAddress(config, chosen, earlier, platform, () => {});
   if (isWildcard(address.host)) {
-    throw new Error(`Other members cannot reach ${address.host}. Give -advertise an address of this host`);
+    throw new Error(
+      `Other members cannot reach ${address.host}. Set -advertise to one of this host's addresses`,
+    );
   }
   if (advertise !== undefined || !isWildcard(bind.host)) return { address, others: "" };
   const others = platform.interfaces()
@@ -77,7 +79,7 @@ export function findProvenHost(
   return choosePrivate(lasting, undefined);
 }
 
-/** @throws {CommandFailure} if the agent would choose the address of a bridge for containers by itself. */
+/** @throws {CommandFailure} if the agent would choose a container bridge's address by default. */
 export async function requireNoBridge(
   config: AgentConfig,
   { address }: OwnAddress,

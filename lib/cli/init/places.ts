@@ -6,7 +6,7 @@ import { shellCommand } from "../../base/shell_command.ts";
 import type { Files, Platform } from "../../platform/platform.ts";
 import { CommandFailure } from "../command.ts";
 
-/** All paths are absolute, because an agent resolves the others in the directory in which it starts. */
+/** All paths are absolute, because an agent resolves relative paths against its working directory. */
 export interface Places {
   readonly cluster: string;
   /** The directory of the configuration. */
@@ -24,7 +24,7 @@ export interface Places {
   readonly user: string | undefined;
   readonly startCommand: string;
   readonly restartCommand: string;
-  /** The command for further hosts. */
+  /** The command that sets up each additional host. */
   readonly joinCommand: string;
   /** The command that keeps other users from deploying. */
   readonly accessCommand: string;
@@ -59,16 +59,17 @@ function placesOfService(cluster: string): Places {
  * @throws {CommandFailure} without a directory, on a host without the service.
  */
 export function choosePlaces(cluster: string, dir: string | undefined, { files, runtime }: Platform): Places {
-  if (dir === "") throw new CommandFailure("-dir has no value. Check the variable that it comes from");
+  if (dir === "") throw new CommandFailure("-dir has no value. Check for an unset shell variable");
   const service = placesOfService(cluster);
   const directory = dir === undefined ? service.directory : files.absolutePath(dir);
   if (directory === service.directory && hasService(files)) return service;
   if (dir === undefined && runtime.os !== "linux") {
-    throw new CommandFailure("Name a directory for the agent's files with -dir");
+    throw new CommandFailure("Use -dir to specify a directory for the agent's files");
   }
   if (dir === undefined) {
     throw new CommandFailure(
-      `This host has no user ${SERVICE_USER}, so the service is not installed. Install it, or name a directory with -dir`,
+      `The service is not installed: this host has no ${SERVICE_USER} user. ` +
+        "Install the service, or specify a directory with -dir",
     );
   }
   const isWindows = runtime.os === "windows";

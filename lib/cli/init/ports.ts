@@ -34,7 +34,7 @@ export function withAdvertisedPort(layer: ConfigLayer, port: number): ConfigLaye
 }
 
 /**
- * The port at which a running agent listens. It tells only the advertised one, and `advertise` can name another.
+ * The port that a running agent listens on. The agent reports only its advertised port, which may differ.
  * @param advertised undefined if no agent runs.
  */
 export function gossipPortOfAgent(
@@ -44,7 +44,7 @@ export function gossipPortOfAgent(
   return advertise !== "" && portOf(advertise) === advertised ? portOf(bind) : advertised;
 }
 
-/** Every host and every version must compute the same. */
+/** Every host and every version must compute the same port. */
 export function gossipPortOf(cluster: string): number {
   return GOSSIP_PORT_MIN + crc32(new TextEncoder().encode(cluster)) % RANGE;
 }
@@ -71,7 +71,7 @@ export function choosePorts(
     flagged === undefined;
   if (layer.bind !== undefined && port !== undefined && !isOwnChoice && portOf(layer.bind) !== port) {
     throw new CommandFailure(
-      `A file in ${directory} has 'bind' without the port ${port}. Add it there, and repeat this command`,
+      `A file in ${directory} sets 'bind' without port ${port}. Add the port there, then rerun this command`,
     );
   }
   return {
@@ -88,7 +88,9 @@ function freeRpcPort(cluster: string, gossipPort: number, platform: Platform): n
     const port = RPC_PORT_MIN + (gossipPortOf(cluster) + step) % RANGE;
     if (port !== gossipPort && !reserved.has(port) && !isListening(LOOPBACK, port, platform)) return port;
   }
-  throw new CommandFailure(`No port from ${RPC_PORT_MIN} on is free for commands. Set 'rpc_addr' in a file`);
+  throw new CommandFailure(
+    `No free RPC port found, starting at ${RPC_PORT_MIN}. Set 'rpc_addr' in a config file`,
+  );
 }
 
 /** The ports in the configurations of this host's other services, which may be stopped now, and their clusters. */
@@ -105,7 +107,7 @@ function reservedPorts(own: string, platform: Platform): Map<number, string> {
 }
 
 /**
- * @param agentPort the gossip port of the cluster's own agent, if that runs, as it does after the installation.
+ * @param agentPort the gossip port of the cluster's own agent, if it is running, as it is after installation.
  * @returns warnings for an agent with `-dir`, whose ports can also come from flags.
  * @throws {CommandFailure} if the gossip port of a service is taken.
  */
@@ -119,11 +121,11 @@ export async function checkPorts(
   if (user === undefined) {
     const rpc = attempt(() => splitJoinAddress(rpcAddr, 0));
     const advice = (key: string) =>
-      `Unless this agent has it, change '${key}' in ${config}, or use -cluster=NAME`;
+      `Unless this agent is the one using it, change '${key}' in ${config}, or use -cluster=NAME`;
     return [
-      ...isTaken ? [`The port ${bind.port} is taken. ${advice("bind")}`] : [],
+      ...isTaken ? [`Port ${bind.port} is already in use. ${advice("bind")}`] : [],
       ...rpc && isListening(rpc.host, rpc.port, platform)
-        ? [`The port ${rpc.port} is taken. ${advice("rpc_addr")}`]
+        ? [`Port ${rpc.port} is already in use. ${advice("rpc_addr")}`]
         : [],
     ];
   }
@@ -131,7 +133,9 @@ export async function checkPorts(
   const owner = reservedPorts(cluster, platform).get(bind.port);
   if (!isTaken && owner === undefined) return [];
   const by = owner === undefined ? "another program" : `the cluster '${owner}'`;
-  throw new CommandFailure(`The port ${bind.port} is taken by ${by}. Choose another one with -port`);
+  throw new CommandFailure(
+    `Port ${bind.port} is already in use by ${by}. Choose a different port with -port`,
+  );
 }
 
 function isListening(host: string, port: number, platform: Platform): boolean {

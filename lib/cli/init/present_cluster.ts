@@ -25,7 +25,7 @@ export interface PresentKeys {
   readonly source: string;
   /** True if the running agent has reported these keys. Missing if they come from files, which it may not have read yet. */
   readonly areInUse?: true;
-  /** Empty if the agent does not tell them, as HashiCorp's. */
+  /** Empty if the agent does not report them. HashiCorp's agent never does. */
   readonly fingerprints: readonly string[];
 }
 
@@ -85,16 +85,16 @@ async function readAgent(client: RpcClient, source: string, leave: string): Prom
     return { keys: { source, areInUse: true, fingerprints }, port };
   }
   if (members.filter(({ status }) => status !== "left").length <= 1) return { keys: undefined, port };
-  throw inOpenCluster(`${source} has other members`, leave);
+  throw inOpenCluster(`${source} lists other members`, leave);
 }
 
 /** @param values have no key. @throws {CommandFailure} if an agent with them has been a member of a cluster. */
 export function requireNoCluster(values: ConfigValues, files: Files): void {
   if (rememberedMembers(values, files).length <= 1) return;
-  throw inOpenCluster(`${values.snapshotPath} has other members`, "stop the agent and remove that file");
+  throw inOpenCluster(`${values.snapshotPath} lists other members`, "stop the agent and remove that file");
 }
 
-/** The addresses in the snapshot, with that of the agent itself. */
+/** The addresses in the snapshot, including the agent's own. */
 export function rememberedMembers(
   { snapshotPath, rejoinAfterLeave }: Pick<ConfigValues, "snapshotPath" | "rejoinAfterLeave">,
   files: Files,
@@ -116,7 +116,7 @@ export async function isPlainAgentOpen({ platform }: CommandContext): Promise<bo
 
 function inOpenCluster(sign: string, exit: string): CommandFailure {
   return new CommandFailure(
-    `This host is in a cluster without a key: ${sign}. To keep the cluster, follow 'Encrypt a running cluster' in ` +
-      `access.md. To give it up, ${exit}, and repeat this command`,
+    `This host is already in an unencrypted cluster: ${sign}. To keep the cluster, follow 'Encrypt a running cluster' in ` +
+      `access.md. To abandon the cluster, ${exit}, then rerun this command`,
   );
 }

@@ -38,8 +38,8 @@ export async function printSecret(context: CommandContext<Platform>): Promise<nu
   }
   print(await orFail(FAILURE, invitationInFiles(directory, platform)));
   platform.ui.err(
-    `Warning: The secret comes from the files of ${directory}. If this agent has missed a change ` +
-      "of the key, the secret is outdated\n",
+    `Warning: The secret was built from the files in ${directory}. If this agent missed a key ` +
+      "rotation, the secret is outdated\n",
   );
   return 0;
 }
@@ -54,7 +54,7 @@ async function directoryToRead(context: CommandContext<Platform>): Promise<strin
   const dir = flags.text("dir");
   if (dir !== undefined) {
     if (flags.text("rpc-addr") !== undefined) {
-      throw new CommandFailure("-dir does not go with -rpc-addr. Remove one of them");
+      throw new CommandFailure("-dir cannot be used with -rpc-addr. Remove one of them");
     }
     return choosePlaces(DEFAULT_CLUSTER, dir, platform).directory;
   }
@@ -81,7 +81,7 @@ function primaryKey(config: AgentConfig, directory: string, { files }: Platform)
   const key = config.keyringFile === "" ? config.encryptKey : readKeyringFile(config.keyringFile, files)[0];
   if (key === undefined) {
     throw new Error(
-      `the files of ${directory} have no key. Start the agent, or run 'serf init' for a new cluster`,
+      `no encryption key found in ${directory}. Start the agent, or run 'serf init' to create a cluster`,
     );
   }
   if (!config.encryptVerifyIncoming || !config.encryptVerifyOutgoing) {

@@ -40,7 +40,7 @@ export class Report {
     else this.#ui.out(`${printableLine(line)}\n`);
   }
 
-  /** Prints the JSON, if the flag asks for it. install.sh reads it by lines, so each field and each message has its own. */
+  /** Prints the JSON, if requested. Each field and message gets its own line, because install.sh relies on that. */
   end(outcome: Outcome): void {
     if (!this.isJson) return;
     const { cluster, user } = this.#places;
@@ -86,21 +86,26 @@ export class Report {
     const { cluster, config, keyring, printCommand, startCommand, user } = this.#places;
     this.say(`Wrote ${config} and ${keyring}. This host is ${address.host}.`);
     if (others !== "") {
-      this.say(`It also has ${others}. If the other hosts reach it there, set 'advertise' in ${config}.`);
+      this.say(
+        `Other addresses: ${others}. If the other hosts should use one of these, set 'advertise' in ${config}.`,
+      );
       if (isFirstHost) this.say(`Then get a new secret with '${printCommand}'.`);
     }
     if (cluster !== DEFAULT_CLUSTER) {
       this.say(
-        `The cluster '${cluster}' uses the port ${address.port}. Open it for UDP and TCP between its members.`,
+        `The cluster '${cluster}' uses the port ${address.port}. Allow UDP and TCP on this port between its members.`,
       );
       if (user !== undefined) this.say(`Commands need -cluster=${cluster}, or SERF_CLUSTER=${cluster}.`);
     } else if (boundPort !== DEFAULT_PORT) {
-      this.say(`This host uses the port ${address.port}. Open it for UDP and TCP between the members.`);
+      this.say(
+        `This host uses the port ${address.port}. Allow UDP and TCP on this port between the members.`,
+      );
     }
     this.restart("Start the agent", startCommand);
   }
 
   secret(invitation: Invitation): void {
+    // Released versions of install.sh match the start of this line.
     this.say(`On each further host, run \`${this.#places.joinCommand}\` and paste this secret:`);
     this.#secret = encodeSecret(invitation);
     this.say(this.#secret);

@@ -25,11 +25,11 @@ import { isPort } from "./ports.ts";
 const OPEN = "1";
 const RESTRICTED = "2";
 const NAMED = "3";
-/** Every body begins with `["`, which is `Wy` in base64. So a host with the name `serf1` is no start of a secret. */
+/** Every body begins with `["`, which is `Wy` in base64. So a host named `serf1` is not mistaken for a secret. */
 const COMPLETE = /serf([123]):(Wy[A-Za-z0-9+/=]+):([0-9a-f]{8})/;
 const START = /serf\d+:/;
 const LATER = /serf(?![123]:)\d+:[\w+/=-]{40}/;
-/** What mail, terminals and JSON put into a long line: breaks, marks of a quotation, and escapes. */
+/** What mail, terminals and JSON put into a long line: line breaks, quote markers and escapes. */
 const WRAPPING = /\\+[nrt]?|[\s>]/g;
 
 export function encodeSecret(
@@ -70,9 +70,12 @@ export function decodeSecret(text: string): Invitation {
 }
 
 function faultOf(text: string): string {
-  if (LATER.test(text)) return "The secret comes from a later version of Serf. Install that version here";
+  if (LATER.test(text)) {
+    return "The secret was created by a newer version of Serf. Install that version on this host";
+  }
   if (hasSecret(text)) return "The secret is incomplete or damaged. Copy all of it again, as one line";
-  return "The input has no secret, which begins with 'serf1:', 'serf2:' or 'serf3:'. 'serf init -print' on a member prints it";
+  return "No join secret found in the input. A secret starts with 'serf1:', 'serf2:' or 'serf3:'. " +
+    "To get one, run 'serf init -print' on a member";
 }
 
 function decodeBody(version: string, body: string): Invitation | undefined {
@@ -100,7 +103,7 @@ function decodeHead([cluster = "", portText, access]: readonly string[]): Partia
   };
 }
 
-/** Covers the digit of the later versions too, so that no mistake opens a host. */
+/** Newer formats also cover the version digit, so that a typo cannot turn off access restrictions. */
 function checksumOf(version: string, body: string): string {
   const covered = version === OPEN ? body : `${version}:${body}`;
   return crc32(new TextEncoder().encode(covered)).toString(16).padStart(8, "0");

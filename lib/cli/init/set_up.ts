@@ -58,7 +58,9 @@ export async function setUp(
   );
   const work = new SetUp(context, places, flagged, invitation).run().catch((error) => {
     if (!/: (?:permission denied|read-only file system)$/.test(errorText(error))) throw error;
-    const advice = places.user === undefined ? "Give -dir a directory of your own" : "Use sudo, or -dir";
+    const advice = places.user === undefined
+      ? "Set -dir to a directory that you can write to"
+      : "Use sudo, or choose another directory with -dir";
     throw new Error(`${errorText(error)}. ${advice}`, { cause: error });
   });
   await orFail("Error setting up this host", work);
@@ -118,7 +120,7 @@ class SetUp {
     const { directory } = this.#places;
     const facts = this.#files.stat(directory);
     if (facts?.isDirectory === false) {
-      throw new CommandFailure(`${directory} is a file. Give -dir a directory`);
+      throw new CommandFailure(`${directory} is a file. Set -dir to a directory`);
     }
     const layer = facts === undefined ? {} : readConfigPaths([directory], this.#files, () => {});
     const present = mergeLayers(DEFAULTS, layer);
@@ -143,7 +145,7 @@ class SetUp {
     return keysInFiles(present, this.#files);
   }
 
-  /** True if the running agent has these keys, and the tokens that the files ask for. In doubt, it is false. */
+  /** True if the running agent has these keys, and the tokens that the files ask for. False if in doubt. */
   async #agentUses({ fingerprints, areInUse }: PresentKeys, layer: ConfigLayer): Promise<boolean> {
     if (layer.tokenDir && this.#files.stat(`${layer.tokenDir}/${TOKEN_FILES[0].name}`) === undefined) {
       return false;
@@ -158,7 +160,7 @@ class SetUp {
     const { flags, platform } = this.#context;
     // No agent can have started with a directory that has no configuration.
     if (user === undefined && Object.keys(layer).length === 0) return undefined;
-    // The default address is that of another cluster.
+    // The default address belongs to another cluster.
     const own = cluster === DEFAULT_CLUSTER
       ? mergeLayers(DEFAULTS, layer).rpcAddr
       : user
@@ -171,7 +173,9 @@ class SetUp {
 
   #requireNoFile(path: string, fault: string): void {
     if (this.#files.stat(path) === undefined) return;
-    throw new CommandFailure(`${path} exists, but ${fault}. Move it away, and repeat this command`);
+    throw new CommandFailure(
+      `${path} exists, but ${fault}. Move the existing file elsewhere, then rerun this command`,
+    );
   }
 
   /** Returns the file of `-access=group`, if the flag or the secret asks for it and this host is still open. */
@@ -186,13 +190,14 @@ class SetUp {
     if (!isWanted) return [];
     if (tokens === undefined) {
       throw new CommandFailure(
-        "Access by group needs file modes, which have no effect on Windows. Use -access=open, and set 'rpc_auth'",
+        "-access=group relies on file modes, which have no effect on Windows. Use -access=open, and set 'rpc_auth'",
       );
     }
     this.#requireNoFile(access, "has no 'token_dir'");
     if (present.rpcAddr.startsWith("unix:") && !/[67]$/.test(present.rpcSocketMode)) {
       this.#report.warn(
-        "The mode of the RPC socket may keep the group out. Set 'rpc_socket_mode' to 0666 to let the tokens decide",
+        "The RPC socket's permissions may lock the group out. " +
+          "Set 'rpc_socket_mode' to 0666, so that tokens alone control access",
       );
     }
     return [accessFile(access, tokens)];
@@ -206,11 +211,12 @@ class SetUp {
     if (invitation !== undefined && !fingerprints.includes(wanted ?? "")) {
       const exit = source === keyring
         ? `remove that file and ${config}`
-        : "remove that key and the options to join";
+        : "remove that key and the join options";
       throw new CommandFailure(
-        `This host has another key in ${source}. The secret may be outdated: '${printCommand}' on a member prints the ` +
-          `present one. Only if this host is to move to another cluster, stop the agent, ${exit}, remove ` +
-          `${present.snapshotPath || snapshot}*, and repeat this command`,
+        `This host already has a different key in ${source}. The secret may be outdated: ` +
+          `run '${printCommand}' on a member to get the current one. ` +
+          `If you really want to move this host to another cluster, stop the agent, ${exit}, ` +
+          `remove ${present.snapshotPath || snapshot}*, then rerun this command`,
       );
     }
     const differing = firstDifferingFlag(this.#context.flags, this.#flagged, present);
@@ -222,7 +228,7 @@ class SetUp {
       await this.#files.create(added);
       this.#report.access();
       this.#report.variables(present.rpcAddr, true);
-      this.#report.restart("This takes effect when the agent starts again");
+      this.#report.restart("Restart the agent to apply this change");
       if (!invitation?.isRestricted) {
         this.#report.say(
           `Do the same on the other hosts. For new hosts, get a new secret with '${printCommand}' after the restart.`,
@@ -233,8 +239,10 @@ class SetUp {
     this.#report.say(
       `This host has ${invitation === undefined ? "a" : "this"} key in ${source}. Nothing was changed.`,
     );
-    if (!areInUse) this.#report.restart("If the agent does not use it yet");
-    if (invitation === undefined) this.#report.say(`'${printCommand}' prints the secret for further hosts.`);
+    if (!areInUse) this.#report.restart("If the agent is not using the key yet, restart it");
+    if (invitation === undefined) {
+      this.#report.say(`To add more hosts, get the join secret with '${printCommand}'.`);
+    }
     return false;
   }
 
@@ -243,7 +251,7 @@ class SetUp {
     const places = this.#places;
     const invitation = this.#invitation;
     requireNoCluster(present, this.#files);
-    this.#requireNoFile(places.config, "gives the agent no key");
+    this.#requireNoFile(places.config, "does not set an encryption key");
     this.#requireNoFile(places.keyring, "the configuration does not use it");
     const key = invitation?.key ?? newKey(platform.random);
     const chosen = this.#chooseOptions(present, layer);
@@ -307,7 +315,7 @@ class SetUp {
       : chosen;
   }
 
-  /** Those of the flag and of the secret. @param ownPort the port of this host, which counts for an address without one. */
+  /** The addresses from the flag and the secret. @param ownPort this host's port, the default for these addresses. */
   #addressesToJoin(ownPort: number): string[] {
     const invitation = this.#invitation;
     const flagged = this.#context.flags.list("retry-join") ?? [];
@@ -324,12 +332,14 @@ class SetUp {
       this.#invitation === undefined &&
       [retryJoin, startJoin, joinCommand, discover].some(({ length }) => length > 0)
     ) {
-      warnings.push("The configuration names hosts to join. They need the new key: give them the secret");
+      warnings.push(
+        "The configuration already lists hosts to join. They need the new key, so set them up with the join secret",
+      );
     }
     if (cluster !== DEFAULT_CLUSTER && user !== undefined && await isPlainAgentOpen(this.#context)) {
       warnings.push(
-        "The plain agent runs without a key, as the same user, so every host can join it. If you do not need it, " +
-          "run: systemctl disable --now serf",
+        "The default cluster's agent is running as the same user and has no key, so any host can join it. " +
+          "If you do not need it, run: systemctl disable --now serf",
       );
     }
     return warnings;
@@ -340,7 +350,7 @@ class SetUp {
     const key = firstDifference(chosen, mergeLayers(chosen, layer));
     if (key === undefined) return;
     throw new CommandFailure(
-      `A file in ${this.#places.directory} has another value for '${key}'. Remove it there, and repeat this command`,
+      `A file in ${this.#places.directory} sets '${key}' to a different value. Remove that setting, then rerun this command`,
     );
   }
 
@@ -348,6 +358,8 @@ class SetUp {
     if (!access.isOpen || unixPath(rpcAddr) !== undefined) return [];
     const { tokens, accessCommand } = this.#places;
     const remedy = tokens === undefined ? "set 'rpc_auth'" : `run: ${accessCommand}`;
-    return [`Every user of this host can get the key from the agent, and deploy. To prevent that, ${remedy}`];
+    return [
+      `Any user on this host can deploy, and can get the encryption key from the agent. To prevent that, ${remedy}`,
+    ];
   }
 }

@@ -24,12 +24,13 @@ const REPLY_BYTES_MAX = 4_096;
 
 /** Why an address has not accepted the key. */
 export const FAULTS = {
-  otherKey: "has another key",
-  noKey: "runs without a key. Restart its agent, if 'serf init' has run there",
-  refused: "refuses the connection. Start its agent, or open the port for TCP and UDP",
-  silent: "does not answer. Start the host, or open the port for TCP and UDP",
-  closed: "has closed the connection. Compare its 'label' with the secret, and check its 'allowed_networks'",
-  noAgent: "does not answer as an agent does. Check that this is its gossip port",
+  otherKey: "uses a different key",
+  noKey: "is running without a key. If you already ran 'serf init' there, restart its agent",
+  refused: "refused the connection. Start its agent, or open the port for TCP and UDP",
+  silent: "is not responding. Start the host, or open the port for TCP and UDP",
+  closed:
+    "closed the connection. Make sure that its 'label' matches the secret, and check its 'allowed_networks'",
+  noAgent: "did not respond like a Serf agent. Check that this is the gossip port",
 } as const;
 
 export interface Trial {

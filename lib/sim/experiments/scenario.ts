@@ -33,9 +33,9 @@ export interface Scenario {
   readonly partitionMs: number;
   /** Number of slow members. The process of a slow member stops repeatedly. @default {0} */
   readonly slow: number;
-  /** Time for which the process of a slow member stops. @default {4000} */
+  /** How long a slow member pauses. @default {4000} */
   readonly slowBlockedMs: number;
-  /** Time for which the process of a slow member runs between two stops. @default {1000} */
+  /** How long a slow member runs between pauses. @default {1000} */
   readonly slowRunningMs: number;
   /** Number of members that are killed together, {@linkcode KILL_AT_MS} after the start. @default {1} */
   readonly kill: number;
@@ -55,7 +55,7 @@ export const SIMULATED_NODES_MAX = 10_000;
 export const KILL_AT_MS = 2_000;
 /** Time from the start of the simulation until the first user event. */
 export const EVENT_AT_MS = 1_000;
-/** Time from the stop of a member until it starts again. */
+/** How long a restarting member stays down. */
 export const CHURN_DOWN_MS = 10_000;
 /**
  * Returns the maximum number of members that restart: half of the members that are neither killed nor slow. The other
@@ -122,11 +122,12 @@ export function resolveScenario(overrides: Partial<Scenario>): Scenario {
   }
   const churnMax = Math.floor(churnableMembers(scenario) * 60_000 / CHURN_DOWN_MS);
   if (scenario.churnPerMinute > churnMax) {
-    const text = `${scenario.churnPerMinute} a minute is too many for so few members: at most ${churnMax}`;
+    const text =
+      `${scenario.churnPerMinute} per minute is too many for a cluster of this size. The maximum is ${churnMax}`;
     throw new OptionError("churnPerMinute", text);
   }
   if (!Object.hasOwn(PROFILES, scenario.profile)) {
-    throw new OptionError("profile", `${scenario.profile} is none of lan, wan and local`);
+    throw new OptionError("profile", `${scenario.profile} is not one of lan, wan or local`);
   }
   for (const field of ["lossRatio", "duplicateRatio", "reorderRatio"] as const) {
     checkWithin(scenario, field, 0, 1, "between 0 and 1 (or 0% and 100%)");

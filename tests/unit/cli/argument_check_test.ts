@@ -21,23 +21,32 @@ Deno.test("an agent does not start if a flag that protects it would have no effe
   const cases: [string[], string][] = [
     [
       ["-join", "A", "B", "-encrypt", "SECRET"],
-      "'-encrypt' would have no effect, because flags end at 'B'. Remove that argument",
+      "'-encrypt' would have no effect, because flag parsing stops at 'B'. Remove that argument",
     ],
     [
       ["join", "A", "--keyring-file=x"],
-      "'--keyring-file' would have no effect, because flags end at 'join'. Remove that argument",
+      "'--keyring-file' would have no effect, because flag parsing stops at 'join'. Remove that argument",
     ],
     [
       ["A", "-config-dir=/etc/serf"],
-      "'-config-dir' would have no effect, because flags end at 'A'. Remove that argument",
+      "'-config-dir' would have no effect, because flag parsing stops at 'A'. Remove that argument",
     ],
     [
       ["--", "-rpc-auth=SECRET"],
-      "'-rpc-auth' would have no effect, because flags end at '--'. Remove the '--'",
+      "'-rpc-auth' would have no effect, because flag parsing stops at '--'. Remove the '--'",
     ],
-    [["\u2013encrypt", "SECRET"], "'\u2013encrypt' does not begin with a hyphen. Type it again"],
-    [["\u2014encrypt=SECRET"], "'\u2014encrypt' does not begin with a hyphen. Type it again"],
-    [["\u2014encrypt\u00a0SECRET"], "'\u2014encrypt' does not begin with a hyphen. Type it again"],
+    [
+      ["\u2013encrypt", "SECRET"],
+      "'\u2013encrypt' starts with a typographic dash. Retype it with a plain hyphen",
+    ],
+    [
+      ["\u2014encrypt=SECRET"],
+      "'\u2014encrypt' starts with a typographic dash. Retype it with a plain hyphen",
+    ],
+    [
+      ["\u2014encrypt\u00a0SECRET"],
+      "'\u2014encrypt' starts with a typographic dash. Retype it with a plain hyphen",
+    ],
     [
       ["-node", "-encrypt", "SECRET"],
       "'-encrypt' was read as the value of the flag before it. Give that flag a value",
@@ -74,7 +83,7 @@ Deno.test("an agent does not start if a space that does not separate arguments h
     );
   }
   const { code, err } = await run("agent", "-encrypt\u00a0SECRET", "-node=b");
-  const text = "-encrypt needs an equals sign, or an ordinary space outside of quotes, before its value\n";
+  const text = "-encrypt must be separated from its value by '=' or by an ordinary, unquoted space\n";
   deepEqual([code, err], [1, text]);
 });
 
@@ -112,7 +121,7 @@ Deno.test("an agent starts with a warning if the variable with its key is empty"
       equal(lostProtection(agent.spec, flags), undefined, args.join(" "));
       equal(
         argumentWarnings(agent.spec, flags).at(-1),
-        `-${name} has no value, and no effect. Check the variable that it comes from`,
+        `-${name} has no value, so it is ignored. Check for an unset shell variable`,
       );
     }
   }
@@ -135,13 +144,13 @@ Deno.test("no message shows an argument that can be a secret", async () => {
     [["keys", KEY], "Warning: 'serf keys' ignores the argument '<hidden>'"],
     [
       ["keys", `-install\u00a0${KEY}`],
-      "-install needs an equals sign, or an ordinary space outside of quotes",
+      "-install must be separated from its value by '=' or by an ordinary, unquoted space",
     ],
     [["keys", `-instal\u00a0${KEY}`], "flag provided but not defined: -instal\u00a0<hidden>"],
     [["keys", `---install=${KEY}`], "bad flag syntax: ---install=<hidden>"],
     [["agent", "-protocol", KEY], 'invalid value "<hidden>" for flag -protocol'],
     [["agent", `-replay=${KEY}`], 'invalid boolean value "<hidden>" for -replay'],
-    [["-rpc-auth", "SECRET", "members"], "unknown command after a flag. Write the command first"],
+    [["-rpc-auth", "SECRET", "members"], "unknown command after a flag. Put the command first"],
     [[KEY], "unknown command '<hidden>'"],
   ];
   for (const [args, message] of cases) {
@@ -152,7 +161,7 @@ Deno.test("no message shows an argument that can be a secret", async () => {
   const { out } = await run("agent", KEY, "-encrypt", KEY);
   equal(
     out,
-    "==> Error: '-encrypt' would have no effect, because flags end at '<hidden>'. Remove that argument\n",
+    "==> Error: '-encrypt' would have no effect, because flag parsing stops at '<hidden>'. Remove that argument\n",
   );
 });
 
@@ -162,11 +171,11 @@ Deno.test("a command warns about arguments that it ignores or reads in another w
     [["members", "-name", "-detailed"], "'-detailed' was read as the value of the flag before it"],
     [
       ["event", "deploy", "-coalesce=false"],
-      "'-coalesce' was not read as a flag. Write it before the other arguments",
+      "'-coalesce' was not read as a flag. Put it before the other arguments",
     ],
     [
       ["query", "-no-ack", "load", "\u2013timeout=5s"],
-      "'\u2013timeout' was not read as a flag. Write it before the other arguments",
+      "'\u2013timeout' was not read as a flag. Put it before the other arguments",
     ],
   ];
   for (const [args, message] of cases) {

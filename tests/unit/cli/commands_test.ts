@@ -91,7 +91,8 @@ Deno.test("every client command reports a refused connection on standard output"
     deepEqual(await runInTime(new FakePlatform(), args), {
       code: 1,
       out: "Error connecting to Serf agent: dial tcp 127.0.0.1:7373: connect: connection refused\n",
-      err: "No agent runs at 127.0.0.1:7373. 'serf agent' starts one, and -rpc-addr names another address\n",
+      err:
+        "No agent is running at 127.0.0.1:7373. Start one with 'serf agent', or use -rpc-addr to connect to another address\n",
       ms: isChange ? 1_000 : 0,
     }, args.join(" "));
   }
@@ -103,11 +104,11 @@ Deno.test("on a host with the service, every client command points to systemd in
     Object.assign(fake, {
       files: new FakeFiles(Object.fromEntries(paths.map((path) => [path, "127.0.0.1:25001"]))),
     });
-    return (await runInTime(fake, args)).err.replace(/^No agent runs at \S+ /, "");
+    return (await runInTime(fake, args)).err.replace(/^No agent is running at \S+ /, "");
   };
   const booted = "/run/systemd/system/";
-  const status = "'systemctl status serf' shows the state of the service";
-  const expected = `${status}, and -rpc-addr names another address\n`;
+  const status = "Check the service with 'systemctl status serf'";
+  const expected = `${status}, or use -rpc-addr to connect to another address\n`;
   const service = [booted, "/usr/lib/systemd/system/serf.service"];
   const others = [["doctor"], ["status"], ["ui"], ["rollout", "deploy", "v1"], [
     "members",
@@ -119,10 +120,10 @@ Deno.test("on a host with the service, every client command points to systemd in
   equal(await adviceWith([booted, "/etc/systemd/system/serf.service"]), expected);
   equal(
     await adviceWith([...service, "/etc/serf@cache/cluster.json", "/run/serf@cache/address"]),
-    `${status}. Use -cluster with one of the clusters that run here: cache\n`,
+    `${status}. Use -cluster to select a cluster that is running on this host: cache\n`,
   );
   // A container can have the package without systemd.
-  for (const path of service) match(await adviceWith([path]), /^'serf agent' starts one/);
+  for (const path of service) match(await adviceWith([path]), /^Start one with 'serf agent'/);
 });
 
 Deno.test("an RPC address with quotes or spaces around it or in it is named with its source", async () => {
@@ -149,17 +150,17 @@ Deno.test("a refused command names the empty variable with its token", async () 
     return command === "handshake" ? undefined : { error: "Authentication required" };
   });
   const { err } = await run(agent, "members", "-rpc-auth=");
-  equal(err, "-rpc-auth has no value. Check the variable that it comes from\n");
+  equal(err, "-rpc-auth has no value. Check for an unset shell variable\n");
 });
 
 Deno.test("join ignores empty addresses, as from empty variables", async () => {
   const agent = answering("join", { body: { Num: 1 } });
   const { code, err } = await run(agent, "join", "", "10.0.0.1", " ");
-  deepEqual([code, err], [0, "Warning: an empty address to join is ignored\n"]);
+  deepEqual([code, err], [0, "Warning: ignoring an empty join address\n"]);
   deepEqual(agent.bodyOf("join")?.["Existing"], ["10.0.0.1"]);
   deepEqual(await run(new FakePlatform(), "join", ""), {
     code: 1,
-    out: "Error joining the cluster: the address is empty. Check the variable that it comes from\n",
+    out: "Error joining the cluster: the address is empty. Check for an unset shell variable\n",
     err: "",
   });
 });
@@ -184,7 +185,7 @@ Deno.test("every client command reports the agent's error after its own prefix, 
     deepEqual([code, out], [1, `${prefix}: Authentication required\n`], args.join(" "));
     match(
       err,
-      /^The agent requires a token. .*SERF_RPC_AUTH .*SERF_RPC_AUTH_FILE .*-rpc-auth\n$/,
+      /^The agent requires a token. .*SERF_RPC_AUTH, .*SERF_RPC_AUTH_FILE .*-rpc-auth\n$/,
       args.join(" "),
     );
     equal(agent.closed, 1, args.join(" "));
@@ -372,7 +373,7 @@ Deno.test("force-leave warns of an unknown name, unless the agent is searching f
       report: { body: { Report: JSON.stringify({ ...repair(REPORT, {}), rejoinFault }) } },
     };
     const { code, err } = await run(new FakeAgent(({ command }) => answers[command]), "force-leave", name);
-    deepEqual([code, err], [0, warns ? `Warning: no member has the name '${name}'\n` : ""]);
+    deepEqual([code, err], [0, warns ? `Warning: there is no member named '${name}'\n` : ""]);
   }
 });
 
@@ -597,7 +598,7 @@ Deno.test("serf drain refuses 'serf drain off', and names an agent that cannot d
   const agent = () => answering("drain-services", { error: "Unsupported command" });
   deepEqual(await run(agent(), "drain", "off").then(({ code, out }) => [code, out]), [
     1,
-    "To end a drain, write -off\n",
+    "To stop draining, use -off (with a hyphen)\n",
   ]);
   match(
     (await run(agent(), "drain", "web", "-off")).out,

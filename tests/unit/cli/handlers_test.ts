@@ -55,7 +55,7 @@ Deno.test("serf handlers test takes the tags from the tags file, as the agent do
 
 Deno.test("serf handlers test reports wrong arguments and a configuration that is not valid", async () => {
   const unknown = (event: string) =>
-    `'${event}' is not an event. Write user:NAME, query:NAME or, for example, member-join\n`;
+    `Invalid event '${event}': use user:NAME, query:NAME or a member event such as member-join\n`;
   const cases: readonly (readonly [args: string[], output: string])[] = [
     [["test", "member-jion"], unknown("member-jion")],
     [["test", "user"], unknown("user")],

@@ -344,8 +344,9 @@ Deno.test("serf keys changes the keys of all members, and prints its success", a
     deepEqual(await run(agent, "keys", flag), {
       code: 0,
       out,
-      err: "Warning: these members do not run, and keep their old keys: b\\n (failed), c (left). " +
-        "Copy the keyring file of another member to them before their agents start\n",
+      err:
+        "Warning: these members are not running, so they still have their old keys: b\\n (failed), c (left). " +
+        "Copy another member's keyring file to them before starting their agents\n",
     });
   }
 });

@@ -93,9 +93,9 @@ Deno.test("sim reports invalid flags in one line", async () => {
     ["-partition=10%:", "Invalid -partition: 10%:\n"],
     ["-kill=8", "Invalid -kill: 8 is not a whole number between 0 and 7\n"],
     ["-duration=1s", "Invalid -duration: 1s is not between 5s and 24h\n"],
-    ["-profile=moon", "Invalid -profile: moon is none of lan, wan and local\n"],
-    ["-format=png", "Invalid -format: png is none of text, json and svg\n"],
-    ["-format=toString", "Invalid -format: toString is none of text, json and svg\n"],
+    ["-profile=moon", "Invalid -profile: moon is not one of lan, wan or local\n"],
+    ["-format=png", "Invalid -format: png is not one of text, json or svg\n"],
+    ["-format=toString", "Invalid -format: toString is not one of text, json or svg\n"],
     ["extra", "Unexpected argument: extra\n"],
   ];
   for (const [arg, out] of cases) deepEqual(await run("-nodes=8", arg), { code: 1, out, err: "" }, arg);
@@ -123,7 +123,7 @@ Deno.test("sim says at once if the memory is too small, and how much it needs", 
     equal(await runCli(["sim", ...args], fake.platform), 1);
     equal(
       fake.stdout,
-      `This simulation needs about ${needed} of memory, but only ${present}. Choose fewer -nodes, or fewer that fail\n`,
+      `This simulation needs about ${needed} of memory, but only ${present}. Reduce -nodes, or simulate fewer failures\n`,
     );
   }
 });

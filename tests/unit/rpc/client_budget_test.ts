@@ -137,8 +137,8 @@ Deno.test("RpcSession: clients that read nothing are dropped when the total is t
   match(
     lines[0]!,
     new RegExp(
-      `\\[WARN\\] agent\\.ipc: Dropping client: 127\\.0\\.0\\.1:50000: it uses ${held} bytes ` +
-        "of buffers, and all clients exceed their limit$",
+      `\\[WARN\\] agent\\.ipc: Dropping client: 127\\.0\\.0\\.1:50000: it is using ${held} bytes ` +
+        "of buffers, and the total for all clients is over the limit$",
     ),
   );
   await talks[0]!.ended;

@@ -109,7 +109,7 @@ Deno.test("init -join fails if the secret has only addresses of this host", asyn
       const host = new Host({ ...RENTED, ...PRIVATE });
       await host.refuses(
         [host.join(secretOf(...addresses)), ...flags],
-        /^The secret has only addresses of this/,
+        /^The join secret lists only this host's own addresses/,
       );
     }
   }
@@ -130,10 +130,13 @@ Deno.test("init -join takes an address of this host from its own secret, or besi
 Deno.test("init fails if a program other than the service's agent has the gossip port", async () => {
   const host = new Host(PRIVATE);
   host.takenPorts = [7946, 8000];
-  await host.refuses([], /^The port 7946 is taken by another program\. Choose another one with -port\n$/);
-  await host.refuses([host.join(secretOf("10.0.0.1:7946"))], /^The port 7946 is taken/);
+  await host.refuses(
+    [],
+    /^Port 7946 is already in use by another program\. Choose a different port with -port\n$/,
+  );
+  await host.refuses([host.join(secretOf("10.0.0.1:7946"))], /^Port 7946 is already in use/);
   host.runAgent();
-  await host.refuses(["-port=8000"], /^The port 8000 is taken/);
+  await host.refuses(["-port=8000"], /^Port 8000 is already in use/);
   match(await host.init(), /^Wrote/);
 });
 

@@ -37,7 +37,7 @@ Deno.test("each cut, each lost character and each changed one is noticed", () =>
 
 Deno.test("a secret without an address, and one of a later version, are refused", () => {
   throws(() => decodeSecret(encodeSecret({ ...INVITATION, addresses: [] })), /incomplete or damaged/);
-  throws(() => decodeSecret(SECRET.replace("serf1", "serf4")), /later version/);
+  throws(() => decodeSecret(SECRET.replace("serf1", "serf4")), /newer version/);
 });
 
 Deno.test("a secret carries -access=group, and no changed digit removes that", () => {

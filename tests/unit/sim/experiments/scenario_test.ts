@@ -19,7 +19,7 @@ Deno.test("resolveScenario() names the field with an invalid value", () => {
     [{ nodes: 5, kill: 5 }, "kill", "5 is not a whole number between 0 and 4"],
     [{ nodes: 5, slow: -1 }, "slow", "-1 is not a whole number between 0 and 4"],
     [{ nodes: 5, slow: 3, kill: 2 }, "kill", "at least one member must be neither killed nor slow"],
-    [{ profile: "moon" as "lan" }, "profile", "moon is none of lan, wan and local"],
+    [{ profile: "moon" as "lan" }, "profile", "moon is not one of lan, wan or local"],
     [{ lossRatio: 1.01 }, "lossRatio", "1.01 is not between 0 and 1 (or 0% and 100%)"],
     [{ duplicateRatio: NaN }, "duplicateRatio", "NaN is not between 0 and 1 (or 0% and 100%)"],
     [{ partitionRatio: 0.6 }, "partitionRatio", "0.6 is not between 0 and 0.5 (or 0% and 50%)"],
@@ -31,7 +31,7 @@ Deno.test("resolveScenario() names the field with an invalid value", () => {
     [
       { nodes: 30, kill: 5, slow: 4, churnPerMinute: 61 },
       "churnPerMinute",
-      "61 a minute is too many for so few members: at most 60",
+      "61 per minute is too many for a cluster of this size. The maximum is 60",
     ],
   ];
   for (const [overrides, option, message] of cases) {
@@ -71,5 +71,8 @@ Deno.test("Roles lets at most half of the members restart", () => {
   const { nodes, roles } = assign({ nodes: 30, churnPerMinute: 60, durationMs: 120_000 });
   equal(roles.churned.length, 120);
   equal(nodes.filter((node) => roles.isPermanent(node)).length, 15);
-  throws(() => assign({ nodes: 2, kill: 1, churnPerMinute: 1 }), /too many for so few members: at most 0/);
+  throws(
+    () => assign({ nodes: 2, kill: 1, churnPerMinute: 1 }),
+    /too many for a cluster of this size\. The maximum is 0/,
+  );
 });
