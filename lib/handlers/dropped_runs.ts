@@ -10,9 +10,9 @@ const THROTTLE_MS = 10_000;
 
 /** Why a run was dropped, and what the log says about it. */
 const CAUSES = {
-  full: "it does not keep up, and the queue is full. Make it faster, or set 'parallel'",
+  full: "the handler cannot keep up, and its queue is full. Make it faster, or set 'parallel'",
   removed: "the handler is no longer configured",
-  ended: "the agent ends. Only user events are saved, and only with snapshot_path",
+  ended: "the agent is shutting down. Only user events are saved, and only if snapshot_path is set",
   discarded: "the snapshot is new, or an earlier version has used it since the events were saved",
 } as const;
 
@@ -66,7 +66,7 @@ export class DroppedRuns {
     this.#unlogged.clear();
   }
 
-  /** Like {@linkcode flushLog}, at a bounded rate. Each run is in one line. */
+  /** Like {@linkcode flushLog}, but rate-limited. Every dropped run is still counted in exactly one line. */
   flushLogThrottled(): void {
     if (this.#throttle.armed || this.#unlogged.size === 0) return;
     this.flushLog();
@@ -77,5 +77,5 @@ export class DroppedRuns {
 function lineOf({ command, cause, count, senders }: UnloggedDrops): string {
   const names = [...senders].slice(0, NAMED_MAX).join(", ") + (senders.size > NAMED_MAX ? " and others" : "");
   const runs = `${count} ${count === 1 ? "run" : "runs"} of '${command}'`;
-  return `agent: Dropped ${runs}${names === "" ? "" : ` for events of ${names}`}: ${CAUSES[cause]}`;
+  return `agent: Dropped ${runs}${names === "" ? "" : ` for events from ${names}`}: ${CAUSES[cause]}`;
 }

@@ -29,12 +29,12 @@ const RUN_LINES_PER_SECOND = 10;
 
 const DROP_TEXTS: Readonly<Record<DroppedRun["cause"], string>> = {
   removed: "a reload has removed the handler",
-  ended: "the agent is ending",
-  full: "too many events wait for the handler",
-  discarded: "its file was discarded",
+  ended: "the agent is shutting down",
+  full: "too many events are queued for the handler",
+  discarded: "the file of saved events was discarded",
 };
 
-/** What handlers use of the log of user events. */
+/** The part of the user event log that handlers use. */
 export type HandlerEventLog = Pick<EventReports, "journal" | "senderOf">;
 
 export type AdmittedRun = Pick<ScriptRun, "handler" | "watcher">;
@@ -134,7 +134,7 @@ export class EventHandlers {
     ];
   }
 
-  /** Those of them that would run here. @param more further tags of this host. */
+  /** The handlers for this user event that would run on this host. @param more additional tags for the host. */
   matching(name: string, more: ReadonlyMap<string, string>): EventHandler[] {
     const accepting = this.accepting(name);
     if (accepting.every(({ tags }) => tags.size === 0)) return accepting;
@@ -144,7 +144,7 @@ export class EventHandlers {
   }
 
   /**
-   * Queues the runs that waited at the end of the earlier run. Call this method once, before the first event. They start
+   * Restores the runs that were queued when the agent stopped. Call this method once, before the first event. They start
    * at {@linkcode resume}.
    * @returns the events that waited to be coalesced.
    */
@@ -288,7 +288,7 @@ export class EventHandlers {
     this.#isClosed = true;
     for (const queue of this.#queues.values()) {
       queue.undoStarts();
-      // Members that have asked must not wait for this one.
+      // The senders of queries must not keep waiting for this agent.
       for (const run of queue.takeAll()) {
         if (run.event.type === "user") queue.add(run);
         else this.#drop(run, "ended");
@@ -365,7 +365,7 @@ export class EventHandlers {
   #logWaiting({ name, waiting }: ScriptQueue, what: string): void {
     const count = waiting.filter(({ saved }) => saved !== undefined).length;
     if (count === 0) return;
-    this.#logger.log(LogLevel.info, `agent: User events that wait for '${name}', ${what}: ${count}`);
+    this.#logger.log(LogLevel.info, `agent: User events queued for '${name}', ${what}: ${count}`);
   }
 
   /** Starts the script for waiting events, oldest first, until `parallel` processes of the script are running. */

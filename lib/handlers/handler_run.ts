@@ -8,6 +8,7 @@
  * Every command goes through {@linkcode runCommand}, which ensures that any required signature has been verified.
  */
 import { errorText } from "../base/error_text.ts";
+import { REFUSAL_PREFIX } from "../base/failure_output.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { printableLine } from "../base/printable.ts";
 import { explainFailure, lastLinesOf } from "../support/last_line.ts";
@@ -20,7 +21,7 @@ import { runScriptFor, type Script, type ScriptOutcome, type ScriptWatcher } fro
 import { SignatureError } from "./signatures/signature_error.ts";
 import { type VerificationPlatform, verifyVersion } from "./signatures/verification.ts";
 
-/** So many of the last lines are in the result of a run. */
+/** The maximum number of output lines in a run's result. */
 const LINES_MAX = 10;
 
 /** `isRefused` is true if the command did not start, because the version is not verified. */
@@ -36,11 +37,11 @@ export interface RunContext {
   signersOf(run: ScriptRun): RequiredSigners;
 }
 
-/** @returns the outcome of the last command that has run, and the same for the watcher of the run. */
+/** @returns the outcome of the last command that ran. Its `end` is the result for the run's watcher. */
 export async function runHandler(context: RunContext, run: ScriptRun): Promise<HandlerOutcome> {
   const { handler, watcher, isDeployment, isPreparation } = run;
   if (isPreparation) return await prepare(context, run);
-  // A roll-out or a catch-up has run both commands before its drain.
+  // A rollout or catch-up already ran `only_if` and `prepare` before it drained the services.
   if (handler.onlyIf !== undefined && !isDeployment) {
     const condition = await runCondition(context, run, watcher);
     const end = { ...endOf(condition, handler.onlyIf), hasNotBegun: condition.failure !== "" };
@@ -101,7 +102,7 @@ function refuse(
   if (!isStopped()) {
     logger.log(LogLevel.error, `agent: Refused a version for script '${handler.script}': ${reason}`);
   }
-  watcher?.onOutput(new TextEncoder().encode(`Refused: ${reason}\n`));
+  watcher?.onOutput(new TextEncoder().encode(`${REFUSAL_PREFIX}${reason}\n`));
   return { ...withoutCommand(reason), isRefused: true };
 }
 

@@ -7,7 +7,7 @@ const PREFIX = "it could not prepare this version: ";
 
 /** For a run that needs a signature after a reload or a tag change, but can no longer be verified. */
 export const UNVERIFIED_TEXT =
-  "it counts as not signed, because the handlers changed during the run. Roll it out again";
+  "it is treated as not signed, because the handlers changed during the run. Roll it out again";
 
 /** @param failure such as `exit status 1: syntax error`. The exit status stays only if the command has printed nothing. */
 export function prepareFailure(failure: string): string {

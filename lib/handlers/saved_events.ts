@@ -23,7 +23,7 @@ const LINES_PER_SECOND = 0.1;
 /** JSON objects that are saved together with the waiting events. */
 export interface SavedNotes {
   readonly restored: readonly unknown[];
-  /** @param allNotes returns the notes that replace all earlier ones when the file is written anew. */
+  /** @param allNotes returns the notes that replace all earlier ones when the file is rewritten. */
   keep(allNotes: () => readonly unknown[]): void;
   append(note: unknown): void;
 }
@@ -37,7 +37,7 @@ export class SavedEvents {
   readonly #waiting: Set<SavedEvent>;
   #lastKey: number;
 
-  /** Begins with the events that waited at the end of the earlier run. */
+  /** Starts with the events that were queued when the agent last stopped. */
   constructor(journal: EventJournal, clock: Clock, logger: Logger) {
     const { waiting, malformed } = decodeRecords(journal.restored);
     this.#journal = journal;
@@ -54,7 +54,7 @@ export class SavedEvents {
     if (malformed === 0) return;
     logger.log(
       LogLevel.warn,
-      `agent: Ignored damaged records of events that waited for handlers: ${malformed}`,
+      `agent: Ignored damaged records of queued handler events: ${malformed}`,
     );
   }
 
@@ -97,12 +97,12 @@ export class SavedEvents {
       isSettled = true;
       this.#clock.disarm(timer);
       if (fault !== undefined) {
-        const text = `'${command}' starts, but its start is not saved: ${fault}`;
-        this.#logger.log(LogLevel.warn, `agent: ${text}. A restart can repeat this run`);
+        const text = `Starting '${command}', but could not record that on disk: ${fault}`;
+        this.#logger.log(LogLevel.warn, `agent: ${text}. It may run again after a restart`);
       }
       start();
     };
-    const timer = new Timer(() => end(`the disk has not answered for ${START_MS / 1_000}s`));
+    const timer = new Timer(() => end(`the disk did not respond within ${START_MS / 1_000}s`));
     this.#clock.arm(timer, START_MS);
     if (saved !== undefined) this.remove(saved);
     this.#journal.sync((error) => end(error?.message));

@@ -26,9 +26,9 @@ const SLOW_MS = 1_000;
 export type ScriptPlatform = Pick<Platform, "clock" | "runScript">;
 
 export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "restarts"> {
-  /** True for the command `only_if`, whose output is no response to a query. */
+  /** True for the command `only_if`, whose output is not a response to a query. */
   readonly isCondition?: boolean;
-  /** True for the command `prepare`, whose output is no response either. */
+  /** True for the command `prepare`, whose output is not a response either. */
   readonly isPreparation?: boolean;
 }
 
@@ -40,7 +40,7 @@ type Log = (level: LogLevel, text: string, lines?: string) => void;
 export interface ScriptOutcome {
   /** The reason of a failure, such as `exit status 3`; "" for success. */
   readonly failure: string;
-  /** True if a handler with `restarts` or a condition has ended with {@linkcode NOT_NEEDED_CODE}, which is no failure. */
+  /** True if a handler with `restarts` or a condition has ended with {@linkcode NOT_NEEDED_CODE}, which is not a failure. */
   readonly hasDeclined?: boolean;
   /** The last line that the script printed before it failed; "" if it printed nothing, or has succeeded. */
   readonly lastLine: string;
@@ -58,9 +58,9 @@ export interface ScriptOutcome {
  * it also ends {@linkcode ANSWER_MARGIN_MS} before the deadline.
  */
 const LATE_OUTPUT_MS = 10_000;
-/** The time that a response needs to the node that asked. */
+/** The time allowed for a response to reach the query's sender. */
 const ANSWER_MARGIN_MS = 250;
-/** If there is output, and no more of it for this time, it is complete. Daemons keep the output open for ever. */
+/** Output counts as complete once it has paused for this long, because daemons never close their output. */
 const QUIET_MS = 1_000;
 
 /**
@@ -164,7 +164,7 @@ function reportNoResponse(event: SerfEvent, failure: string): void {
 /** The warning about a background process that has lost its output. See `cutOff` in lib/platform/platform.ts. */
 export function closedOutputText(script: string): string {
   const name = nameScripts([script]).get(script);
-  return `agent: Closed the output of a background process of '${name}', because too many keep theirs open. Redirect their output`;
+  return `agent: Closed the output of a background process started by '${name}', because too many background processes have their output open. Redirect their output`;
 }
 
 /** Waits until the output has ended, or is complete for another reason. */

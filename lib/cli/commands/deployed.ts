@@ -45,13 +45,15 @@ export default defineCommand({
   const member = flags.text("log");
   const withHistory = flags.bool("history") ?? false;
   readFormat(flags);
-  if (more.length > 0) throw new CommandFailure("Name at most one event, after the options");
+  if (more.length > 0) {
+    throw new CommandFailure("Too many arguments. Specify at most one event name, after the options");
+  }
   if (member !== undefined && withHistory) {
-    throw new CommandFailure("-log shows only the last run. Leave out -history");
+    throw new CommandFailure("-history cannot be used with -log, which shows only the last run");
   }
   if (name === "" && (withHistory || member !== undefined)) {
     throw new CommandFailure(
-      "Write the name of the event after the options. 'serf deployed' lists the names",
+      "Specify an event name after the options. Run 'serf deployed' to list the names",
     );
   }
   return withClient(
@@ -74,7 +76,7 @@ async function list(
   if (readFormat(flags) === "json") return ui.out(`${goJson(deployed as unknown as JsonValue)}\n`);
   if (deployed.deployments.length === 0) {
     ui.err(
-      printable`The hosts that have answered have not deployed ${name === "" ? "anything" : `'${name}'`}\n`,
+      printable`The hosts that answered have not deployed ${name === "" ? "anything" : `'${name}'`}\n`,
     );
   }
   const details = withHistory

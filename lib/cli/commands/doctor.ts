@@ -129,7 +129,7 @@ function reportIfLate(context: CommandContext, answer: Promise<unknown>): () => 
 /** Finds what a single report shows. @throws {CommandFailure} if there is no report. */
 function incompleteDiagnosis(report: AgentReport | undefined): Diagnosis {
   if (report === undefined) {
-    throw new CommandFailure("The agent has not responded in time: its process is stopped or overloaded");
+    throw new CommandFailure("The agent did not respond in time: its process is stopped or overloaded");
   }
   return {
     writtenAtMs: report.writtenAtMs,
@@ -137,8 +137,8 @@ function incompleteDiagnosis(report: AgentReport | undefined): Diagnosis {
     findings: diagnoseWithoutLinks(report),
     links: {},
     unchecked:
-      `Only the report of ${report.name} was checked, because its agent did not finish the check in time. ` +
-      "Its host is probably overloaded. Ask another member too.",
+      `Only the report from ${report.name} was checked, because its agent did not finish the check in time. ` +
+      "Its host is probably overloaded. Run this command on another member too.",
     isIncomplete: true,
   };
 }

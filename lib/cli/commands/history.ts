@@ -74,7 +74,7 @@ export default defineCommand({
     () =>
       Promise.reject(
         new CommandFailure(
-          "This agent keeps no history, because it is HashiCorp's agent or an early version. Ask another agent with -rpc-addr",
+          "This agent keeps no history, because it is HashiCorp's agent or an early version. Use -rpc-addr to connect to another agent",
         ),
       ),
   );
@@ -82,6 +82,6 @@ export default defineCommand({
 
 function notATime(flag: string, text: string): CommandFailure {
   return new CommandFailure(
-    `-${flag}: '${text}' is not a time. Write an age such as 90m or 7d, or a time such as 01:40, yesterday or '2026-12-24 01:40'`,
+    `Invalid time '${text}' for -${flag}: use an age such as 90m or 7d, or a time such as 01:40, yesterday or '2026-12-24 01:40'`,
   );
 }

@@ -9,7 +9,7 @@ import { PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
-/** The flags of a new roll-out. */
+/** The flags of a new rollout. */
 const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG, FILE_FLAG];
 
 export default defineCommand({
@@ -51,7 +51,7 @@ export default defineCommand({
   ],
 }, (context) => {
   const { flags } = context;
-  if (flags.bool("kill") && !flags.bool("stop")) throw new CommandFailure("-kill needs -stop. Add that flag");
+  if (flags.bool("kill") && !flags.bool("stop")) throw new CommandFailure("-kill requires -stop");
   return flags.bool("stop") || flags.bool("watch") ? reachOther(context) : leadRollout(context);
 });
 
@@ -64,10 +64,10 @@ function reachOther(context: CommandContext): Promise<number> {
   );
   readFormat(flags);
   if (stray !== undefined) {
-    throw new CommandFailure(`-${stray} does not go with -${mode}. Leave one of them out`);
+    throw new CommandFailure(`-${stray} cannot be used with -${mode}`);
   }
   if (name === "" || more.length > 0) {
-    throw new CommandFailure(`-${mode} takes only a name. Write 'serf rollout -${mode} NAME'`);
+    throw new CommandFailure(`-${mode} takes only a name. Use 'serf rollout -${mode} NAME'`);
   }
   return withClient(
     context,

@@ -17,7 +17,7 @@ import { shortPayload } from "./retained_text.ts";
 /** What the user has typed. */
 interface Typed {
   readonly name: string;
-  /** Those of the selection. */
+  /** The flags that select the hosts. */
   readonly flags: readonly string[];
   readonly hasPayload: boolean;
   /** The second argument of `serf rollback`. */
@@ -31,7 +31,7 @@ interface Ended {
   readonly end: RolloutEnd | undefined;
 }
 
-/** The plan of a dry run, or why the agent has refused it. Both are missing if the agent has not told. */
+/** The plan of a dry run, or why the agent refused it. Both are missing if the agent did not answer. */
 export interface RollbackPreview {
   readonly plan?: RolloutPlan;
   readonly refusal?: string;
@@ -84,7 +84,7 @@ export function nothingLeftText(plan: RolloutPlan): string {
 }
 
 /**
- * Says what to do after a roll-out or a rollback in which a host has failed.
+ * Says what to do after a rollout or a rollback in which a host has failed.
  * @param preview asks for a dry run of `serf rollback`.
  */
 export async function failureText(
@@ -96,20 +96,22 @@ export async function failureText(
   const rest = notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`];
   const failed = results.filter(({ status }) => status !== "ok");
   const away = failed.filter((result) => causeOf(result) === "away").map(({ member }) => member);
-  // Going back cannot reach these hosts, and could restart further ones.
+  // A rollback cannot reach these hosts, and could restart more hosts.
   if (away.length > 0) {
     return printableLine(
-      [...rest, `Bring ${listNames(away)} back before you restart further hosts`].join(". "),
+      [...rest, `Bring ${listNames(away)} back online before you restart any more hosts`].join(". "),
     );
   }
-  // A rollback would take back the newer deployment.
+  // A rollback would undo the newer deployment.
   if (failed.some((result) => causeOf(result) === "replaced")) {
     return printableLine(
-      [...rest, "A newer deployment has begun. 'serf deployed' shows the versions"].join(". "),
+      [...rest, "A newer deployment has started. Run 'serf deployed' to see each host's version"].join(". "),
     );
   }
   if (plan.wayBack?.stranded !== undefined) {
-    const advice = `Roll out a version to ${listNames(plan.wayBack.stranded)}, or add one to the rollback`;
+    const advice = `Roll out a version to ${
+      listNames(plan.wayBack.stranded)
+    }, or specify a version to roll back to`;
     return printableLine([...rest, advice].join(". "));
   }
   if (plan.wayBack !== undefined) {
@@ -161,25 +163,25 @@ async function finishAdvice(
   return `Repair ${hosts}. ${doubt}To finish the rollback, run: ${commandWith()}`;
 }
 
-/** If a build fails, the fault is more often in the version than on the host. */
+/** If a build fails, the version is more likely to be broken than the host. */
 function goOnAdvice(failed: readonly HostResult[], { hasPayload }: Typed): string {
-  const repair = `repair ${listNames(failed.map(({ member }) => member))} and repeat the roll-out`;
+  const repair = `repair ${listNames(failed.map(({ member }) => member))} and rerun the rollout`;
   if (!hasPayload) {
     return failed.every(hasKeptVersion)
-      ? "To go on, add a version, and its files with -file"
-      : `To go on, ${repair}`;
+      ? "To continue, specify a version and send its files with -file"
+      : `To continue, ${repair}`;
   }
   return failed.every(({ failure }) => isPrepareFailure(failure))
-    ? `To go on, roll out a corrected version, or ${repair}`
-    : `To go on, ${repair}, or roll out a corrected version`;
+    ? `To continue, roll out a corrected version, or ${repair}`
+    : `To continue, ${repair}, or roll out a corrected version`;
 }
 
-/** A leader before version 1.7.0 tells this only by the text of the failure. */
+/** Leaders older than 1.7.0 report this only in the failure message. */
 function hasKeptVersion({ hasNotBegun, failure }: HostResult): boolean {
   return hasNotBegun ?? isPrepareFailure(failure);
 }
 
-/** For a roll-out after which a different payload stays retained. */
+/** Warns that the retained payload differs from the one that was just rolled out. */
 export function stillRetainedText(retained: RetainedValue): string {
   const advice = "To replace it, roll out to all hosts with -retain";
   return printableLine(
@@ -202,11 +204,11 @@ async function backAdvice(
   if (plan.isRepair || plan.isRepeat) return undefined;
   const command = rollbackCommand(name, flags);
   const { refusal, plan: back } = await preview();
-  // A roll-out that no host has begun gives no reason to leave the present version.
+  // If no host began the rollout, there is no reason to leave the current version.
   if (refusal !== undefined && results.every(hasKeptVersion)) return undefined;
   if (refusal !== undefined) return plan.previous && [`'${command}' would refuse: ${refusal}`];
   if (back === undefined) return [`To go back, run: ${command}`];
-  // No host has begun the version, unless it is one that does not answer.
+  // A host that does not answer may have begun the version.
   const isUnaffected = back.current.length === back.targets.length && absentTexts(back).length === 0;
   if (isUnaffected || hasNothingToDo(back)) return undefined;
   return [`A rollback goes to ${destinationsText(back.wayBack!)}`, `To go back, run: ${command}`];

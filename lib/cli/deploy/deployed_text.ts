@@ -10,7 +10,7 @@ import { columnize, nameCell } from "../output.ts";
 import type { Paint } from "../paint.ts";
 import { outputLines } from "./rollout_text.ts";
 
-/** A row names so many hosts, so that a large fleet fits on one screen. */
+/** The maximum number of host names in a row, so that a large fleet fits on one screen. */
 const NAMED_MAX = 4;
 
 export function deployedLines(deployed: Deployed): string[] {
@@ -21,12 +21,14 @@ export function deployedLines(deployed: Deployed): string[] {
     ...[
       ...rollouts.filter(({ end }) => end === undefined).map(rolloutLine),
       ...absentTexts(deployed),
-      ...cut.length > 0 ? [`More names on ${listNames(cut)}. Ask for one with 'serf deployed NAME'`] : [],
+      ...cut.length > 0
+        ? [`Some event names on ${listNames(cut)} are not shown. To see one, run 'serf deployed NAME'`]
+        : [],
     ].map((line) => printableLine(line)),
   ];
 }
 
-/** For `-history`: why the last release was taken back. */
+/** For `-history`: why the last release was rolled back. */
 export function takenBackLines({ name, lastRelease }: Deployment, paint: Paint): string[] {
   if (lastRelease?.failedRun === undefined) return [];
   const { version, label, failedRun } = lastRelease;

@@ -14,12 +14,11 @@ import { autoRollbackText, type RollbackPreview, takingBackText } from "./advice
 import type { SentRequest } from "./option_flags.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 
-/** The time between two requests for the progress grows within these limits, so that a short roll-out ends at once. */
+/** The polling interval grows within these limits, so that a short rollout returns promptly. */
 const POLL_MS_MIN = 10;
 export const POLL_MS_MAX = 200;
 
-const LOST_TEXT =
-  "The roll-out has lost its agent. No further host starts, and the running ones finish by themselves";
+const LOST_TEXT = "No more hosts will start deploying, and deployments in progress will finish on their own";
 
 export interface Followed {
   readonly plan: RolloutPlan;
@@ -58,7 +57,7 @@ export class RolloutFollower {
 
   /** Asks for a dry run of the rollback with the same selection. */
   async previewRollback(request: SentRequest & { readonly name: string }): Promise<RollbackPreview> {
-    // The roll-out still runs after a second Ctrl-C, and its records are not final.
+    // The rollout is still running after a second Ctrl-C, and its records are not final.
     if (this.#interrupts > 1) return {};
     const preview = this.#client.ask("rollback", { ...request, dryRun: true }).then(
       (plan) => ({ plan }),
@@ -67,7 +66,7 @@ export class RolloutFollower {
     return await Promise.race([this.#abandoned.promise, preview]) ?? {};
   }
 
-  /** The value that is retained now; undefined for none, and without an answer. */
+  /** The currently retained value. Undefined if there is none, or if the agent does not answer. */
   async retainedValue(name: string): Promise<RetainedValue | undefined> {
     const values = await Promise.race([this.#abandoned.promise, this.#client.retained().catch(() => [])]);
     return values?.find((value) => value.name === name);
@@ -78,7 +77,7 @@ export class RolloutFollower {
     for (const unlisten of this.#unlisteners) unlisten();
   }
 
-  /** The second one must also end the wait for an agent that does not answer. */
+  /** A second Ctrl-C must exit even if the agent is not responding. */
   #onInterrupt(): void {
     this.#interrupts++;
     if (this.#interrupts > 1) this.#abandoned.resolve(undefined);
@@ -112,7 +111,7 @@ export class RolloutFollower {
       if (stop) {
         screen.tell(
           "stop",
-          "No further host starts. The running ones finish, also if you press Ctrl-C again",
+          "No more hosts will start deploying. Deployments in progress will finish, even if you press Ctrl-C again",
         );
       }
       await sleep(clock, pauseMsAfter(progress, clock.nowMs() - beganMs));
@@ -127,7 +126,11 @@ export class RolloutFollower {
   ): Promise<RolloutProgress> {
     const ask = () => this.#client.ask("rollout-progress", { known, stop, id: plan.id });
     const fail = (cause: unknown) =>
-      Promise.reject(new CommandFailure(`${LOST_TEXT}: ${errorText(cause)}`, { cause }));
+      Promise.reject(
+        new CommandFailure(`Lost contact with the rollout's agent: ${errorText(cause)}. ${LOST_TEXT}`, {
+          cause,
+        }),
+      );
     return await ask().catch(async (error) => {
       if (!plan.restartsLeader || this.#interrupts > 1) return await fail(error);
       const restartMs = Number(this.#context.flags.durationNs(flagOf("restartTimeout")) ?? 0n) / 1e6;
@@ -139,13 +142,13 @@ export class RolloutFollower {
   }
 }
 
-/** While files travel, no host runs yet, so the end is not near. Frequent requests would only slow down the leader. */
+/** No host deploys until the files have been sent. Frequent requests would only slow down the leader. */
 function pauseMsAfter({ sending }: RolloutProgress, elapsedMs: number): number {
   const sendingMs = sending?.isOver === false ? sending.durationMs : 0;
   return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, elapsedMs / 200, sendingMs / 5));
 }
 
-/** Each attempt reads the token again, because a new agent has new ones. */
+/** Each attempt reads the token again, because a restarted agent has new tokens. */
 async function reconnect(context: CommandContext, limitMs: number): Promise<RpcClient> {
   const { clock } = context.platform;
   const endMs = clock.nowMs() + limitMs;
@@ -160,7 +163,9 @@ async function reconnect(context: CommandContext, limitMs: number): Promise<RpcC
       client?.close();
       if (clock.nowMs() < endMs) continue;
       throw new CommandFailure(
-        `This agent has not returned. Start it, and run 'serf deployed': ${errorText(cause)}`,
+        `The agent did not come back after its restart: ${
+          errorText(cause)
+        }. Start it, then run 'serf deployed'`,
         { cause },
       );
     }

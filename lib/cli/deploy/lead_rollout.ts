@@ -30,12 +30,12 @@ export async function leadRollout(context: CommandContext): Promise<number> {
   const request = { ...await nameAndPayload(context, "event"), ...readRequest(context) };
   checkPayload(flags, request.payload, request.retain);
   if (request.retainMinority && !request.retain) {
-    throw new CommandFailure("-retain-minority needs -retain. Add that flag");
+    throw new CommandFailure("-retain-minority requires -retain");
   }
   const files = await openFiles(context);
   return await withClient(context, async (client) => {
     await uploadFiles(context, client, files, request);
-    const plan = await orFailIfOlder("Error planning the roll-out", client.ask("rollout", request));
+    const plan = await orFailIfOlder("Error planning the rollout", client.ask("rollout", request));
     checkOptions(request, capabilityOf(plan));
     checkPlan(context, request, plan);
     if (request.dryRun) return printPlan(context, plan);
@@ -47,9 +47,9 @@ export async function leadRollback(context: CommandContext): Promise<number> {
   const { flags, platform: { ui } } = context;
   const isText = readFormat(flags) === "text";
   const [name = "", version, ...more] = flags.rest;
-  if (name === "") throw new UsageFailure("Write the name of the event. 'serf deployed' lists the names.");
+  if (name === "") throw new UsageFailure("Specify an event name. Run 'serf deployed' to list the names.");
   if (more.length > 0) {
-    throw new UsageFailure("Too many arguments. Write only a name, and at most one version.");
+    throw new UsageFailure("Too many arguments. Specify an event name and at most one version.");
   }
   const request = { ...readRequest(context), name, version };
   return await withClient(context, async (client) => {
@@ -71,7 +71,7 @@ function checkPlan({ platform: { ui } }: CommandContext, { name }: Request, plan
   for (const line of planWarnings(plan, name)) ui.err(`${line}\n`);
   if (plan.targets.length > 0) return;
   const text = `No selected member has a handler for 'user:${name}'`;
-  const advice = "Check the name, and reload the agents after a change of their handlers";
+  const advice = "Check the name. If you changed the handlers, reload the agents";
   throw new CommandFailure(printableLine([text, ...absentTexts(plan), advice].join(". ")));
 }
 
@@ -144,7 +144,7 @@ async function report(
 ): Promise<number> {
   const isText = readFormat(flags) === "text";
   const outcome = outcomeOf(plan, results, end, request.retain);
-  // Without a result, the roll-out may never have had its turn, at which it chooses the base.
+  // A rollout chooses the files to keep when it gets its lease. Without a result, it may never have got one.
   const hasBegun = results.length > 0 || outcome.skipped.length > 0;
   if (isText && plan.kept !== undefined && hasBegun) ui.out(`${keptText(plan.kept)}\n`);
   if (isText && end !== undefined) ui.out(printable`${outcome.summary}\n`);
@@ -171,7 +171,7 @@ function resultJson({ plan, results: all, end }: Followed): object {
   return { ...planJson(plan), results, skipped, notStarted, isRetained: end?.isRetained ?? false };
 }
 
-/** Leaves out what is only for the protocol. */
+/** Omits the fields that only the protocol needs. */
 function planJson({ id: _id, capability: _capability, ...plan }: RolloutPlan): object {
   return plan;
 }

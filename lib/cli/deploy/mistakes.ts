@@ -4,7 +4,7 @@ import { CommandFailure } from "../command.ts";
 import type { ParsedFlags } from "../flags.ts";
 import { printable } from "../output.ts";
 
-/** One word, also with a dash from a web page. A negative number is none. */
+/** Also matches typographic dashes pasted from a web page. Does not match negative numbers. */
 const LIKE_A_FLAG = /^[-\u2010-\u2015\u2212]{1,3}[a-z]\S*$/i;
 /** An empty expression matches every value, and so does an empty alternative. */
 const EMPTY_ALTERNATIVE = /^$|^\||(?<!\\)\|$|^[^([\\]*\|\|/;
@@ -13,16 +13,16 @@ export function checkPayload(flags: ParsedFlags, payload: Uint8Array, retains: b
   const word = flags.hasDoubleDash ? undefined : flags.rest.find((arg) => LIKE_A_FLAG.test(arg));
   if (word !== undefined) {
     throw new CommandFailure(
-      printable`'${word}' looks like a flag, but is not read as one. If it is the payload, write -- before it`,
+      printable`'${word}' looks like a flag, but was not recognized as one. If it is the payload, put -- before it`,
     );
   }
   if (flags.rest[0] === "") {
-    throw new CommandFailure("The name is empty. Check the variable that it comes from");
+    throw new CommandFailure("The name is empty. Check for an unset shell variable");
   }
   const isGiven = flags.rest.length > 1 || flags.text("payload-file") !== undefined;
   if (retains && isGiven && decodeText(payload, 0, payload.length).trim() === "") {
     throw new CommandFailure(
-      "The payload is empty, and would replace the retained one. Check where it comes from, or leave it out to retain none",
+      "The payload is empty and would replace the retained one. Check its source, or omit it to retain the event without a payload",
     );
   }
 }
@@ -31,7 +31,7 @@ export function checkFilters(filters: ReadonlyMap<string, string>): void {
   for (const [tag, expression] of filters) {
     if (!EMPTY_ALTERNATIVE.test(expression)) continue;
     throw new CommandFailure(
-      printable`-tag ${tag}=${expression} would select every member, because a value is empty. Check its variable, or leave the filter out`,
+      printable`-tag ${tag}=${expression} would select every member, because a value is empty. Check for an unset shell variable, or remove the filter`,
     );
   }
 }

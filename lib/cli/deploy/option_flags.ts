@@ -40,15 +40,15 @@ export function readRequest({ flags, platform }: CommandContext): SentRequest {
   };
 }
 
-/** Refuses an option that the leading agent would ignore in silence. To turn an option off needs no capability. */
+/** Refuses an option that the leading agent would silently ignore. Turning an option off works with any agent. */
 export function checkOptions(request: SentOptions, capability: number): void {
   const isOn = (value: unknown) => value && value !== "0" && value !== "0ms";
   const [key, option] = OPTIONS.find(([key, { since }]) => since > capability && isOn(request[key])) ?? [];
   if (key === undefined) return;
   throw new CommandFailure(
-    `This agent is older than ${firstAgentVersionWith(option!.since)}, and lacks -${
+    `This agent is older than ${firstAgentVersionWith(option!.since)} and does not support -${
       flagOf(key)
-    }. Ask another one with -rpc-addr`,
+    }. Use -rpc-addr to connect to a newer agent`,
   );
 }
 
@@ -65,7 +65,7 @@ function readOption(flags: ParsedFlags, name: string, option: Option): SentOptio
   if (option.kind === "amount") return flags.text(name) === option.default ? "" : flags.text(name) ?? "";
   const ns = flags.durationNs(name);
   if (ns !== undefined && ns < 0n) {
-    throw new CommandFailure(`-${name} is negative. Write a time such as -${name}=30s`);
+    throw new CommandFailure(`-${name} cannot be negative. Use a duration such as -${name}=30s`);
   }
   const ms = Math.ceil(Number(ns ?? 0n) / 1e6);
   return option.kind === "milliseconds" ? ms : ns === undefined ? "" : `${ms}ms`;

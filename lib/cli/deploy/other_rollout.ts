@@ -17,7 +17,7 @@ import { POLL_MS_MAX } from "./follow_rollout.ts";
 import { ProgressScreen } from "./progress_screen.ts";
 import { requesterOf } from "./requester.ts";
 
-/** @returns the exit code of the roll-out. With its automatic rollback, it has one result, which is a failure. */
+/** @returns the rollout's exit code. A rollout that was rolled back automatically counts as a failure. */
 export async function watchRollout(
   context: CommandContext,
   client: RpcClient,
@@ -49,14 +49,14 @@ function headText(view: RolloutView): string {
   const isAutomatic = view.rollback === "automatic";
   if (view.end === undefined) {
     return printable`Following ${
-      isAutomatic ? "the automatic rollback of a failed roll-out, to " : ""
+      isAutomatic ? "the automatic rollback of a failed rollout, to " : ""
     }${what}\n`;
   }
-  const kind = isAutomatic ? "automatic rollback to" : "roll-out of";
-  return printable`None runs. The ${kind} ${what} ended ${ageText(view.ageMs)}\n`;
+  const kind = isAutomatic ? "automatic rollback to" : "rollout of";
+  return printable`No rollout is running. The ${kind} ${what} ended ${ageText(view.ageMs)}\n`;
 }
 
-/** Shows the steps of a roll-out, and then its summary. @returns like {@linkcode follow}. */
+/** Shows the steps of a rollout, and then its summary. @returns like {@linkcode follow}. */
 async function followToEnd(
   context: CommandContext,
   client: RpcClient,
@@ -83,7 +83,7 @@ async function follow(
   const results: HostResult[] = [];
   for (;;) {
     const asked = client.ask("rollout-watch", { leader: from, id, known: results.length });
-    const view = await orFail("Error following the roll-out", asked);
+    const view = await orFail("Error following the rollout", asked);
     results.push(...view.results);
     screen.show(view, view.done, view.total);
     if (view.end !== undefined) return { ...view, results };
@@ -98,7 +98,7 @@ export async function stopRollout(
 ): Promise<number> {
   const kill = flags.bool("kill") ?? false;
   const asked = client.ask("rollout-stop", { name, kill, user: requesterOf(platform) });
-  const stopped = await orFailIfOlder("Error stopping the roll-out", asked);
+  const stopped = await orFailIfOlder("Error stopping the rollout", asked);
   const { leaders, killed, spared } = stopped;
   if (leaders.length + killed.length === 0) throw noRollout(name, absentTexts(stopped));
   const text = [
@@ -114,8 +114,8 @@ export async function stopRollout(
 }
 
 function noRollout(name: string, absent: readonly string[]): CommandFailure {
-  const who = absent.length === 0 ? "No member" : "No member that has answered";
+  const who = absent.length === 0 ? "No member" : "No member that answered";
   return new CommandFailure(
-    printableLine([`${who} leads a roll-out of '${name}'`, ...absent, "See 'serf deployed'"].join(". ")),
+    printableLine([`${who} is leading a rollout of '${name}'`, ...absent, "See 'serf deployed'"].join(". ")),
   );
 }

@@ -2,6 +2,7 @@
  * Displays rollout progress as a live status line. Without a terminal, writes one line per step to standard error
  * instead.
  */
+import { REFUSAL_PREFIX } from "../../base/failure_output.ts";
 import { printableLine } from "../../base/printable.ts";
 import { lineKey } from "../../deploy/model/log_lines.ts";
 import type { RolloutProgress, RunningHost } from "../../deploy/model/progress.ts";
@@ -11,7 +12,7 @@ import { StatusLine } from "../status_line.ts";
 import { nameWidth, progressText, resultLines } from "./rollout_text.ts";
 import { sendingBar, sendingLine } from "./sending_text.ts";
 
-/** A service that crashes in a loop can have new lines for ever. */
+/** A service that crashes in a loop can print new lines forever. */
 const EXPLAINED_LINES_MAX = 40;
 
 type Steps = Pick<RolloutProgress, "results" | "running" | "waiting" | "sending">;
@@ -59,11 +60,13 @@ export class ProgressScreen {
     }
     for (const { member, step, failure, lastLine } of steps.running) {
       if (step !== "starting") this.tell(`step ${member}`, `${member}: ${step}${failure && ` (${failure})`}`);
+      // The host's result line is about to give the same reason.
+      if (step === "preparing" && lastLine.startsWith(REFUSAL_PREFIX)) continue;
       this.tell(`line ${member}`, lastLine && `${member}> ${lastLine}`);
     }
   }
 
-  /** Writes a line to standard error, unless it is empty or the last one about its topic. */
+  /** Writes a line to standard error, unless it is empty or repeats the topic's previous line. */
   tell(topic: string, line: string): void {
     if (this.#told.get(topic) === line) return;
     this.#told.set(topic, line);
@@ -79,7 +82,7 @@ export class ProgressScreen {
     const { ui } = this.#platform;
     this.#isSent = view.isOver;
     for (const { member, failure } of view.lacking) {
-      this.tell(`step ${member}`, failure && `Warning: ${member} lacks the files: ${failure}`);
+      this.tell(`step ${member}`, failure && `Warning: ${member} did not receive the files: ${failure}`);
     }
     if (!this.#isText || !ui.isTerminal) this.tell("sending", sendingLine(view));
     else if (view.isOver) ui.out(`${printableLine(sendingBar(view))}\n`);

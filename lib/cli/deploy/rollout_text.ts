@@ -1,4 +1,5 @@
 /** Formats a rollout's plan, progress and results. */
+import { outputToShow } from "../../base/failure_output.ts";
 import { printableLine } from "../../base/printable.ts";
 import { shellCommand } from "../../base/shell_command.ts";
 import type { FailedRun } from "../../deploy/model/inventory.ts";
@@ -50,21 +51,20 @@ export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): str
 /** What the user should know before the first host starts. */
 export function planWarnings(plan: RolloutPlan, name: string): string[] {
   const { withOnce, interrupted, failing, batch } = plan;
-  const once = `A handler with 'once' does not run in a roll-out: ${
-    listNames(withOnce)
-  }. Send an event for it`;
+  const once = `Rollouts skip handlers that set 'once'. To run them on ${listNames(withOnce)}, send an event`;
   const outage = `Warning: no host may be left to serve ${listNames(interrupted)} during a drain` +
     (failing.length > 0 ? ", unless a failing host recovers first" : "") +
-    `. To avoid that, keep ${
-      batch > 1 ? "-batch below the number of healthy hosts" : "a further host healthy"
+    `. To avoid downtime, ${
+      batch > 1 ? "keep -batch below the number of healthy hosts" : "run the service on a second host"
     }`;
-  const restart = "The leading agent restarts last. If that ends this command, the roll-out goes on, and " +
+  const restart =
+    "The agent that leads this rollout restarts last. If that kills this command, the rollout continues, and " +
     `\`${shellCommand("serf rollout -watch", { name })}\` shows its result`;
   return [
     ...plan.warnings.map((text) => `Warning: ${text}`),
     ...withOnce.length > 0 ? [once] : [],
     ...interrupted.length > 0 ? [outage] : [],
-    ...plan.isMinority ? [`Warning: it will not be retained, because ${MINORITY_TEXT}`] : [],
+    ...plan.isMinority ? [`Warning: this version will not be retained, because ${MINORITY_TEXT}`] : [],
     ...plan.restartsLeader ? [restart] : [],
   ].map((line) => printableLine(line));
 }
@@ -76,7 +76,7 @@ export function nameWidth(names: readonly string[]): number {
   );
 }
 
-/** One line for the host. After a failure, the earlier lines of its output follow, and what its check explains. */
+/** The host's result line. After a failure, the {@linkcode outputLines} follow. */
 export function resultLines(
   { member, status, durationMs, failure, output, explanation = [] }: HostResult,
   width: number,
@@ -95,14 +95,13 @@ export function resultLines(
   ];
 }
 
-/** What a failed run has printed, unless its failure says it all, and what its check explains. */
+/** A failed run's output, followed by the output of the health check's `explain` command. */
 export function outputLines(
   { failure, output, explanation }: Pick<FailedRun, "failure" | "output" | "explanation">,
   paint: Paint,
 ): string[] {
-  const isTold = output.length === 1 && failure.endsWith(output[0]!);
   return [
-    ...isTold ? [] : output.map((line) => paint("dim", `    ${printableLine(line)}`)),
+    ...outputToShow(failure, output).map((line) => paint("dim", `    ${printableLine(line)}`)),
     ...quotedLines(explanation, paint),
   ];
 }
@@ -133,7 +132,7 @@ export function progressText(
   return textWith((detail) => withEnd(detail, Math.max(DETAIL_WIDTH_MIN, Math.floor(room))));
 }
 
-/** Shortens a text to this width. Its end keeps two thirds of that. */
+/** Cuts out the middle of a text to fit `width`. The end of the text gets two thirds of the space. */
 function withEnd(text: string, width: number): string {
   const chars = [...text];
   const head = Math.floor((width - 3) / 3);

@@ -11,7 +11,8 @@ import { StatusLine } from "../status_line.ts";
 const STANDARD_INPUT = "-";
 const PREFIX = "Error sending the files";
 const PATTERN = /[*?]/;
-const PATTERN_HINT = "-file takes no pattern. Repeat it for each file, or pack them into an archive";
+const PATTERN_HINT =
+  "-file does not support wildcards. Repeat it for each file, or pack the files into an archive";
 
 export const FILE_FLAG: FlagSpec = {
   ...flag(
@@ -41,7 +42,7 @@ export async function openFiles({ flags, platform }: CommandContext): Promise<Na
     files.push({ ...file, input: await orFail(PREFIX, opened) });
     if (!isNamedByDescriptor(file)) continue;
     platform.ui.err(
-      printable`Warning: the handler gets ${file.path} as a file named '${file.name}'. To name it, write -file=NAME=<(COMMAND) or -file=NAME=-\n`,
+      printable`Warning: the handler gets ${file.path} as a file named '${file.name}'. To choose a name, use -file=NAME=<(COMMAND) or -file=NAME=-\n`,
     );
   }
   return files;
@@ -50,7 +51,7 @@ export async function openFiles({ flags, platform }: CommandContext): Promise<Na
 /** The shell expands neither `~` nor a pattern after `-file=`. */
 function withShellHint(error: Error, path: string): Error {
   if (path.startsWith("~")) {
-    return new Error(`${error.message}. The shell has not expanded the ~. Write $HOME in its place`);
+    return new Error(`${error.message}. The shell did not expand the ~. Use $HOME instead`);
   }
   return PATTERN.test(path) ? new Error(`${error.message}. ${PATTERN_HINT}`) : error;
 }
@@ -61,7 +62,7 @@ function isNamedByDescriptor({ name, path }: Pick<NamedInput, "name" | "path">):
     path === "/dev/stdin" && name === "stdin";
 }
 
-/** The next roll-out that `client` plans has these files. */
+/** Uploads the files for the next rollout that `client` plans. */
 export async function uploadFiles(
   { platform: { ui } }: CommandContext,
   client: RpcClient,
@@ -105,7 +106,7 @@ async function uploadFile(
     throw new Error(`the pipe for ${name} is empty. Check the command that writes to it`);
   }
   if (input.size !== undefined && (total !== input.size || await input.hasChanged())) {
-    throw new Error(`${path} has changed while it was read. Repeat the command when it is complete`);
+    throw new Error(`${path} changed while it was being read. Try again once the file is complete`);
   }
 }
 
@@ -113,7 +114,7 @@ function namedPaths(flags: ParsedFlags): Pick<NamedInput, "name" | "path">[] {
   const named = (flags.list("file") ?? []).map(parseFile);
   const paths = [flags.text("payload-file"), ...named.map(({ path }) => path)];
   if (paths.filter((path) => path === STANDARD_INPUT).length > 1) {
-    throw new CommandFailure("Standard input can be read only once. Name a path for the others");
+    throw new CommandFailure("Standard input can be read only once. Specify paths for the other inputs");
   }
   const pattern = named.find(({ name, path }) => PATTERN.test(name) && path.endsWith(name));
   if (pattern !== undefined) throw new CommandFailure(printable`${PREFIX}: ${pattern.path}: ${PATTERN_HINT}`);
@@ -125,9 +126,9 @@ function namedPaths(flags: ParsedFlags): Pick<NamedInput, "name" | "path">[] {
 /** An equals sign after a slash belongs to the path. */
 function parseFile(text: string): Pick<NamedInput, "name" | "path"> {
   const [, name, path = ""] = /^(?:([^=/\\]*)=)?(.*)$/s.exec(text)!;
-  if (path === "") throw new CommandFailure("-file has no path. Check the variable that it comes from");
+  if (path === "") throw new CommandFailure("-file has no path. Check for an unset shell variable");
   if (path === STANDARD_INPUT && name === undefined) {
-    throw new CommandFailure("A file from standard input needs a name. Write -file=NAME=-");
+    throw new CommandFailure("A file from standard input needs a name. Use -file=NAME=-");
   }
   return { name: name ?? path.split(/[/\\]/).findLast((part) => part !== "") ?? "", path };
 }

@@ -34,8 +34,8 @@ export async function foreignDiagnosis(client: RpcClient, wallMs: number): Promi
     findings: [...diagnoseWithoutLinks(report), ...silentMembers(report, silent)],
     links: {},
     unchecked:
-      "Little was checked: only which members have failed, and which answer queries. This agent is HashiCorp's, or an " +
-      "early version. To check ports, packet loss, addresses and clocks, ask a member that runs this version.",
+      "Only member failures and query responses were checked, because this agent is HashiCorp's Serf or an " +
+      "early version. To check ports, packet loss, addresses and clocks, connect to an agent that runs this version.",
   };
 }
 
@@ -59,7 +59,7 @@ function silentMembers(report: AgentReport, silent: readonly MemberReport[]): Fi
     severity: "error",
     text: `${listNames(names)} ${
       names.length === 1 ? "is" : "are"
-    } alive, but did not acknowledge two queries of ${report.name}.`,
+    } alive, but did not acknowledge two queries from ${report.name}.`,
     evidence: [],
     advice:
       "Check that UDP is open in both directions between these hosts and all others. Run `serf doctor` on them too.",

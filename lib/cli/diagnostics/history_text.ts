@@ -5,7 +5,7 @@ import { listNames } from "../../base/human_text.ts";
 import { localTimeText } from "../../support/local_time.ts";
 import { type Paint, wrapText } from "../paint.ts";
 
-/** A witness is not named if its history begins less than this time too late. */
+/** Shorter gaps at the start of a member's history are not reported. */
 const TOLERANCE_MS = 60_000;
 
 /** A day in local time, such as `2026-12-24`. */
@@ -30,8 +30,8 @@ export function historyText(
 ): string {
   const { beginMs, endMs, member } = question;
   if (history.isUnknownMember === true) {
-    const text = `No such member: neither the member list nor the history has the name '${member}'. ` +
-      "`serf members` lists the names.";
+    const text = `No such member: '${member}' is not in the member list or the history. ` +
+      "Run `serf members` to list the names.";
     return wrapText(text, width) + "\n";
   }
   const sentences = tellHistory(
@@ -88,15 +88,15 @@ function gapNotes(
   );
   if (late.length > 0) {
     const whose = late.length === 1 ? "history" : "histories";
-    const when = late.length === 1 ? "begins only at" : "begin later, the last of them at";
+    const when = late.length === 1 ? "only goes back to" : "start later. The shortest only goes back to";
     notes.push(`The ${whose} of ${namesOf(late)} ${when} ${dateText(late.at(-1)!.ms)}.`);
   }
   if (cut.length > 0) {
     const until = dateText(cut.at(-1)!.ms);
     notes.push(
-      `What ${
+      `The response was too large to include what ${
         namesOf(cut)
-      } saw before ${until} does not fit into one answer. To see it, use -until='${until}'.`,
+      } saw before ${until}. To see it, use -until='${until}'.`,
     );
   }
   return notes;
@@ -106,12 +106,16 @@ function gapNotes(
 function absenceNotes({ silent, unasked = 0 }: ClusterHistory, member: string): string[] {
   const notes: string[] = [];
   if (silent.length > 0) {
-    const which = silent.length === 1 ? "It does not answer, or runs" : "They do not answer, or run";
-    notes.push(`No history came from ${listNames(silent.toSorted())}. ${which} another program.`);
+    const which = silent.length === 1 ? "It is" : "They are";
+    notes.push(
+      `No history was received from ${
+        listNames(silent.toSorted())
+      }. ${which} either not responding or running a different program.`,
+    );
   }
   if (unasked > 0 && member === "") {
     const who = unasked === 1 ? "One more member was" : `${unasked} more members were`;
-    notes.push(`${who} not asked. To see the pauses, restarts and failed handlers of a member, use -member.`);
+    notes.push(`${who} not asked. To see a member's pauses, restarts and failed handlers, use -member.`);
   }
   return notes;
 }

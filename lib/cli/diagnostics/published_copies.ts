@@ -12,7 +12,7 @@ import { CommandFailure } from "../command.ts";
 
 /** Linux sends the first packet of a connection three times within this time. */
 const CONNECT_MS = 3_500;
-/** All are tried at once, and a process often may have only 1024 open files. */
+/** All copies are tested at once, and a process is often limited to 1024 open files. */
 const COPIES_MAX = 512;
 
 export interface CopyResults {
@@ -29,7 +29,7 @@ export async function tryCopies(
 ): Promise<CopyResults> {
   const [service] = servicesOf(members, name).services;
   if (service === undefined) {
-    throw new CommandFailure(`No member has the service '${name}'. 'serf services' lists them`);
+    throw new CommandFailure(`No member has the service '${name}'. Run 'serf services' to list the services`);
   }
   const tried = service.copies.filter(({ state, port }) => state === "passing" && port !== undefined).slice(
     0,
@@ -52,7 +52,7 @@ export async function tryCopies(
   return { findings, summary: reached + rest };
 }
 
-/** Where the member itself has found a closed copy, its finding stays, because it says more. */
+/** If a member already reported its own copy as unreachable, keeps that finding, which has more detail. */
 export function withCopyResults(diagnosis: Diagnosis, { findings, summary }: CopyResults): Diagnosis {
   const known = new Set(diagnosis.findings.map(({ text }) => text));
   return {
@@ -69,8 +69,8 @@ function unreachableCopy(service: string, { member, address, port }: ListedCopy,
     text: unreachableCopyText(service, member, `${address}:${port}`),
     evidence: [`From this host: ${fault}.`],
     advice: fault.includes("refused")
-      ? advise`Let the service listen on TCP port ${port!} of ${address}. If it does, a firewall rejects the port.`
-      : advise`Open TCP port ${port!} in the firewalls between this host and ${member}. If it is open, the service is overloaded, or the route is broken.`,
+      ? advise`Configure the service to listen on TCP port ${port!} of ${address}. If it already does, a firewall is rejecting the connections.`
+      : advise`Open TCP port ${port!} in the firewalls between this host and ${member}. If it is already open, the service is overloaded or the route is broken.`,
     members: [member],
   };
 }

@@ -14,7 +14,7 @@ import { statusTable, summaryLines, worstServiceLines } from "./status_text.ts";
 
 /** The problems take at most this fraction of the lines of the screen. */
 const FINDINGS_PART = 1 / 3;
-/** The same for the services. */
+/** The services take at most this fraction. */
 const SERVICES_PART = 1 / 6;
 const FILTER_CHARS_MAX = 100;
 /** No table has this many lines, so scrolling by them reaches its top or its end. */
@@ -94,7 +94,7 @@ export class WatchScreen {
     // Old data is dim, without other colours.
     const shade: Paint = isOld ? (_, text) => text : paint;
     const { head, lines, count } = this.#tableOf(report, columns, isOld, shade);
-    const age = isOld ? `As of ${clockText(atMs)}, because the agent does not answer: ${fault}` : "";
+    const age = isOld ? `As of ${clockText(atMs)}, because the agent is not responding: ${fault}` : "";
     const top = [
       ...summaryLines(report, `${clockText(nowMs)}  `, columns, shade),
       ...isOld ? wrapText(age, columns).split("\n").map((line) => paint("red", line)) : [],
@@ -131,7 +131,7 @@ export class WatchScreen {
 
   #footer(range: string, columns: number, paint: Paint): string {
     if (this.#isTyping) {
-      return fit(`/${this.#filter}_  ${range}  Enter keeps it, Esc clears it`, columns, true);
+      return fit(`/${this.#filter}_  ${range}  Enter to apply, Esc to clear`, columns, true);
     }
     const filter = this.#filter === "" ? "" : `/${this.#filter}  `;
     return paint("dim", fit(`${filter}${range}  ${KEYS_HINT}`, columns, true));

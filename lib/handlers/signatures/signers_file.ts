@@ -47,7 +47,7 @@ export function readSignersFile(path: string, files: Pick<Files, "readText">): S
     warning ??= mistake;
   }
   if (entries.length > 0) return { path, entries, warning };
-  throw new SignatureError(warning ?? `the signers file ${path} lists no key. ${FORMAT_ADVICE}`);
+  throw new SignatureError(warning ?? `the signers file ${path} lists no keys. ${FORMAT_ADVICE}`);
 }
 
 /** @param text what stands between the names and the key. `ssh-keygen` reads all of it as options. */

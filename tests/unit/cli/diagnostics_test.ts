@@ -147,7 +147,7 @@ Deno.test("status and doctor work with HashiCorp's agents", async () => {
   match(asked.fake.stdout, /^1 error\n\nERROR: c \(10\.0\.0\.1:7946\) has failed/);
   const silent = foreignAgent(["a"]);
   equal(await runCli(["doctor"], silent.fake.platform), 2);
-  match(silent.fake.stdout, /ERROR: b is alive, but did not acknowledge two queries of a\./);
+  match(silent.fake.stdout, /ERROR: b is alive, but did not acknowledge two queries from a\./);
 });
 
 Deno.test("status and doctor work with an agent of an earlier version, which lacks their RPC commands", async () => {
@@ -238,9 +238,9 @@ Deno.test("doctor says that no problem was found only as far as it knows", async
 
 Deno.test("doctor prints what it has within 10 s, if the agent does not finish its diagnosis", async () => {
   const cases: readonly [AgentReport | undefined, number, RegExp][] = [
-    [REPORT, 2, /^1 error\n\nERROR: b .* has failed[^]*\nOnly the report of a was checked/],
-    [fakeReport("a"), 3, /^The check was cut short\.\nOnly the report of a was checked/],
-    [undefined, 3, /^The agent has not responded in time/],
+    [REPORT, 2, /^1 error\n\nERROR: b .* has failed[^]*\nOnly the report from a was checked/],
+    [fakeReport("a"), 3, /^The check was cut short\.\nOnly the report from a was checked/],
+    [undefined, 3, /^The agent did not respond in time/],
   ];
   for (const [report, code, text] of cases) {
     const agent = new FakeAgent(({ command }) => {

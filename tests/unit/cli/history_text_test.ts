@@ -97,16 +97,19 @@ Deno.test("history: each witness whose history is cut or young is named, unless 
     incidents: [{ ...failed("d", NOON - HOUR), kind: "joined" }],
     unasked: 84,
   });
-  match(text, /\nThe history of c begins only at 2026-12-24 11:00:00\.\n/);
+  match(text, /\nThe history of c only goes back to 2026-12-24 11:00:00\.\n/);
   match(
     text,
-    /\nWhat b saw before 2026-12-24 04:00:00 does not fit into one answer\. To see it, use -until=/,
+    /\nThe response was too large to include what b saw before 2026-12-24 04:00:00\. To see it, use -until=/,
   );
   match(text, /\n84 more members were not asked\./);
 });
 
 Deno.test("history: an unknown member is not called quiet", () => {
-  match(textOf({ isUnknownMember: true }, "wbe1"), /^No such member: .* 'wbe1'\./);
+  match(
+    textOf({ isUnknownMember: true }, "wbe1"),
+    /^No such member: 'wbe1' is not in the member list or the history\./,
+  );
 });
 
 Deno.test("history: incidents of a kind that a later version has added are left out", () => {

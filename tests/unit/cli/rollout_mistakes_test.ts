@@ -3,9 +3,9 @@ import { runCli } from "../../../lib/cli/all_commands.ts";
 import { deepEqual, match, ok } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
-const EMPTY_TAG = /^-tag role=.* would select every member.* leave the filter out/;
-const EMPTY_PAYLOAD = /^The payload is empty.* leave it out/;
-const LIKE_A_FLAG = /looks like a flag.* write -- before it/;
+const EMPTY_TAG = /^-tag role=.* would select every member.* remove the filter/;
+const EMPTY_PAYLOAD = /^The payload is empty.* omit it/;
+const LIKE_A_FLAG = /looks like a flag.* put -- before it/;
 
 const REFUSED: readonly (readonly [args: string[], reason: RegExp])[] = [
   [["rollout", "-tag", "role=", "deploy", "v1"], EMPTY_TAG],
@@ -20,13 +20,13 @@ const REFUSED: readonly (readonly [args: string[], reason: RegExp])[] = [
   [["rollout", "deploy", "-n"], LIKE_A_FLAG],
   [["rollout", "deploy", "\u2013dryrun"], LIKE_A_FLAG],
   [["event", "-retain", "deploy", "--dryrun"], LIKE_A_FLAG],
-  [["rollout", "-check-timeout=-1s", "deploy"], /^-check-timeout is negative/],
-  [["rollout", "-observe=-1ns", "deploy"], /^-observe is negative/],
-  [["rollout", "-wait=-1m", "deploy"], /^-wait is negative/],
-  [["rollout", "-kill", "deploy"], /^-kill needs -stop/],
+  [["rollout", "-check-timeout=-1s", "deploy"], /^-check-timeout cannot be negative/],
+  [["rollout", "-observe=-1ns", "deploy"], /^-observe cannot be negative/],
+  [["rollout", "-wait=-1m", "deploy"], /^-wait cannot be negative/],
+  [["rollout", "-kill", "deploy"], /^-kill requires -stop/],
   [["rollout", "-watch", "deploy", "v1"], /^-watch takes only a name/],
-  [["rollout", "-stop", "-node=web1", "deploy"], /^-node does not go with -stop/],
-  [["rollout", "-retain-minority", "deploy"], /^-retain-minority needs -retain/],
+  [["rollout", "-stop", "-node=web1", "deploy"], /^-node cannot be used with -stop/],
+  [["rollout", "-retain-minority", "deploy"], /^-retain-minority requires -retain/],
 ];
 
 const ACCEPTED: readonly (readonly [args: string[], payload: string])[] = [

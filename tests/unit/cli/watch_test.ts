@@ -135,7 +135,7 @@ Deno.test("status -watch follows when HashiCorp's agent and this one replace eac
     program.isHashicorp = isHashicorp;
     agent.hangUp();
     await pass(4);
-    ok(!fake.stdout.includes("does not answer"), fake.stdout);
+    ok(!fake.stdout.includes("is not responding"), fake.stdout);
     equal(fake.stdout.includes("100 members"), !isHashicorp, fake.stdout);
   }
   fake.type!("q");
@@ -149,7 +149,7 @@ Deno.test("status -watch connects again after a restart of the agent, and says h
   fake.listener = undefined;
   agent.hangUp();
   await pass(3);
-  match(fake.stdout, /As of \d\d:\d\d:\d\d, because the agent does not answer: dial tcp/);
+  match(fake.stdout, /As of \d\d:\d\d:\d\d, because the agent is not responding: dial tcp/);
   ok(fake.stdout.includes("web-001"));
   fake.listener = listener;
   await pass(2);

@@ -242,7 +242,7 @@ Deno.test("EventHandlers.stop() does not kill running scripts, starts none, and 
   await fixture.end(fixture.script, "exit status 1");
   deepEqual(fixture.running, []);
   equal(fixture.lines.length, 1);
-  match(fixture.lines[0]!, /^\[WARN\] agent: Dropped 1 run of 'x': the agent ends/);
+  match(fixture.lines[0]!, /^\[WARN\] agent: Dropped 1 run of 'x': the agent is shutting down/);
   ok(!answered);
 });
 

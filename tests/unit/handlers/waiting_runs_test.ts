@@ -115,7 +115,7 @@ for (const end of ["stop", "kill", "leave"] as const) {
     deepEqual(await third.drain(), numbers(9, 2));
     deepEqual(await (await Life.start(X, await third[end]())).drain(), []);
     deepEqual([...first.drops, ...second.drops], []);
-    equal(third.logged(/User events that wait for 'x', from before the restart: 9$/).length, 1);
+    equal(third.logged(/User events queued for 'x', from before the restart: 9$/).length, 1);
   });
 
   Deno.test(`after a ${end}, the newest event that waited to be coalesced runs, after the older runs`, async () => {
@@ -151,7 +151,7 @@ Deno.test("a run starts when its start would survive a power failure", async () 
   deepEqual(life.running, ["1"]);
   deepEqual(await (await Life.start(X, life.kill(true))).drain(), ["2"]);
   await pass(life.platform, 200);
-  deepEqual(life.logged(/is not saved/), []);
+  deepEqual(life.logged(/could not record that on disk/), []);
 });
 
 Deno.test("a run waits 5 s for a stalled disk, and not for a full one, and the log says so", async () => {
@@ -160,14 +160,17 @@ Deno.test("a run waits 5 s for a stalled disk, and not for a full one, and the l
   await life.send(["0", "1", "2"]);
   await pass(life.platform, 5_000);
   deepEqual(life.running, ["0", "1"]);
-  match(life.logged(/is not saved/)[0]!, /\[WARN\] agent: 'x' starts, .* has not answered for 5s/);
+  match(
+    life.logged(/could not record that on disk/)[0]!,
+    /\[WARN\] agent: Starting 'x', .* did not respond within 5s/,
+  );
   life.disk.resume();
   deepEqual(life.running, ["0", "1"]);
   life.disk.capacityBytes = 0;
   life.platform.scripts[0]!.end();
   await pass(life.platform, 50);
   deepEqual(life.running, ["1", "2"]);
-  match(life.logged(/is not saved/).at(-1)!, /no space left on device/);
+  match(life.logged(/could not record that on disk/).at(-1)!, /no space left on device/);
 });
 
 Deno.test("a run that waits for the disk at the end of the agent runs after the restart", async () => {
@@ -187,7 +190,7 @@ Deno.test("events that arrive while the agent waits for its last handlers run af
   await life.send(["0"]);
   deepEqual(life.running, []);
   deepEqual(await (await Life.start(X, life.stop())).drain(), ["0"]);
-  equal(life.logged(/User events that wait for 'x', saved for the next start: 1$/).length, 1);
+  equal(life.logged(/User events queued for 'x', saved for the next start: 1$/).length, 1);
 });
 
 Deno.test("an agent whose services do not start keeps the saved events", async () => {
@@ -250,7 +253,7 @@ for (
     deepEqual(await second.drain(), []);
     match(
       second.logged(/Dropped/).join(),
-      /^\[WARN\] agent: Dropped 2 runs of 'x' for events of a: the snapshot is new/,
+      /^\[WARN\] agent: Dropped 2 runs of 'x' for events from a: the snapshot is new/,
     );
     deepEqual((await Life.start(X, second.stop())).logged(/Dropped/), []);
   });
@@ -263,7 +266,7 @@ Deno.test("a restart without the handler drops its runs, and says so once", asyn
     const second = await Life.start(handlers, first.stop());
     deepEqual(await second.drain(), []);
     deepEqual(second.logged(/Dropped/), [
-      "[WARN] agent: Dropped 2 runs of 'x' for events of a: the handler is no longer configured",
+      "[WARN] agent: Dropped 2 runs of 'x' for events from a: the handler is no longer configured",
     ]);
     deepEqual(await (await Life.start(X, second.stop())).drain(), []);
   }
@@ -273,7 +276,7 @@ Deno.test("a restart without a handler for an event that waited to be coalesced 
   const first = await Life.start(X);
   await first.send(["v1", "v2"], true);
   const second = await Life.start([], first.stop());
-  equal(second.logged(/Dropped 1 run of 'x' for events of a: the handler is no longer/).length, 1);
+  equal(second.logged(/Dropped 1 run of 'x' for events from a: the handler is no longer/).length, 1);
 });
 
 Deno.test("a reload without the handler drops its runs, and says so", async () => {
@@ -281,7 +284,7 @@ Deno.test("a reload without the handler drops its runs, and says so", async () =
   await life.send(numbers(2));
   life.agent.handlers.replace([parseEventHandler("user=y")]);
   deepEqual(life.drops, [{ sender: "a", command: "x", count: 1, cause: "removed" }]);
-  equal(life.logged(/Dropped 1 run of 'x' for events of a/).length, 1);
+  equal(life.logged(/Dropped 1 run of 'x' for events from a/).length, 1);
   deepEqual(await (await Life.start(X, life.stop())).drain(), []);
 });
 
@@ -304,7 +307,10 @@ Deno.test("an end without a snapshot counts the runs that waited, also those tha
   await life.send(["v1", "v2"], true);
   life.stop();
   deepEqual(life.drops, Array(10).fill({ sender: "a", command: "x", count: 1, cause: "ended" }));
-  match(life.lines.at(-2)!, /^\[WARN\] agent: Dropped 10 runs of 'x' for events of a: the agent ends/);
+  match(
+    life.lines.at(-2)!,
+    /^\[WARN\] agent: Dropped 10 runs of 'x' for events from a: the agent is shutting down/,
+  );
 });
 
 Deno.test("thousands of small events wait for a handler, and all run", async () => {
@@ -326,7 +332,7 @@ Deno.test("above 16 MiB, the longest queue loses its oldest runs, and few log li
     inputs.map(Number).filter((number) => number > 0),
     numbers(1_999 - dropped, 1 + dropped).map(Number),
   );
-  deepEqual(life.logged(/Dropped .* does not keep up/).map((line) => Number(/\d+/.exec(line))), [
+  deepEqual(life.logged(/Dropped .* cannot keep up/).map((line) => Number(/\d+/.exec(line))), [
     1,
     dropped - 1,
   ]);
