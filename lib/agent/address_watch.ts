@@ -177,7 +177,7 @@ export class AddressWatch {
     if (this.#misses !== MISSES || this.#isStopped) return;
     const text =
       `This host has lost the address ${this.#memberlist.local.address.host}, and other members cannot ` +
-      `reach it: ${errorText(error)}. Check the network, and the option 'bind'`;
+      `reach it: ${errorText(error)}. Check the network and the 'bind' option`;
     this.#logger.log(LogLevel.error, `agent: ${text}`);
   }
 }

@@ -7,6 +7,7 @@ import { StateError } from "../base/errors.ts";
 import type { JsonObject } from "../base/go_json.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { tagsOf } from "../base/service_copy.ts";
+import { AFTER_LEAVE } from "../base/recognized_texts.ts";
 import type { Files, Platform } from "../platform/platform.ts";
 import type { Serf } from "../serf/serf.ts";
 import type { CheckSpec, Tags } from "../checks/check_spec.ts";
@@ -176,7 +177,7 @@ export class AgentTags {
   }
 
   #requireAlive(): void {
-    if (this.#serf?.state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
+    if (this.#serf?.state !== "alive") throw new StateError(`Tags can't be set ${AFTER_LEAVE}`);
   }
 
   /**

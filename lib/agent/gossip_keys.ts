@@ -35,6 +35,6 @@ async function loadAes192(): Promise<Aes192Gcm> {
 export function supportAes192Soon(keyring: Keyring, logger: Logger): void {
   loadAes192().then(
     (aes192) => keyring.supportAes192(aes192),
-    (error) => logger.log(LogLevel.warn, `agent: No keys of 24 bytes can be installed: ${errorText(error)}`),
+    (error) => logger.log(LogLevel.warn, `agent: Cannot install 24-byte keys: ${errorText(error)}`),
   );
 }

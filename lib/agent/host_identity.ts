@@ -54,8 +54,8 @@ export class HostIdentity {
     const cause = `${snapshotPath} comes from an image of the host '${
       this.#saved!.node
     }', so this host is a new member`;
-    const effect = "It discards that host's drains, results of checks, and missed or waiting user events";
-    logger.log(LogLevel.info, `agent: ${cause}. ${effect}, and keeps the records of deployments`);
+    const effect = "Discarding that host's drains, check results, and missed or pending user events";
+    logger.log(LogLevel.info, `agent: ${cause}. ${effect}, but keeping its deployment records`);
     await this.#files.remove(`${snapshotPath}.checks`);
   }
 

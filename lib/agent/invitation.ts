@@ -48,11 +48,11 @@ export function invitationOf(
   const { keyring, local } = serf.memberlist;
   if (keyring === undefined) {
     throw new Error(
-      "the agent runs without a key. Run this command on a member of the cluster. For a new cluster, run 'serf init', and restart the agent",
+      "the agent is running without an encryption key. Run this command on a member of the cluster. For a new cluster, run 'serf init', and restart the agent",
     );
   }
   if (!keyring.isStrict) {
-    throw new Error("the agent does not enforce encryption yet. Finish the change to encryption first");
+    throw new Error("the agent does not enforce encryption yet. Finish enabling encryption first");
   }
   const alive = serf.members().filter(({ status }) => status === MemberStatus.alive);
   return invitationTo(keyring.primary, [local, ...alive].map(({ address }) => address), config);

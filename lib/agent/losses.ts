@@ -22,8 +22,8 @@ const SENDERS_MAX = 16;
 const REASONS: Readonly<Record<DroppedRun["cause"], string>> = {
   full: "did not keep up",
   removed: "was no longer configured",
-  ended: "had not begun when the agent ended",
-  discarded: "had not begun when the snapshot was replaced",
+  ended: "had not started when the agent stopped",
+  discarded: "had not started when the snapshot was replaced",
 };
 
 /**

@@ -57,7 +57,7 @@ export async function withMemberFiles<T>(
     isUsable ? openBeside(snapshot.path + suffix, loss, disk, logger) : undefined;
   const forSerf = {
     storage: snapshot && { ...snapshot, read: () => unread.pop() ?? NO_BYTES },
-    eventStorage: await open(".events", "The positions of user events"),
+    eventStorage: await open(".events", "User event positions"),
   };
   const forDeploy = { retainedStorage: await open(".retained", "Retained values") };
   const opened = Object.values({ ...forSerf, ...forDeploy });
@@ -67,10 +67,10 @@ export async function withMemberFiles<T>(
     return storage;
   };
   const openRecords = async (isFromImage: boolean) => {
-    const storage = await openLater(".deployed", "The records of deployments");
+    const storage = await openLater(".deployed", "Deployment records");
     return storage && { storage, isNewHost: snapshot!.size === 0, isFromImage };
   };
-  const openExtras = () => openLater(".extra", "The details of deployments and of this host");
+  const openExtras = () => openLater(".extra", "Deployment and host details");
   const earlierAddress = (name: string) => isUsable ? addressIn(unread[0]!, name) : undefined;
   try {
     return await start({ forSerf, forDeploy, isUsable, earlierAddress, openRecords, openExtras });
@@ -94,10 +94,10 @@ async function openBeside(
     // Restrict access, because these files contain event payloads.
     return await disk.open(path, { mode: 0o600 });
   } catch (error) {
-    const advice = `A restart can lose user events. ${stateFileAdvice(error)}`;
+    const advice = `User events may be lost on restart. ${stateFileAdvice(error)}`;
     logger.log(
       LogLevel.warn,
-      `serf: ${loss} are not saved: ${errorText(error)}. ${advice}`,
+      `serf: ${loss} cannot be saved: ${errorText(error)}. ${advice}`,
     );
     return undefined;
   }

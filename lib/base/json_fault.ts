@@ -16,7 +16,7 @@ export function describeSyntaxFault(json: string, { message, offset }: GoJsonErr
   const comma = before.trimEnd();
   const lineOf = (text: string) => text.split("\n").length;
   if (comma.endsWith(",") && /^[}\]]/.test(json.slice(offset))) {
-    return { line: lineOf(comma), text: "remove the last comma: nothing follows it" };
+    return { line: lineOf(comma), text: "remove the trailing comma" };
   }
   const isCutOff = message.startsWith("unexpected E") || message.startsWith("unexpected end");
   return {
@@ -25,7 +25,7 @@ export function describeSyntaxFault(json: string, { message, offset }: GoJsonErr
   };
 }
 
-/** Formats a fault for the end of an error message: ` (line 3: remove the last comma: nothing follows it)`. */
+/** Formats a fault for the end of an error message: ` (line 3: remove the trailing comma)`. */
 export function syntaxAdvice(json: string, error: GoJsonError): string {
   const { line, text } = describeSyntaxFault(json, error);
   const isKnown = text === error.message;

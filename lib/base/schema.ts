@@ -166,7 +166,7 @@ function hasTypes({ type, items, properties, additionalProperties }: Schema, val
  */
 export function faultOf(schema: Schema, value: unknown, path: string): string | undefined {
   const type = Array.isArray(value) ? "array" : value === null ? "null" : typeof value;
-  if (type !== schema.type) return `${path} must be of the type ${schema.type}.`;
+  if (type !== schema.type) return `${path} must be of type ${schema.type}.`;
   if (type === "number") {
     const { minimum = -Infinity, maximum = Infinity } = schema;
     const isWithin = (value as number) >= minimum && (value as number) <= maximum;
@@ -178,11 +178,11 @@ export function faultOf(schema: Schema, value: unknown, path: string): string | 
   if (type !== "object") return undefined;
   const fields = value as Record<string, unknown>;
   const missing = schema.required?.find((key) => !Object.hasOwn(fields, key));
-  if (missing !== undefined) return `${path} needs the field '${missing}'.`;
+  if (missing !== undefined) return `${path} is missing the field '${missing}'.`;
   return firstFault(Object.entries(fields), ([key, field]) => {
     const properties = schema.properties ?? {};
     const fieldSchema = Object.hasOwn(properties, key) ? properties[key] : schema.additionalProperties;
-    if (!fieldSchema) return `${path} has the unknown field '${key.slice(0, 64)}'.`;
+    if (!fieldSchema) return `${path} has an unknown field '${key.slice(0, 64)}'.`;
     return faultOf(fieldSchema, field, `'${key.slice(0, 64)}'`);
   });
 }

@@ -251,7 +251,7 @@ export async function waitForHandlers(
     const mayBeCause = handlers.configured.some(({ restarts }) => restarts !== undefined);
     return mayBeCause ? await waitAtMost(platform.clock, handlers.ended(), EXIT_CODE_MS) : undefined;
   }
-  say(`Waiting for ${count} ${count === 1 ? "event handler" : "event handlers"} to end...`);
+  say(`Waiting for ${count} ${count === 1 ? "event handler" : "event handlers"} to finish...`);
   await Promise.race([handlers.ended(), signals.nextEnd()]);
 }
 

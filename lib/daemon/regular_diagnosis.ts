@@ -18,7 +18,7 @@ export function diagnoseRegularly({ agent, config, logger, platform: { clock } }
     if (agent.serf.state !== "alive") return;
     // If the last diagnosis is still running, this call starts no other.
     agent.diagnose(false).catch((error) => {
-      if (timer.armed) logger.log(LogLevel.error, `agent: The diagnosis has failed: ${faultText(error)}`);
+      if (timer.armed) logger.log(LogLevel.error, `agent: Scheduled diagnosis failed: ${faultText(error)}`);
     });
   });
   if (diagnosisIntervalMs > 0) clock.arm(timer, Math.min(diagnosisIntervalMs, FIRST_MS_MAX));

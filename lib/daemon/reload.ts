@@ -37,20 +37,20 @@ export async function checkReload(
 export function checkLosses(applied: AgentSettings, next: AgentSettings): void {
   const refuse = (what: string) => {
     throw new ConfigError(
-      `The reload ${what}. Restore the configuration, or restart the agent if you want this`,
+      `The reload ${what}. Restore the configuration, or restart the agent if this is intended`,
     );
   };
   const needsToken = ({ access }: AgentSettings) => access.initial === undefined;
   if (applied.configFiles.length > 0 && next.configFiles.length === 0) refuse("found no configuration file");
   if (applied.tokenDir !== "" && next.tokenDir === "" && !needsToken(next)) {
-    refuse("would remove token_dir, so that every user of this host can deploy after the next restart");
+    refuse("would remove token_dir, allowing any user on this host to deploy after the next restart");
   }
   // A new `token_dir` is no substitute, because it needs a restart.
   if (needsToken(applied) && !needsToken(next)) {
-    refuse("would remove the last token, so that RPC and HTTP accept every client");
+    refuse("would remove the last token, opening RPC and HTTP to any client");
   }
   if (applied.allowedNetworks.length > 0 && next.allowedNetworks.length === 0) {
-    refuse("would remove the last of allowed_networks, so that gossip is accepted from every network");
+    refuse("would remove the last allowed_networks entry, allowing gossip from any network");
   }
 }
 

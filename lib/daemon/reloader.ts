@@ -1,6 +1,6 @@
 /** Reloads the configuration of a running agent. See interfaces.md 2.12. */
 import type { AgentSettings, ReloadResult } from "../agent/config/agent_config.ts";
-import { ConfigError } from "../support/config_error.ts";
+import { ConfigError, INVALID_HANDLER, INVALID_SCRIPT } from "../support/config_error.ts";
 import { readSettings, requireLogLevel } from "../agent/config/config_validate.ts";
 import { errorText } from "../base/error_text.ts";
 import { LogLevel } from "../base/ports.ts";
@@ -14,15 +14,15 @@ type Say = AgentProcess["say"];
 
 /** Runs one reload at a time, for SIGHUP and for the RPC command `reload`. */
 export class Reloader {
-  /** The settings of the start, or of the last reload that was applied. */
+  /** The settings from startup, or from the last successful reload. */
   settings: AgentSettings;
   readonly #process: AgentProcess;
   /** Resolves when the next reload can begin. */
   #free: Promise<unknown>;
-  /** The reload that waits for its turn. It has not read the files yet, so all further requests share it. */
+  /** The queued reload. It has not read the files yet, so later requests can share it. */
   #waiting: Promise<ReloadResult> | undefined;
 
-  /** @param started resolves when the start of the agent is complete. Earlier requests wait for it. */
+  /** @param started resolves when the agent has finished starting. Earlier requests wait for it. */
   constructor(process: AgentProcess, started: Promise<void>) {
     this.#process = process;
     this.settings = process.settings;
@@ -39,8 +39,8 @@ export class Reloader {
   }
 
   /**
-   * Reads the configuration files again, and checks the whole configuration. If it has a fault, or would open the
-   * agent, nothing changes. Otherwise, applies the options that can change at run time.
+   * Reads the configuration files again, and checks the whole configuration. If it is invalid, or would leave
+   * the agent unprotected, nothing changes. Otherwise, applies the options that can change at run time.
    */
   reload(): Promise<ReloadResult> {
     if (this.#waiting !== undefined) return this.#waiting;
@@ -112,9 +112,9 @@ export class Reloader {
 }
 
 /**
- * Cuts a fault before it quotes an event handler, whose command can contain a secret. Other members and clients with the
- * role `read` see the history.
+ * Truncates an error message before it quotes a handler's command, which may contain a secret. The history is visible
+ * to other members, and to clients with the `read` role.
  */
 function withoutCommand(fault: string): string {
-  return fault.replace(/(?<=Invalid event (?:script|handler)).*/s, "");
+  return fault.replace(new RegExp(`(?<=${INVALID_SCRIPT}|${INVALID_HANDLER}).*`, "s"), "");
 }

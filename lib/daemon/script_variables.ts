@@ -37,7 +37,7 @@ export async function clusterVariables(
 async function addressOf(rpcAddr: string, platform: Platform): Promise<string> {
   if (unixPath(rpcAddr) !== undefined) return comparableAddress(rpcAddr, platform);
   const { host, port } = await resolveListenAddress(rpcAddr, platform);
-  if (port === 0) throw new Error("the agent of a named cluster needs a fixed port in 'rpc_addr'");
+  if (port === 0) throw new Error("an agent in a named cluster needs a fixed port in 'rpc_addr'");
   return localAddress(host, port);
 }
 

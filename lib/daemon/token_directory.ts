@@ -98,7 +98,7 @@ export class TokenDirectory {
       // A crash can leave an empty file.
       const text = attempt(() => this.#platform.files.readText(path).trim()) ?? "";
       if (text === "" || pattern.test(text)) continue;
-      throw new Error(`${path} was not written by an agent. Move it away, or name another directory`);
+      throw new Error(`${path} was not written by an agent. Move it, or choose another directory`);
     }
   }
 
@@ -109,7 +109,9 @@ export class TokenDirectory {
     const connection = await attempt(() => dial(this.#platform, other, undefined))?.catch(() => undefined);
     if (connection === undefined) return;
     connection.close();
-    throw new Error(`the agent at ${other} uses ${this.#path}. Give each agent a directory of its own`);
+    throw new Error(
+      `the agent at ${other} is already using ${this.#path}. Give each agent its own directory`,
+    );
   }
 
   async #removeFiles(): Promise<void> {

@@ -3,6 +3,7 @@ import { isHandlerFailure } from "../serf/queries/request_faults.ts";
 import { FilterCheck } from "../support/regex/filter_check.ts";
 import { CLIENT_LIMITS } from "../support/regex/re2_engine.ts";
 import { type Clock, type Logger, LogLevel } from "../base/ports.ts";
+import { LOST_RESPONSE } from "../base/recognized_texts.ts";
 import type { QueryRecord } from "../rpc/messages.ts";
 import type { AgentLink } from "./agent_link.ts";
 import type { Call, Results } from "./calls.ts";
@@ -64,7 +65,10 @@ export class AgentQueries {
     if (type !== "done") return;
     for (const [member, why] of params.isRequest ? [] : lost ?? []) {
       if (isHandlerFailure(why)) continue;
-      this.#logger.log(LogLevel.warn, `library: Lost the response of ${member} to the query ${name}: ${why}`);
+      this.#logger.log(
+        LogLevel.warn,
+        `library: ${LOST_RESPONSE} from ${member} to the query ${name}: ${why}`,
+      );
     }
     this.#running.delete(results);
     results.onDone(lost);

@@ -140,7 +140,7 @@ export class Client implements ExtendedCluster, RetainingCluster {
     onReconnected: (client: RpcClient) => {
       this.#agentStreams.onReconnected(client);
       this.#streams.signalGap();
-      this.#logger.log(LogLevel.info, "library: The agent answers again");
+      this.#logger.log(LogLevel.info, "library: Reconnected to the agent");
     },
     onLost: (reason: Error) => this.#queries.onLost(reason),
     onFault: (text: string) => this.#logger.log(LogLevel.warn, `library: ${text}`),
@@ -231,7 +231,10 @@ export class Client implements ExtendedCluster, RetainingCluster {
     const remove = this.#answers.add(name, answer);
     const filter = `query:${name}`;
     const onRefused = (reason: string) => {
-      this.#logger.log(LogLevel.error, `library: The agent sends no queries "${name}": ${reason}`);
+      this.#logger.log(
+        LogLevel.error,
+        `library: The agent refused the subscription to the query "${name}": ${reason}`,
+      );
     };
     const onRecord = (record: EventRecord, client: RpcClient) => this.#respond(record, client);
     this.#agentStreams.add(filter, { onRecord, onRefused }, this.#link.client);

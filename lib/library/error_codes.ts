@@ -1,17 +1,27 @@
 /** Adds a `code` property to errors from Serf or an agent. Each error keeps its class, so `instanceof` still works. */
 import { SizeLimitError, StateError } from "../base/errors.ts";
 import { printableLine } from "../base/printable.ts";
+import {
+  AFTER_LEAVE,
+  AFTER_SHUTDOWN,
+  NO_LIVE_MEMBER,
+  PAYLOAD_TOO_LARGE,
+  RESPONSE_TOO_LARGE,
+  SHUT_DOWN,
+  TOO_MANY,
+} from "../base/recognized_texts.ts";
 import { RpcError } from "../rpc/rpc_error.ts";
 import { RequestFault } from "../serf/queries/request_faults.ts";
 import { SerfError, type SerfErrorCode } from "./errors.ts";
 
 /** Maps error messages to error codes, because agents do not send codes. Also covers HashiCorp's error messages. */
 const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
-  [/^There is no live member /, "SERF_UNKNOWN_MEMBER"],
+  [new RegExp(`^${NO_LIVE_MEMBER} `), "SERF_UNKNOWN_MEMBER"],
   [/exceeds .*limit of/, "SERF_TOO_LARGE"],
-  [/^too many|^More than \d+ queries/, "SERF_BUSY"],
+  [new RegExp(`^${TOO_MANY}`), "SERF_BUSY"],
+  [/^More than \d+ queries/, "SERF_BUSY"],
   [/^timeout/, "SERF_TIMEOUT"],
-  [/shut down$|after (?:Leave or )?Shutdown$/, "SERF_CLOSED"],
+  [new RegExp(`(?:${SHUT_DOWN}|${AFTER_SHUTDOWN}|${AFTER_LEAVE})$`), "SERF_CLOSED"],
 ];
 
 /**
@@ -23,9 +33,9 @@ const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   [RequestFault.failed, "SERF_HANDLER_FAILED"],
   [RequestFault.declined, "SERF_DECLINED"],
   [RequestFault.busy, "SERF_BUSY"],
-  ["response exceeds limit", "SERF_TOO_LARGE"],
+  [RESPONSE_TOO_LARGE, "SERF_TOO_LARGE"],
   ["its handler printed more than", "SERF_TOO_LARGE"],
-  ["A payload of", "SERF_TOO_LARGE"],
+  [PAYLOAD_TOO_LARGE, "SERF_TOO_LARGE"],
 ];
 
 /**

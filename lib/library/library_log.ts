@@ -2,6 +2,7 @@
 import { attempt } from "../base/attempt.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { printableLine } from "../base/printable.ts";
+import { LOST_RESPONSE, NO_NAME_VOTES, SNAPSHOT_IGNORED, UNSAVED_CHANGES } from "../base/recognized_texts.ts";
 import type { Log } from "./member_options.ts";
 
 /** The log levels passed to the application. Lower levels are only useful to Serf developers. */
@@ -19,8 +20,13 @@ const LEVEL_NAMES = { [LogLevel.info]: "info", [LogLevel.warn]: "warn", [LogLeve
  *
  * Other errors are not printed, because they also occur in healthy applications, for example when a peer crashes.
  */
-const MISTAKE =
-  /^(?:error library: |warn (?:serf|library): (?=Lost the response)|warn serf: (?=No member answered which agent owns the name)|error serf: (?=The snapshot is not used)|error agent: (?=The last changes of))/;
+const MISTAKE = new RegExp([
+  "^error library: ",
+  `^warn (?:serf|library): (?=${LOST_RESPONSE})`,
+  `^warn serf: (?=${NO_NAME_VOTES})`,
+  `^error serf: (?=${SNAPSHOT_IGNORED})`,
+  `^error agent: (?=${UNSAVED_CHANGES})`,
+].join("|"));
 
 /** The default `log` callback. */
 function printMistakes(level: string, text: string): void {

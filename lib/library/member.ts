@@ -182,7 +182,7 @@ export class Member implements ExtendedCluster, RetainingCluster {
       suspicionMinMs(suspicionMult, 1, probeIntervalMs),
       (lengthMs) => {
         const text = `The event loop was blocked for about ${Math.round(lengthMs / 1_000)} s`;
-        logger.log(LogLevel.warn, `library: ${text}. The other members can have declared this one failed`);
+        logger.log(LogLevel.warn, `library: ${text}. Other members may have marked this member as failed`);
         this.#streams.signalGap();
       },
     );

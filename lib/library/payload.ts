@@ -1,5 +1,6 @@
 /** Encodes and decodes the payloads of messages, queries and answers. */
 import { withCode } from "./error_codes.ts";
+import { PAYLOAD_TOO_LARGE } from "../base/recognized_texts.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -30,7 +31,7 @@ export function encodePayload(payload: string | Uint8Array): Uint8Array {
   }
   if (bytes.length <= BYTES_MAX) return bytes;
   const text =
-    `A payload of ${bytes.length} bytes is too long: store the data elsewhere, and send its location`;
+    `${PAYLOAD_TOO_LARGE} ${bytes.length} bytes is too long: store the data elsewhere, and send its location`;
   throw withCode(new RangeError(text), "SERF_TOO_LARGE");
 }
 

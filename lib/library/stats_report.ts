@@ -70,15 +70,15 @@ function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): 
   if (/Failed to join \S+: [^;]*(?:en|de)crypt/i.test(joinFault)) {
     return alone("key", "The other side has another key, or only one side has one");
   }
-  if (/: EOF\b/.test(joinFault)) return alone("rejected", "The other side rejects the join");
+  if (/: EOF\b/.test(joinFault)) return alone("rejected", "The other side rejected the join");
   if (others.some(({ status }) => status === "failed")) {
-    return alone("failed", "No other member answers any more");
+    return alone("failed", "All other members have stopped responding");
   }
   if (others.length > 0) return alone("left", "The other members have left");
   if (hasMetOtherKey) {
-    return alone("key", "A host has sent data that no key of this member decrypts");
+    return alone("key", "A host sent data that none of this member's keys can decrypt");
   }
-  if (hasMetOtherLabel) return alone("label", "A host has sent data with another label");
-  if (joinFault !== "") return alone("unreachable", "No address to join answers");
+  if (hasMetOtherLabel) return alone("label", "A host sent data with a different label");
+  if (joinFault !== "") return alone("unreachable", "None of the join addresses is responding");
   return alone("no-contact", "No other member is known yet");
 }

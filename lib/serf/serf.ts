@@ -29,6 +29,7 @@ import { createSerfParts, type SerfParts } from "./serf_parts.ts";
 import type { SerfPorts } from "./serf_ports.ts";
 import { figuresOf, type SerfSizes, SerfStats, sizesOf } from "./stats.ts";
 import type { ServiceCopy } from "../base/service_copy.ts";
+import { AFTER_LEAVE, AFTER_SHUTDOWN, SHUT_DOWN } from "../base/recognized_texts.ts";
 import { encodeMeta } from "./members/tags.ts";
 
 /**
@@ -190,7 +191,7 @@ export class Serf {
   }
 
   #join(addresses: readonly Partner[], kind: OwnJoin, done: (result: JoinResult) => void): void {
-    if (this.state !== "alive") throw new StateError("Serf can't Join after Leave or Shutdown");
+    if (this.state !== "alive") throw new StateError(`Serf can't Join ${AFTER_LEAVE}`);
     const end = this.#pending.guard(done, () => interruptedJoin(addresses));
     const { states, intents } = this.#parts;
     const endJoin = states.beginJoin(kind);
@@ -219,7 +220,7 @@ export class Serf {
     const engine = this.#engine;
     if (engine.state === "left") return done();
     if (engine.state === "leaving") throw new StateError("Leave already in progress");
-    if (engine.state === "shutdown") throw new StateError("Leave called after Shutdown");
+    if (engine.state === "shutdown") throw new StateError(`Leave called ${AFTER_SHUTDOWN}`);
     engine.state = "leaving";
     // Stop reconnecting to failed members, because a leaving node must not contact them. Also stop the reaper, which
     // would eventually remove the local node from the member list.
@@ -243,7 +244,7 @@ export class Serf {
    * @throws {StateError} after shutdown.
    */
   forceLeave(name: string, prune: boolean, done: (error?: Error) => void): void {
-    if (this.state === "shutdown") throw new StateError("Force-leave called after Shutdown");
+    if (this.state === "shutdown") throw new StateError(`Force-leave called ${AFTER_SHUTDOWN}`);
     forceLeave(this.#engine, this.#parts.intents, name, prune, this.#pending.guard(done, wasShutDown));
   }
 
@@ -261,7 +262,7 @@ export class Serf {
     failedRuns: readonly string[] = [],
   ): void {
     const { state, options } = this.#engine;
-    if (state !== "alive") throw new StateError("Tags can't be set after Leave or Shutdown");
+    if (state !== "alive") throw new StateError(`Tags can't be set ${AFTER_LEAVE}`);
     const meta = encodeMeta(
       tags,
       options.memberlist.delegateProtocol,
@@ -296,7 +297,7 @@ export class Serf {
     coalesce: boolean,
     done?: () => void,
   ): Pick<UserEvent, "lTime" | "id"> {
-    if (this.state === "shutdown") throw new StateError("User events can't be sent after Shutdown");
+    if (this.state === "shutdown") throw new StateError(`User events can't be sent ${AFTER_SHUTDOWN}`);
     return this.#parts.eventLog.sender.send(name, payload, coalesce, done);
   }
 
@@ -331,7 +332,7 @@ export class Serf {
    * @throws {StateError} after shutdown, with Serf protocol 3 or earlier, or if too many queries are running.
    */
   query(name: string, payload: Uint8Array | null, params: QueryParams, sink: QuerySink): RunningQuery {
-    if (this.state === "shutdown") throw new StateError("Queries can't be sent after Shutdown");
+    if (this.state === "shutdown") throw new StateError(`Queries can't be sent ${AFTER_SHUTDOWN}`);
     return this.#parts.querySender.send(name, payload, params, sink);
   }
 
@@ -368,7 +369,7 @@ export class Serf {
    */
   #knownMember(name: string): MemberRecord {
     const member = this.#engine.table.get(name);
-    if (this.state === "shutdown") throw new StateError("Members can't be contacted after Shutdown");
+    if (this.state === "shutdown") throw new StateError(`Members can't be contacted ${AFTER_SHUTDOWN}`);
     if (member === undefined) throw new StateError(`There is no member ${name}`);
     return member;
   }
@@ -423,7 +424,7 @@ export class Serf {
   }
 }
 
-const wasShutDown = () => new StateError("Serf was shut down");
+const wasShutDown = () => new StateError(`Serf was ${SHUT_DOWN}`);
 
 function interruptedJoin(addresses: readonly Partner[]): JoinResult {
   const cause = wasShutDown();

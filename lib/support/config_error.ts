@@ -3,6 +3,15 @@
 import { AssertionError } from "../base/assert.ts";
 import { errorText } from "../base/error_text.ts";
 
+/** Prefixes of startup warnings. `serf validate` replaces them with its own. */
+export const WARNING_PREFIX = "Warning: ";
+export const DEPRECATION_PREFIX = "Deprecation warning: ";
+/** The prefix of errors that already name their file, so `serf validate` does not add a location. */
+export const FILE_ERROR_PREFIX = "Error ";
+/** Prefixes of errors that quote a handler's command. The command may contain a secret, so the history omits the rest. */
+export const INVALID_SCRIPT = "Invalid event script";
+export const INVALID_HANDLER = "Invalid event handler";
+
 /**
  * An invalid configuration, or a failed start. The message is the complete line for the user, without the leading
  * `==> `.

@@ -13,10 +13,11 @@ import type { Platform, StorageOptions } from "../platform/platform.ts";
 import { waitAtMost } from "./timing.ts";
 import { errorText } from "../base/error_text.ts";
 import { StorageError } from "../base/errors.ts";
+import { UNSAVED_CHANGES } from "../base/recognized_texts.ts";
 
 /** The maximum number of changes that wait for one file. */
 const QUEUED_WRITES_MAX = 64;
-/** How long the end of an agent or a member waits for the last writes. */
+/** How long an agent or member waits for pending writes at shutdown. */
 const FINISH_MS = 5_000;
 const LOG_BURST = 10;
 const LOG_PER_SECOND = 1 / 60;
@@ -134,7 +135,7 @@ export class DiskWatch {
     });
     await waitAtMost(this.#clock, idle, FINISH_MS);
     for (const path of this.#beganMs.keys()) {
-      const text = `The last changes of ${path} can be lost: its disk has not answered for ${
+      const text = `${UNSAVED_CHANGES} ${path} may be lost: the disk has not responded for ${
         durationText(FINISH_MS)
       }`;
       this.#logger.log(LogLevel.error, `agent: ${text}`);
@@ -153,8 +154,10 @@ export class DiskWatch {
     const clock = this.#clock;
     const beganMs = clock.nowMs();
     const timer = new Timer(() => {
-      const text = `The disk of ${path} is slow: a write has waited for ${durationText(SLOW_WRITE_MS)}`;
-      this.#lines.log(LogLevel.warn, `agent: ${text}. Changes are kept in memory until it answers`);
+      const text = `The disk holding ${path} is slow: a write has been pending for ${
+        durationText(SLOW_WRITE_MS)
+      }`;
+      this.#lines.log(LogLevel.warn, `agent: ${text}. Changes are kept in memory until the disk responds`);
     });
     clock.arm(timer, SLOW_WRITE_MS);
     this.#beganMs.set(path, beganMs);
@@ -165,7 +168,7 @@ export class DiskWatch {
         this.#slow.set(path, { lengthMs, endMs });
         this.#lines.log(
           LogLevel.info,
-          `agent: The disk of ${path} has answered after ${durationText(lengthMs)}`,
+          `agent: The disk holding ${path} responded after ${durationText(lengthMs)}`,
         );
       }
       clock.disarm(timer);

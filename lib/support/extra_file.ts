@@ -18,8 +18,8 @@ interface Line {
 const FORMAT: LineFormat<Line> = {
   header: "serf-extra 1",
   read: (line) => typeof Object(line).key === "string" ? line as Line : undefined,
-  subject: "The details of deployments and of this host",
-  damageText: "The details in its damaged lines are forgotten",
+  subject: "Deployment and host details",
+  damageText: "The details in the damaged lines are lost",
 };
 
 export class ExtraFile {

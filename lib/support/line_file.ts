@@ -8,7 +8,7 @@ import { type Clock, type Logger, LogLevel, type Storage } from "../base/ports.t
 import { StateFile } from "../base/state_file.ts";
 import { finished, waitAtMost } from "./timing.ts";
 
-/** The size above which the file is written anew, if it has doubled too. */
+/** The file is rewritten once it exceeds this size and has also doubled in size. */
 const BYTES_MAX = 1024 * 1024;
 /** The longest wait for the disk. */
 const SAVE_MS = 5_000;
@@ -20,11 +20,11 @@ export interface LineFormat<Line> {
   read(line: unknown): Line | undefined;
   /** The JSON value for a line. The default is the line itself. */
   write?(line: Line): unknown;
-  /** What the file has, as the subject of a sentence. */
+  /** What the file contains, as the subject of a sentence. */
   readonly subject: string;
-  /** What follows from a damage. */
+  /** The consequence of a damaged file, for the log. */
   readonly damageText: string;
-  /** How long new lines wait for further ones, unless they are saved. The default is 0. */
+  /** How long new lines are buffered, unless `save` is called. The default is 0. */
   readonly flushMs?: number;
 }
 
@@ -62,7 +62,7 @@ export class LineFile<Line> {
         if (error !== undefined && !this.#hasFailed) {
           logger.log(
             LogLevel.error,
-            `agent: ${format.subject} do not survive a restart: ${errorText(error)}`,
+            `agent: ${format.subject} will not survive a restart: ${errorText(error)}`,
           );
         }
         this.#hasFailed = error !== undefined;

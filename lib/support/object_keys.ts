@@ -60,7 +60,7 @@ export function booleanOf(value: unknown): boolean {
 /** @returns milliseconds. */
 export function durationOf(value: unknown, least: string, most: string): number {
   const lacksUnit = /^\d+$/.test(`${value}`) && Number(value) > 0;
-  check(!lacksUnit, `a duration, and its unit is missing. Write "${value}s" for seconds`);
+  check(!lacksUnit, `a duration with a unit. Write "${value}s" for seconds`);
   const durationMs = typeof value === "string" ? attempt(() => parseGoDuration(value)) ?? -1 : -1;
   const isValid = durationMs >= parseGoDuration(least) && durationMs <= parseGoDuration(most);
   check(isValid, `a duration such as "1s", from ${least} to ${most}`);

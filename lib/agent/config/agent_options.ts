@@ -352,7 +352,7 @@ const EVENTS = {
 };
 
 /** Options that the agent accepts, but does not use. */
-const WITHOUT_EFFECT = {
+export const WITHOUT_EFFECT = {
   disableCoordinates: option(
     { key: "disable_coordinates", type: "bool" },
     "Has no effect. The agent always computes network coordinates.",

@@ -2,7 +2,12 @@
 import { FileError } from "../../base/errors.ts";
 import type { Files } from "../../platform/platform.ts";
 import { decodeConfig } from "./config_decoder.ts";
-import { ConfigFileError, toConfigError } from "../../support/config_error.ts";
+import {
+  ConfigFileError,
+  FILE_ERROR_PREFIX,
+  toConfigError,
+  WARNING_PREFIX,
+} from "../../support/config_error.ts";
 import { type ConfigLayer, mergeLayers } from "./config_layer.ts";
 import { findDroppedText } from "./dropped_text.ts";
 import { hasSecret, isWorldReadable, readableSecretText } from "./secrets.ts";
@@ -63,7 +68,7 @@ export function readConfigPaths(
       const { file } = found;
       if ("error" in found) throw found.error;
       if ("skipped" in found) {
-        if (found.isMistake) notice(`Warning: ${file}: ${found.skipped}`);
+        if (found.isMistake) notice(`${WARNING_PREFIX}${file}: ${found.skipped}`);
         continue;
       }
       if (file !== path && file.endsWith(".serf")) notice(`Using the configuration file '${file}'`);
@@ -83,7 +88,7 @@ export function readConfigFiles(path: string, files: Files): ConfigFile[] {
   try {
     names = files.listDirectory(path).filter((entry) => !entry.isDirectory).map((entry) => entry.name);
   } catch (error) {
-    return [{ file: path, error: fileError(`Error reading '${path}'`, error) }];
+    return [{ file: path, error: fileError(`${FILE_ERROR_PREFIX}reading '${path}'`, error) }];
   }
   const directory = path.replace(/\/+$/, "");
   const found = names
@@ -101,14 +106,14 @@ function readDirectoryEntry(file: string, name: string, files: Files): ConfigFil
   const skip = (why: string, isMistake = false) => ({ file, skipped: `not read, because ${why}`, isMistake });
   if (LEFTOVER.test(name)) return skip("it belongs to another program");
   if (!ENDING.test(name)) {
-    return skip("its name must end in .json or .serf, in small letters. Rename the file", true);
+    return skip("its name must end in .json or .serf, in lowercase. Rename the file", true);
   }
   if (!name.isWellFormed()) {
-    const text = `Error reading '${file}': its name is not UTF-8. Rename the file`;
+    const text = `${FILE_ERROR_PREFIX}reading '${file}': its name is not UTF-8. Rename the file`;
     return { file, error: new ConfigFileError(text) };
   }
   const found = readConfigFile(file, files);
-  if ("json" in found && HISTORY.test(found.json)) return skip("it is a history");
+  if ("json" in found && HISTORY.test(found.json)) return skip("it is a history file");
   if (!("json" in found) || !name.endsWith(".serf")) return found;
   if (SNAPSHOT.test(found.json)) return skip("it is a snapshot");
   return EMPTY.test(found.json) ? skip("it is empty") : found;
@@ -120,7 +125,7 @@ function readConfigFile(file: string, files: Files): ConfigFile {
   } catch (error) {
     // HashiCorp's agent reads and decodes in one step, so it reports read errors as decoding errors.
     const verb = error instanceof FileError && error.operation === "read" ? "decoding" : "reading";
-    return { file, error: fileError(`Error ${verb} '${file}'`, error) };
+    return { file, error: fileError(`${FILE_ERROR_PREFIX}${verb} '${file}'`, error) };
   }
 }
 
@@ -138,12 +143,12 @@ function decodeConfigFile(path: string, json: string, notice: (text: string) => 
   try {
     layer = decodeConfig(json);
   } catch (error) {
-    throw fileError(`Error decoding '${path}'`, error);
+    throw fileError(`${FILE_ERROR_PREFIX}decoding '${path}'`, error);
   }
   for (const { line, key, text, isFault } of findDroppedText(json)) {
     const place = `${path}:${line}: ${key === undefined ? "" : `${key}: `}`;
     if (isFault) throw new ConfigFileError(`${place}${text}`);
-    notice(`Warning: ${place}${text}`);
+    notice(`${WARNING_PREFIX}${place}${text}`);
   }
   return layer;
 }

@@ -10,7 +10,13 @@ import { type ProfileName, PROFILES } from "../../memberlist/options.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { AgentConfig, AgentSettings, CommandLine } from "./agent_config.ts";
 import { chooseBind, resolveAdvertised } from "./address_choice.ts";
-import { ConfigError, orExplain, orExplainAsync } from "../../support/config_error.ts";
+import {
+  ConfigError,
+  DEPRECATION_PREFIX,
+  orExplain,
+  orExplainAsync,
+  WARNING_PREFIX,
+} from "../../support/config_error.ts";
 import { readConfigPaths } from "./config_file.ts";
 import { type ConfigValues, DEFAULTS, mergeLayers, OPTION_ENTRIES } from "./config_layer.ts";
 import { findHandlerMistake, parseEventHandler } from "./handler_spec.ts";
@@ -55,19 +61,21 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
   const nodeName = values.nodeName || orExplain("Error determining hostname", () => platform.hostname());
   const eventHandlers = values.eventHandlers.map(parseEventHandler);
   for (const mistake of values.eventHandlers.map(findHandlerMistake)) {
-    if (mistake !== undefined) notice(`Warning: ${mistake}`);
+    if (mistake !== undefined) notice(`${WARNING_PREFIX}${mistake}`);
   }
   checkSigners(eventHandlers, platform, notice);
   if (![...values.startJoin, ...values.retryJoin].every(isGiven)) {
-    notice("Warning: an empty address to join is ignored");
+    notice(`${WARNING_PREFIX}ignoring an empty join address`);
   }
   const joinCommand = values.joinCommand.trim();
-  if (joinCommand === "" && values.joinCommand !== "") notice("Warning: an empty join_command is ignored");
+  if (joinCommand === "" && values.joinCommand !== "") {
+    notice(`${WARNING_PREFIX}ignoring an empty join_command`);
+  }
   checkInterfaces(values, platform);
   checkRanges(values);
   if (values.tokenDir !== "" && platform.runtime.os === "windows") {
     throw new ConfigError(
-      "'token_dir' protects nothing on Windows, where file modes have no effect. Use 'rpc_auth'",
+      "'token_dir' is not supported on Windows, where file modes have no effect. Use 'rpc_auth'",
     );
   }
   const settings: AgentSettings = {
@@ -88,7 +96,7 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
     broadcastTimeoutMs: atLeast("BroadcastTimeout", values.broadcastTimeoutMs, notice),
   };
   for (const mistake of settings.reconnectTimeoutByTag.map(findRuleMistake)) {
-    if (mistake !== undefined) notice(`Warning: ${mistake}`);
+    if (mistake !== undefined) notice(`${WARNING_PREFIX}${mistake}`);
   }
   checkSnapshotPath(settings, platform, notice);
   if (settings.snapshotPath === "" && eventHandlers.some(({ retained }) => retained)) {
@@ -103,11 +111,11 @@ export function checkValues(merged: ConfigValues, platform: Platform, notice: No
   }
   if (settings.snapshotPath === "" && eventHandlers.some(({ files }) => files)) {
     throw new ConfigError(
-      "A handler with 'files' needs 'snapshot_path', because the files are kept beside it",
+      "A handler with 'files' needs 'snapshot_path', because the files are stored next to the snapshot",
     );
   }
   if (settings.rejoinAfterLeave && settings.snapshotPath === "") {
-    notice("Warning: 'RejoinAfterLeave' enabled without snapshot file");
+    notice(`${WARNING_PREFIX}'RejoinAfterLeave' enabled without snapshot file`);
   }
   return settings;
 }
@@ -133,10 +141,12 @@ function checkSnapshotPath(
   if (snapshotPath === "") return;
   const isSame = (path: string) =>
     path !== "" && files.absolutePath(path) === files.absolutePath(snapshotPath);
-  if (isSame(historyPath)) throw new ConfigError("history_path and snapshot_path name the same file");
+  if (isSame(historyPath)) throw new ConfigError("history_path and snapshot_path must be different files");
   for (const [key, path] of Object.entries({ tags_file: tagsFile, keyring_file: keyringFile })) {
     if (isSame(path)) {
-      notice(`Warning: ${key} and snapshot_path name the same file. Give the snapshot its own`);
+      notice(
+        `${WARNING_PREFIX}${key} and snapshot_path point to the same file. Use a separate file for the snapshot`,
+      );
     }
   }
 }
@@ -181,7 +191,7 @@ export async function resolveConfig(
 
 function parseMode(text: string): number {
   if (!/^0?[0-7]{3}$/.test(text)) {
-    throw new ConfigError(`Invalid mode of the RPC socket: '${text}'. Write it as "0660"`);
+    throw new ConfigError(`Invalid RPC socket mode: '${text}'. Write it as "0660"`);
   }
   return parseInt(text, 8);
 }
@@ -264,12 +274,12 @@ function withRole(
   notice: Notice,
 ): ReadonlyMap<string, string> {
   if (role === "") return tags;
-  notice("Deprecation warning: 'Role' has been replaced with 'Tags'");
+  notice(`${DEPRECATION_PREFIX}'Role' has been replaced with 'Tags'`);
   return new Map([...tags, ["role", role]]);
 }
 
 function atLeast(name: string, intervalMs: number, notice: Notice): number {
   if (intervalMs >= INTERVAL_MS_MIN) return intervalMs;
-  notice(`Warning: '${name}' is too low. Setting to 1s`);
+  notice(`${WARNING_PREFIX}'${name}' is too low. Setting to 1s`);
   return INTERVAL_MS_MIN;
 }

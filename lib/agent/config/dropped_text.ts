@@ -75,7 +75,7 @@ export function findDroppedText(json: string, lines: KeyLines = new KeyLines(jso
   const first = json.slice(0, lines.end);
   const settings = rest.replace(COMMENT, "");
   const lost = PROTECTING.find(([, option]) => isLost(option, first, settings))?.[1].key;
-  const place = `the text from line ${before.length}, column ${before.at(-1)!.length + 1} on`;
+  const place = `the text starting at line ${before.length}, column ${before.at(-1)!.length + 1}`;
   dropped.push({
     line: before.length,
     text: `${place} has no effect, because the JSON object ends before it${

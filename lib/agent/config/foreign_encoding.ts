@@ -11,6 +11,6 @@ export function findForeignEncoding(
   return offset < 0 ? undefined : {
     line: text.slice(0, offset).split("\n").length,
     text:
-      "a character is lost, because it is not in UTF-8, but perhaps in Windows-1252. Save the file as UTF-8",
+      "a character cannot be read, because it is not valid UTF-8 (it may be Windows-1252). Save the file as UTF-8",
   };
 }

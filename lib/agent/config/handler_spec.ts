@@ -8,7 +8,12 @@ import {
   parseEventFilters,
 } from "../../handlers/event_filter.ts";
 import { type EventHandler, NOT_NEEDED_CODE } from "../../handlers/event_handler.ts";
-import { ConfigError, UnknownEventError } from "../../support/config_error.ts";
+import {
+  ConfigError,
+  INVALID_HANDLER,
+  INVALID_SCRIPT,
+  UnknownEventError,
+} from "../../support/config_error.ts";
 import {
   booleanOf,
   check,
@@ -205,7 +210,7 @@ function parseString(spec: string): EventHandler {
   const filters = parseEventFilters(filterText);
   if (filters !== undefined) return { ...DEFAULTS, script, filters, isText: true };
   const bad = filterText.split(",").find((entry) => parseEventFilter(entry) === undefined);
-  throw new UnknownEventError(`Invalid event script: Event '${bad}' invoking '${script}'`);
+  throw new UnknownEventError(`${INVALID_SCRIPT}: Event '${bad}' invoking '${script}'`);
 }
 
 /**
@@ -239,7 +244,7 @@ export function findHandlerMistake(spec: HandlerSpec): string | undefined {
 function findListInName(filters: readonly EventFilter[]): string | undefined {
   const list = filters.find(({ name }) => /[,|]|[\s;](?:user:|query:|member-)/.test(name));
   return list &&
-    `'${list.name}' counts as the name of one event. For several, write user:a,user:b without spaces`;
+    `'${list.name}' is treated as a single event name. To list several events, write user:a,user:b without spaces`;
 }
 
 /** Detects likely mistakes: an empty command, or an event or tag with leading or trailing whitespace. */
@@ -249,36 +254,38 @@ function findObjectMistake({ script, filters, tags }: EventHandler): string | un
   const word = words.find((each) => each !== each.trim());
   return word === undefined
     ? findListInName(filters)
-    : `the event or tag '${word}' of a handler begins or ends with a space. Remove the space`;
+    : `the handler's event or tag '${word}' begins or ends with a space. Remove the space`;
 }
 
 function parseObject(spec: JsonObject): EventHandler {
   const { command } = spec;
-  const prefix = `Invalid event handler${typeof command === "string" ? ` '${command}'` : ""}`;
+  const prefix = `${INVALID_HANDLER}${typeof command === "string" ? ` '${command}'` : ""}`;
   const handler = readObject(spec, HANDLER_KEYS, DEFAULTS, prefix);
   if (handler.script === "") throw new ConfigError(`${prefix}: 'command' is missing`);
   if (handler.once && handler.retained) {
-    throw new ConfigError(`${prefix}: 'once' does not go with 'retained', which is for each host`);
+    throw new ConfigError(`${prefix}: 'once' cannot be used with 'retained', which applies to every host`);
   }
   if (handler.once && handler.restarts !== undefined) {
-    throw new ConfigError(`${prefix}: 'once' does not go with 'restarts', which is for roll-outs`);
+    throw new ConfigError(`${prefix}: 'once' cannot be used with 'restarts', which is for rollouts`);
   }
   if (handler.files && handler.once) {
-    throw new ConfigError(`${prefix}: 'once' does not go with 'files', which is for roll-outs`);
+    throw new ConfigError(`${prefix}: 'once' cannot be used with 'files', which is for rollouts`);
   }
   if (handler.files && !handler.filters.every(({ kind, name }) => kind === "user" && name !== "")) {
-    throw new ConfigError(`${prefix}: 'files' needs 'events' that all have a name, such as ["user:deploy"]`);
+    throw new ConfigError(
+      `${prefix}: 'files' needs 'events' to list only named user events, such as ["user:deploy"]`,
+    );
   }
   if (handler.signers !== undefined && !handler.files) {
     throw new ConfigError(`${prefix}: 'signers' needs 'files', because the signature is sent as a file`);
   }
   if (handler.signers !== undefined && handler.onlyIf !== undefined) {
     throw new ConfigError(
-      `${prefix}: 'signers' does not go with 'only_if', which would run before the signature is checked. Remove 'only_if'`,
+      `${prefix}: 'signers' cannot be used with 'only_if', which would run before the signature is checked. Remove 'only_if'`,
     );
   }
   if (handler.retries && !handler.retained) {
-    throw new ConfigError(`${prefix}: 'retries' needs 'retained', because only a catch-up is repeated`);
+    throw new ConfigError(`${prefix}: 'retries' needs 'retained', because only catch-ups are retried`);
   }
   return handler;
 }
@@ -294,7 +301,7 @@ function filtersOf(value: unknown): EventFilter[] {
   const filter = parseEventFilter(text);
   if (filter !== undefined) return [filter];
   const unknown = text.split(",").find((part) => parseEventFilter(part) === undefined)!;
-  throw new ConfigError(`has the ${unknownText("event", unknown, EVENT_KINDS)}`);
+  throw new ConfigError(`has an ${unknownText("event", unknown, EVENT_KINDS)}`);
 }
 
 /** Converts a duration such as "30s" to milliseconds. */

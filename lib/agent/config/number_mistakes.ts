@@ -23,10 +23,12 @@ export function findNumberMistake(key: string, value: number): string | undefine
       return `${value} is negative, so it is ignored. Remove it, or write 1 or more`;
     }
     if (option.unit === "bytes") return `${value} is negative, so no message fits. Write a number of bytes`;
-    return `${value} is negative, so there is no limit. Write 0 for that, or a number of ${option.unit}`;
+    return `${value} is negative, so there is no limit. Write 0 for no limit, or a number of ${option.unit}`;
   }
   const most = SIZES_MAX[option.key!] ?? Infinity;
   if (value > most) return `a size above ${most} bytes has no effect. Write at most ${most}`;
   if (Number.isInteger(value)) return undefined;
-  return `the fraction of ${value} has no effect, so it counts as ${Math.trunc(value)}. Write a whole number`;
+  return `the fractional part of ${value} has no effect, so the value is ${
+    Math.trunc(value)
+  }. Write a whole number`;
 }

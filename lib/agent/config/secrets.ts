@@ -4,7 +4,7 @@ import type { Files, Platform } from "../../platform/platform.ts";
 import { AccessTokens } from "../../access/access_tokens.ts";
 import type { Role } from "../../access/roles.ts";
 import { readSecretFile } from "../../access/secret_file.ts";
-import { ConfigError, orExplain } from "../../support/config_error.ts";
+import { ConfigError, FILE_ERROR_PREFIX, orExplain, WARNING_PREFIX } from "../../support/config_error.ts";
 import { type ConfigLayer, type ConfigValues, OPTION_ENTRIES } from "./config_layer.ts";
 
 /** The options that define access tokens. Validation combines them into {@linkcode Secrets.access}. */
@@ -33,7 +33,7 @@ export function readSecrets(
   const credentials: string[] = [];
   const secret = (key: string, value: string, path: string) => {
     if (value !== "" && path !== "") throw new ConfigError(`Set '${key}' or '${key}_file', not both`);
-    return orExplain(`Error reading '${key}_file'`, () => {
+    return orExplain(`${FILE_ERROR_PREFIX}reading '${key}_file'`, () => {
       const credential = value === "" && path === "" ? credentialFile(key, platform) : undefined;
       if (credential !== undefined) credentials.push(key);
       const file = value === "" ? path || credential : undefined;
@@ -69,7 +69,9 @@ function readTokens(rpcAuth: string, { readTokens, writeTokens, adminTokens }: S
     if (token === "") throw new ConfigError(`The token '${name}' is empty`);
     const other = tokens.slice(0, index).find((each) => each.name === name || each.token === token);
     if (other?.name === name) throw new ConfigError(`Two tokens have the name '${name}'`);
-    if (other !== undefined) throw new ConfigError(`The tokens '${other.name}' and '${name}' are equal`);
+    if (other !== undefined) {
+      throw new ConfigError(`The tokens '${other.name}' and '${name}' have the same value`);
+    }
   }
   return new AccessTokens(tokens);
 }
@@ -99,7 +101,7 @@ export function isWorldReadable(path: string, files: Files): boolean {
 
 /** Formats the warning for a world-readable file that contains secrets. */
 export function readableSecretText(path: string): string {
-  return `Warning: every user of this host can read the secrets in ${path}. Run: ${
+  return `${WARNING_PREFIX}every user of this host can read the secrets in ${path}. Run: ${
     shellCommand("chmod o-r", { path })
   }`;
 }

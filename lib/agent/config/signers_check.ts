@@ -2,7 +2,7 @@
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { findSignersProblem } from "../../handlers/signatures/signers_file.ts";
 import type { Platform } from "../../platform/platform.ts";
-import { ConfigError } from "../../support/config_error.ts";
+import { ConfigError, WARNING_PREFIX } from "../../support/config_error.ts";
 
 /**
  * Warns about invalid `signers` files. The agent still starts, but the affected handlers reject every deployment until
@@ -23,12 +23,12 @@ export function checkSigners(
   }
   for (const path of paths) {
     const problem = findSignersProblem(path, platform.files);
-    if (problem !== undefined) notice(`Warning: ${problem}`);
+    if (problem !== undefined) notice(`${WARNING_PREFIX}${problem}`);
   }
   const unsigned = handlers.filter(({ files, signers }) => files && signers === undefined);
   for (const name of new Set(unsigned.flatMap(({ filters }) => filters.map((filter) => filter.name)))) {
     notice(
-      `Warning: a handler for 'user:${name}' accepts unsigned files from any member. Add 'signers' to it too`,
+      `${WARNING_PREFIX}a handler for 'user:${name}' accepts unsigned files from any member. Add 'signers' to it too`,
     );
   }
 }

@@ -42,7 +42,7 @@ export class SelfJoinWarning {
     logger.log(
       LogLevel.warn,
       `agent: This agent has joined only itself, because ${host} without a port means its own port ${port}. ` +
-        `To join another agent there, name its port, as in ${joinHostPort(host, DEFAULT_PORT)}`,
+        `To join another agent on that host, specify its port, as in ${joinHostPort(host, DEFAULT_PORT)}`,
     );
   }
 

@@ -132,7 +132,7 @@ export class MetricSender {
     this.#retryMs = this.#clock.nowMs() + RETRY_MS;
     if (this.#isFailing) return;
     this.#isFailing = true;
-    this.#logger.log(LogLevel.warn, `agent: Metrics cannot be sent to ${this.#options.name}: ${cause}`);
+    this.#logger.log(LogLevel.warn, `agent: Cannot send metrics to ${this.#options.name}: ${cause}`);
   }
 
   #armFlush(): void {
@@ -141,7 +141,7 @@ export class MetricSender {
 
   #flush(): void {
     const target = this.#target!;
-    if (target.isBroken) return this.#fail("the connection broke");
+    if (target.isBroken) return this.#fail("the connection was lost");
     const lines = this.#lines;
     this.#lines = [];
     // Encode each line before measuring it, because the size limit is in bytes rather than characters.

@@ -68,12 +68,12 @@ export class JoinCommand {
     });
     await waitAtMost(this.#platform.clock, run, WAIT_MS);
     if (this.#isStopped) throw new Error("join_command was stopped");
-    if (addresses === undefined) throw new Error("join_command does not end");
+    if (addresses === undefined) throw new Error("join_command has not exited");
     if (addresses.length === 0) throw new Error("join_command printed no address");
     return addresses;
   }
 
-  /** Ends the command if it is running. */
+  /** Kills the command if it is running. */
   stop(): void {
     this.#isStopped = true;
     this.#abort.abort();
@@ -85,7 +85,7 @@ export class JoinCommand {
     const abort = new AbortController();
     this.#abort = abort;
     const timer = new Timer(() => {
-      abort.abort(new Error(`ended after its timeout of ${formatGoDuration(TIMEOUT_MS)}`));
+      abort.abort(new Error(`timed out after ${formatGoDuration(TIMEOUT_MS)}`));
     });
     const decoder = new TextDecoder();
     const errors = new OutputTail(ERROR_BYTES_MAX);
@@ -98,7 +98,7 @@ export class JoinCommand {
         input: NO_BYTES,
         onOutput: (chunk) => {
           if (text.length <= OUTPUT_MAX) text += decoder.decode(chunk, { stream: true });
-          if (text.length > OUTPUT_MAX) abort.abort(new Error(`ended after ${OUTPUT_MAX} bytes of output`));
+          if (text.length > OUTPUT_MAX) abort.abort(new Error(`stopped after ${OUTPUT_MAX} bytes of output`));
         },
         onErrorOutput: (chunk) => errors.write(chunk),
         abort: abort.signal,
@@ -111,7 +111,7 @@ export class JoinCommand {
       clock.disarm(timer);
     }
     if (this.#isStopped) return [];
-    // The last address of a command that was ended can be cut.
+    // If the command was killed, its last address may be incomplete.
     const end = abort.signal.aborted
       ? Math.max(...[..."\n\t ,"].map((one) => text.lastIndexOf(one)), 0)
       : undefined;

@@ -87,7 +87,7 @@ export interface MdnsService {
  */
 export function serviceName(cluster: string): string {
   const labels = `_serf_${cluster}._tcp`;
-  if (!fitsName(labels)) throw new Error(`the name of the cluster does not fit into a DNS name: ${cluster}`);
+  if (!fitsName(labels)) throw new Error(`the cluster name does not fit in a DNS name: ${cluster}`);
   return `${labels}.${DOMAIN}`;
 }
 

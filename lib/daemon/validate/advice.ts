@@ -6,7 +6,7 @@ import type { OptionField } from "../../agent/config/agent_options.ts";
 import { EVENT_KINDS, parseEventFilter } from "../../handlers/event_filter.ts";
 import { nearestWord } from "../../base/spelling.ts";
 
-/** Values of the lists and objects that people often write in another form. */
+/** Example values for the list and object options that people often get wrong. */
 const EXAMPLES: Readonly<Record<string, string>> = {
   allowed_networks: '["10.0.0.0/8"]',
   checks: '[{"tags": {"web": "8080"}, "tcp": "127.0.0.1:8080"}]',
@@ -58,7 +58,7 @@ function adviceOnHandler(spec: string): string | undefined {
   const bad = filters.find((filter) => parseEventFilter(filter) === undefined);
   if (bad === undefined) return undefined;
   const event = bad.trim();
-  if (event === "") return "Remove the comma that has no event beside it";
+  if (event === "") return "Remove the extra comma";
   if (parseEventFilter(event) !== undefined) return `Remove the spaces around '${event}'`;
   const known = EVENT_KINDS.find((kind) => kind.endsWith(`-${event.toLowerCase()}`)) ??
     nearestWord(event, EVENT_KINDS);
@@ -74,7 +74,7 @@ function adviceOnAddress(address: string): string | undefined {
   if (address.includes("://")) return `Write it without '${address.slice(0, address.indexOf("://") + 3)}'`;
   const port = /(?:^[^:]*|\]):([^:]*)$/.exec(address)?.[1];
   if (port !== undefined && !(parseInt(port) <= 65_535)) {
-    return "After the colon must be a port from 1 to 65535";
+    return "The port must be a number from 1 to 65535";
   }
   if (/\/\d+$/.test(address)) return "Write the address of an agent, not a network";
   return undefined;

@@ -9,7 +9,7 @@ import { portsOf } from "../../base/service_copy.ts";
 import type { Files } from "../../platform/platform.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
 
-/** Matches what people write for a port: with spaces, a host, a protocol, a leading zero, or several with commas. */
+/** Matches common mistakes in a port: spaces, a host, a protocol, a leading zero, or a comma-separated list. */
 const NEARLY_A_PORT = /^\s*(?:[^\s:]*:)?0*([1-9]\d{1,4})(?:\/(?:tcp|udp)|(?:[,;] ?\d+)+)?\s*$/i;
 
 /** @param valid the result of all valid settings. */
@@ -31,7 +31,7 @@ export function findCheckWarnings(
       ...field === "eventHandlers" && isObject(item) ? aboutHandler(item, specs) : [],
       ...setting === last && specs.length > 0 && !statesFitInMeta(specs, own, valid.protocol)
         ? [
-          "the states of the services do not fit beside the tags, so 'serf services' shows only those that pass. Shorten or remove some tags",
+          "the tags leave no room for service states, so 'serf services' shows only passing services. Shorten or remove some tags",
         ]
         : [],
     ];
@@ -46,7 +46,7 @@ function aboutCheck(check: object): string[] {
       : undefined;
     return port === undefined || +port > 65_535
       ? []
-      : `the tag '${key}' has the value '${value}', which is no port, so it gets no SRV record. Write '${port}'`;
+      : `the tag '${key}' has the value '${value}', which is not a port, so it gets no SRV record. Write '${port}'`;
   });
   const lacksHost = /^https?:\/\/\//i.test(`${valueIn(check, "http")}`);
   return [
@@ -55,17 +55,17 @@ function aboutCheck(check: object): string[] {
   ];
 }
 
-/** With `once`, the tags choose a healthy member, which is what they are for. */
+/** A handler with `once` may use a check's tags on purpose, to select a healthy member. */
 function aboutHandler(handler: object, specs: readonly CheckSpec[]): string[] {
   const checked = Object.keys(tagsIn(handler)).find((key) => specs.some(({ tags }) => tags.has(key)));
   const unknown = [valueIn(handler, "services") ?? []].flat().find((name) =>
     !specs.some(({ tags }) => tags.has(`${name}`))
   );
   if (unknown !== undefined) {
-    return [`no check has the tag '${unknown}', so each roll-out with this handler fails`];
+    return [`no check has the tag '${unknown}', so every rollout that uses this handler will fail`];
   }
   return checked === undefined || valueIn(handler, "once") === true ? [] : [
-    `the tag '${checked}' belongs to a check, so the handler does not run while that check fails or is drained. Choose a tag that always exists, such as 'role'`,
+    `the tag '${checked}' belongs to a check, so the handler does not run while that check is failing or drained. Choose a tag that always exists, such as 'role'`,
   ];
 }
 

@@ -15,10 +15,10 @@ import { type Logger, LogLevel } from "../../base/ports.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
 
-/** The faults that a command corrects, with the start of this command. */
+/** Problems that a shell command can fix: the description, and the command without its path. */
 const CURES = {
   mode: ["is not executable", "chmod +x"],
-  lineEnds: ["has the line ends of Windows", "sed -i 's/\\r$//'"],
+  lineEnds: ["has Windows line endings", "sed -i 's/\\r$//'"],
 } as const;
 
 /**
@@ -32,7 +32,7 @@ while IFS= read -r FILE; do
   if [ ! -e "$FILE" ]; then
     case $FILE in
       /*) user=\${user:-$(id -un 2> /dev/null)}; say "does not exist for the user $user" ;;
-      *) say "does not exist in $PWD. Write its whole path" ;;
+      *) say "does not exist in $PWD. Use an absolute path" ;;
     esac
   elif [ ! -f "$FILE" ]; then say 'is not a file'
   elif [ ! -x "$FILE" ]; then say mode
@@ -42,7 +42,7 @@ while IFS= read -r FILE; do
   fi
 done`;
 
-/** The maximum wait for {@linkcode CHECK}. The system cannot end a process that waits for a lost NFS server. */
+/** The maximum wait for {@linkcode CHECK}. A process that is blocked on an unreachable NFS server cannot be killed. */
 const WAIT_MS = 2_000;
 
 type Shell = Pick<Platform, "runScript" | "runtime" | "clock">;
@@ -50,7 +50,7 @@ type Shell = Pick<Platform, "runScript" | "runtime" | "clock">;
 type Tags = ReadonlyMap<string, string>;
 
 /**
- * Checks the commands in configuration files, but no handlers for members with other tags. The findings are warnings,
+ * Checks the commands in configuration files, except handlers for members with other tags. The findings are warnings,
  * because the files can be for another host.
  */
 export async function findCommandFaults(
@@ -71,7 +71,7 @@ export async function findCommandFaults(
 
 /**
  * Logs the faults of the handlers' commands, because the first event can be months away.
- * @param tags those of this node. Other members run the handlers with other tags.
+ * @param tags this node's tags. Handlers that require other tags are not checked.
  */
 export async function warnOfHandlers(
   handlers: readonly EventHandler[],
@@ -117,7 +117,7 @@ function filterFault(command: string): string | undefined {
   // `user=bob ./x.sh` sets a variable.
   const filter = /^(\w*[^\w\s=][^\s=]*)=/.exec(command.trim())?.[1];
   if (filter === undefined || parseEventFilters(filter) === undefined) return undefined;
-  return `'${filter}' is an event, not a part of the command. Write it into 'events'`;
+  return `'${filter}' is an event, not part of the command. Move it to 'events'`;
 }
 
 /** Starts one shell for all scripts. @param paths have no white space. @returns the faults by path. */
@@ -129,7 +129,7 @@ async function checkScripts(paths: readonly string[], platform: Shell): Promise<
   const onOutput = (chunk: Uint8Array) => {
     text += decoder.decode(chunk, { stream: true });
   };
-  // Without a shell, each run reports that itself.
+  // If there is no shell, the handlers report the error when they run.
   const run = platform.runScript(CHECK, { env: {}, input, onOutput }).catch(() => {});
   await waitAtMost(platform.clock, run, WAIT_MS);
   return new Map(

@@ -18,7 +18,7 @@ export async function configFailure(
   platform: Platform,
 ): Promise<string[]> {
   const advice = portAdvice(error) ?? peerAdvice(error) ?? snapshotAdvice(error);
-  // The last line repeats the part of the failure that it is about, because start scripts show only that line.
+  // The advice repeats the cause, because init scripts show only the last line.
   if (advice !== undefined) return [error.message, advice];
   // The modules are loaded on demand, because most agents never need them.
   if (configPaths.length > 0) {
@@ -38,7 +38,7 @@ function portAdvice(error: ConfigError): string | undefined {
   if (cause?.isInUse !== true) return undefined;
   const flag = causeOf(error, ServerError)?.flag ?? "-bind";
   const what = cause.network === "unix" ? "socket" : "port";
-  return `${cause.message}. Another program, perhaps another agent, uses this ${what}. Stop it, or change ${flag}`;
+  return `${cause.message}. Another program, perhaps another agent, is using this ${what}. Stop it, or change ${flag}`;
 }
 
 function snapshotAdvice(error: ConfigError): string | undefined {

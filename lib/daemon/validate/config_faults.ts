@@ -8,7 +8,7 @@ import { shellCommand } from "../../base/shell_command.ts";
 import { printableLine } from "../../base/printable.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { AgentSettings } from "../../agent/config/agent_config.ts";
-import { type ConfigError, ConfigFileError } from "../../support/config_error.ts";
+import { type ConfigError, ConfigFileError, FILE_ERROR_PREFIX } from "../../support/config_error.ts";
 import { type ConfigFile, readConfigFiles } from "../../agent/config/config_file.ts";
 import { readTagsFile } from "../../agent/tags_file.ts";
 import { findCheckWarnings } from "./check_warnings.ts";
@@ -27,8 +27,8 @@ import { findServiceFaults } from "./service_access.ts";
 /**
  * Finds all errors and warnings in configuration files.
  * @param paths files, and directories with such files.
- * @param migration adds warnings. `upgrade`: of what this agent does otherwise than HashiCorp's. `rollback`: of what
- *   HashiCorp's agent cannot use.
+ * @param migration `upgrade` also warns where this agent behaves differently from HashiCorp's. `rollback` also warns
+ *   about settings that HashiCorp's agent cannot use.
  * @returns the findings, sorted by file and line, and the files that were read.
  */
 export async function checkFiles(
@@ -64,8 +64,8 @@ export async function findFirstFault(
 }
 
 /**
- * The warnings of {@linkcode checkFiles} that matter for an agent that runs. It leaves out the files that are meant to be
- * skipped, the rights of the service's user, and invalid settings that later ones override, whose texts can quote a secret.
+ * The warnings of {@linkcode checkFiles} that matter for a running agent. Omits files that are meant to be
+ * skipped, the service user's permissions, and invalid settings that later ones override, whose texts can quote a secret.
  * @param valid the result of these files and the flags.
  */
 export async function findWarnings(
@@ -102,7 +102,7 @@ function readAll(
   return { findings, settings, files };
 }
 
-/** Looks up each host name only once, because every further setting is checked together with those before it. */
+/** Looks up each host name only once, because each setting is checked together with all earlier settings. */
 function withMemory(platform: Platform): Platform {
   const found = new Map<string, Promise<string[]>>(); // At most one entry for each address in the files.
   const resolveHost = (name: string) => {
@@ -135,7 +135,7 @@ export async function explainStartFailure(
 
 /** Formats a finding as `FILE:LINE: KEY: TEXT. ADVICE`. Editors can open the file at this line. */
 export function findingText({ file, line, key, text, advice, isWarning }: FileFinding): string {
-  if (text.startsWith("Error ")) return printableLine(text); // It names the file.
+  if (text.startsWith(FILE_ERROR_PREFIX)) return printableLine(text);
   const place = line === undefined ? file : `${file}:${line}`;
   const parts = [place, ...isWarning === true ? ["warning"] : [], ...key === undefined ? [] : [key], text];
   return printableLine(parts.join(": ") + (advice === undefined ? "" : `. ${advice}`));

@@ -52,8 +52,8 @@ function findOverlap(settings: readonly Setting[]): FileFinding[] {
     return warning(
       setting,
       `for user events and queries, different commands can run at the same time, such as this one and ${key}` +
-        `${file === setting.file ? "" : ` of ${file}`}. HashiCorp's agent runs one at a time`,
-      "If they change the same files, let them take a lock with flock",
+        `${file === setting.file ? "" : ` in ${file}`}. HashiCorp's agent runs one at a time`,
+      "If they change the same files, serialize them with flock",
     );
   }
   return [];
@@ -75,7 +75,7 @@ function findLongResponses(settings: readonly Setting[]): FileFinding[] {
   if (!handlersIn(settings).some(({ handler }) => accepts(handler, "query"))) return [];
   return warning(
     limit,
-    "a handler's response is sent whole or not at all. HashiCorp's agent sends its last 8 KiB",
+    "a handler's response is sent in full or not at all. HashiCorp's agent sends only the last 8 KiB",
     `If you rely on that, end the command with | tail -c ${HASHICORP_OUTPUT_BYTES}`,
   );
 }
@@ -84,8 +84,8 @@ function findMetricSinks(settings: readonly Setting[]): FileFinding[] {
   const sink = lastOf(settings, "statsdAddr") ?? lastOf(settings, "statsiteAddr");
   return sink === undefined ? [] : warning(
     sink,
-    "this agent does not send the metrics of the Go runtime that HashiCorp's agent sends",
-    "Check your graphs and alerts for names with 'runtime.'",
+    "this agent does not send the Go runtime metrics that HashiCorp's agent sends",
+    "Check your graphs and alerts for names that contain 'runtime.'",
   );
 }
 
@@ -98,9 +98,9 @@ function findAdvertisedPort(settings: readonly Setting[]): FileFinding[] {
   }
   return warning(
     advertise,
-    `has no port. If the host has this address, this agent advertises the port ${port} of 'bind'. ` +
+    `has no port. If the host has this address, this agent advertises port ${port} from 'bind'. ` +
       `HashiCorp's agent advertises ${DEFAULT_PORT}`,
-    "Add the port at which other members reach it",
+    "Add the port that other members should connect to",
   );
 }
 

@@ -4,7 +4,7 @@ import { GoJsonError } from "../../base/go_json.ts";
 import { describeSyntaxFault } from "../../base/json_fault.ts";
 import { nearestWord } from "../../base/spelling.ts";
 import { adviceOnType } from "./advice.ts";
-import type { OptionField } from "../../agent/config/agent_options.ts";
+import { type OptionField, WITHOUT_EFFECT } from "../../agent/config/agent_options.ts";
 import { findConfigFaults } from "../../agent/config/config_decoder.ts";
 import { type ConfigValue, OPTION_ENTRIES } from "../../agent/config/config_layer.ts";
 import { findDroppedText } from "../../agent/config/dropped_text.ts";
@@ -78,17 +78,17 @@ export function readSettingsOf(file: string, json: string, findings: FileFinding
     if (error instanceof GoJsonError) {
       const fault = describeSyntaxFault(json, error);
       findings.push({ file, ...fault, advice: adviceOnSyntax(fault.text) });
-    } else findings.push({ file, text: errorText(error), advice: "Write the options between { and }" });
+    } else findings.push({ file, text: errorText(error), advice: "Enclose the options in { and }" });
     return [];
   }
 }
 
-/** Suggests the key that the user probably means. Users also write the name of a flag. */
+/** Suggests the key that the user probably meant. Also recognizes flag names. Never suggests an option that has no effect. */
 function unknownKeyText(key: string): string {
   const flag = key.toLowerCase().replaceAll("_", "-");
   const sameFlag = OPTION_ENTRIES.find(([, option]) => option.flag === flag)?.[1];
   if (sameFlag !== undefined && sameFlag.key === undefined) return `unknown key. Use the flag -${flag}`;
-  const useful = OPTION_ENTRIES.filter(([, { about }]) => !about.startsWith("No effect."));
+  const useful = OPTION_ENTRIES.filter(([field]) => !Object.hasOwn(WITHOUT_EFFECT, field));
   const keys = useful.flatMap(([, option]) => option.key ?? []);
   const longer = keys.filter((other) => other.endsWith(`_${key.toLowerCase()}`));
   const nearest = sameFlag?.key ?? nearestWord(key, keys) ?? (longer.length === 1 ? longer[0] : undefined);

@@ -13,11 +13,13 @@ import { type ConfigValues, DEFAULTS, mergeLayers } from "../../agent/config/con
 import { checkValues } from "../../agent/config/config_validate.ts";
 import { attempt } from "../../base/attempt.ts";
 import type { Platform } from "../../platform/platform.ts";
-import { ConfigError } from "../../support/config_error.ts";
+import { ConfigError, DEPRECATION_PREFIX, WARNING_PREFIX } from "../../support/config_error.ts";
 import { adviceOn } from "./advice.ts";
 import { findCheckWarnings } from "./check_warnings.ts";
 import { type FileFinding, FINDINGS_MAX, type Setting } from "./file_faults.ts";
 import { checkStart } from "./start_check.ts";
+
+const NOTICE_PREFIX = new RegExp(`^(?:${DEPRECATION_PREFIX}|${WARNING_PREFIX})`);
 
 /** A single setting, or several items of the same list. Never empty. */
 type Batch = readonly Setting[];
@@ -67,7 +69,7 @@ class Trial {
     const { file, line, key } = batch[0]!;
     const warn = (text: string) => this.findings.push({ file, line, key, text, isWarning: true });
     for (const text of notices) this.#seen.add(text);
-    for (const text of warnings) warn(text.replace(/^(?:Deprecation warning|Warning): /, ""));
+    for (const text of warnings) warn(text.replace(NOTICE_PREFIX, ""));
     if (warnings.size > 0 && ++counts.warnings === FINDINGS_MAX) warn("later items may have more warnings");
     if (error === undefined) return void (this.valid = values);
     this.findings.push({ file, line, key, text: error.message, advice: adviceOn(batch[0]!) });

@@ -5,12 +5,12 @@ import { resolveJoinAddress } from "../../agent/resolver.ts";
 import { adviceOn } from "./advice.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
 
-/** Matches names that can exist in DNS: the last part is no number. */
+/** Matches names that can exist in DNS: the last label is not a number. */
 const NAME = /(?:^|\.)[^\s,.]*[^\s,.0-9][^\s,.]*\.?$/;
 /** Matches several addresses in one string. */
 const SEVERAL = /\S[\s,]+\S/;
 
-/** Asks no DNS server, because a name that is missing now can exist when the agent starts. */
+/** Does not query DNS, because a name that is missing now may exist when the agent starts. */
 export async function findJoinFaults(
   settings: readonly Setting[],
   platform: Platform,
@@ -20,7 +20,7 @@ export async function findJoinFaults(
   );
   const texts = await Promise.all(joins.map(({ value }) => faultOf(`${value}`, platform)));
   const startJoins = texts.filter((_, index) => joins[index]!.field === "startJoin");
-  // An agent ends if all addresses in start_join fail. With retry_join, it keeps running and retries.
+  // An agent exits if all addresses in start_join fail. With retry_join, it keeps running and retries.
   const canStart = startJoins.length === 0 || startJoins.includes(undefined);
   return joins.flatMap(({ file, line, key, field, value }, index) => {
     const text = texts[index];
@@ -31,9 +31,9 @@ export async function findJoinFaults(
 }
 
 async function faultOf(address: string, platform: Platform): Promise<string | undefined> {
-  // The name of a node can be before a slash. It can have spaces.
+  // Skip the optional `NODE/` prefix, because a node name can contain spaces.
   if (SEVERAL.test(address.slice(address.indexOf("/") + 1))) {
-    return 'is more than one address. Write a list: ["10.0.0.1", "10.0.0.2"]';
+    return 'contains more than one address. Use a list: ["10.0.0.1", "10.0.0.2"]';
   }
   const host = "127.0.0.1";
   const port = 1;

@@ -65,7 +65,7 @@ export async function tryNextStart(
   }
 }
 
-/** The options of the servers that a reload has read and the files still ask for, but that the start did not have. */
+/** Lists the server options that a reload has picked up and that are still configured, but that need a restart. */
 function missingServersOf(atStart: AgentSettings, applied: AgentSettings, next: AgentSettings): string[] {
   const isMissing = (field: typeof SERVERS[number]) =>
     applied[field] !== "" && applied[field] !== atStart[field] && applied[field] === next[field];
@@ -92,7 +92,7 @@ function keysOf({ encryptKey, keyringFile }: AgentSettings, files: Files): Uint8
   return encryptKey === "" ? [] : [decodeGoBase64(encryptKey)];
 }
 
-/** An agent starts without any other file that it writes. */
+/** Checks the snapshot and the token directory. Other unwritable files do not prevent startup. */
 async function findFileFault(
   { snapshotPath, tokenDir }: AgentSettings,
   files: Files,
@@ -106,7 +106,7 @@ async function findFileFault(
   }
 }
 
-/** The service manager may create a missing one. `ownDirectory` changes nothing in one that exists. */
+/** The service manager may create a missing directory. `ownDirectory` does not modify an existing directory. */
 async function checkTokenDirectory(tokenDir: string, files: Files): Promise<void> {
   for (const path of [tokenDir, `${tokenDir}/${GROUP_DIRECTORY}`]) {
     if (files.stat(path) !== undefined) await files.ownDirectory(path, 0o700);
@@ -121,7 +121,7 @@ async function describeFault(
   const found = await findFirstFault(commandLine.configPaths ?? [], platform);
   const reason = SYSTEM_REASON.exec(found?.text ?? message)?.[0];
   const verdict = reason === undefined ? "is not valid" : `cannot be used${reason}`;
-  if (found === undefined) return `one of its flags, or a file that a flag names, ${verdict}`;
+  if (found === undefined) return `one of its flags, or a file named by a flag, ${verdict}`;
   const place = found.line === undefined ? found.file : `${found.file}:${found.line}`;
   const option = found.key?.split("[")[0];
   if (option === undefined || !OPTION_ENTRIES.some(([, { key }]) => key === option)) {

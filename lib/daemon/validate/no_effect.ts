@@ -16,10 +16,10 @@ export function findNoEffect(setting: Setting, settings: readonly Setting[]): st
   const earlier = settings.slice(0, settings.indexOf(setting))
     .findLast((other) => other.field === field && !isEmpty(other.value));
   if (earlier !== undefined) {
-    return `has no effect, because an empty value overrides nothing. Change ${earlier.file}:${earlier.line}`;
+    return `has no effect, because an empty value cannot override an earlier one. Change ${earlier.file}:${earlier.line}`;
   }
   if (value !== 0 || typeof initial !== "number") return undefined;
-  return `has no effect: 0 stands for the default ${
+  return `has no effect: 0 selects the default of ${
     type === "duration" ? formatGoDuration(initial) : initial
   }`;
 }

@@ -18,7 +18,7 @@ const SERVERS: Readonly<Partial<Record<OptionField, readonly [readonly OptionFie
   httpAddr: [TOKENS, withoutToken("send events and queries")],
   dnsAddr: [
     ["allowedNetworks"],
-    "DNS has no tokens, so every host that reaches this address can look up members and tags. " +
+    "DNS does not use tokens, so any host that can reach this address can look up members and tags. " +
     "Set 'allowed_networks', or use 127.0.0.1",
   ],
 };
@@ -38,10 +38,10 @@ export function findOpenServer(setting: Setting, settings: readonly Setting[]): 
   const ip = host === undefined ? undefined : parseIp(host || "0.0.0.0");
   if (ip === undefined || isLoopback(ip)) return undefined;
   const hasGuests = protections === TOKENS && used.some((other) => other.field === "tokenDir");
-  return hasGuests ? withoutToken("read") : warning;
+  return hasGuests ? withoutToken("read cluster data") : warning;
 }
 
 function withoutToken(effect: string): string {
-  return `these files set no token, so every host that reaches this address can ${effect}. ` +
+  return `these files set no token, so any host that can reach this address can ${effect}. ` +
     "Set 'rpc_auth', or use 127.0.0.1";
 }

@@ -40,10 +40,10 @@ export async function findReturnFault(restart: Restart, platform: Platform): Pro
   // For an agent that is alone, another key or label is probably the remedy.
   if (serf.memberlist.aliveCount > 1) {
     if (!hasFittingKey(restart)) {
-      return { kind: "key", text: "its configured key or encryption options do not fit the cluster" };
+      return { kind: "key", text: "its configured key or encryption options do not match the cluster's" };
     }
     if (next.label !== atStart.label) {
-      return { kind: "label", text: "its configuration has another label than the cluster" };
+      return { kind: "label", text: "its configured label differs from the cluster's" };
     }
   }
   const text = findExclusion(restart) ?? await findAddressFault(restart, platform) ??
@@ -51,7 +51,7 @@ export async function findReturnFault(restart: Restart, platform: Platform): Pro
   return text === undefined ? undefined : { kind: "address", text };
 }
 
-/** The running agent stands for the other members. */
+/** Assumes that the other members have the same encryption settings as the running agent. */
 function hasFittingKey({ serf: { memberlist: { keyring } }, next, keys }: Restart): boolean {
   const { verifyIncoming = true, verifyOutgoing = true } = keyring ?? {};
   const now = { keys: keyring?.list().map(keyFingerprint) ?? [], verifyIncoming, verifyOutgoing };
@@ -73,14 +73,16 @@ function findExclusion({ serf, next }: Restart): string | undefined {
   const others = serf.members().filter(({ name }) =>
     name !== memberlist.local.name && memberlist.liveNode(name)
   );
-  if (others.some(({ name }) => name === next.nodeName)) return "another member has its node_name";
+  if (others.some(({ name }) => name === next.nodeName)) {
+    return "another member is already using its node_name";
+  }
   const networks = next.allowedNetworks.map((text) => parseNetwork(text)!);
   const isAllowed = (ip: Uint8Array) => isInNetworks(networks, ip) || sameIp(ip, memberlist.local.ip);
   const refusesAll = networks.length > 0 && others.length > 0 && !others.some(({ ip }) => isAllowed(ip));
-  return refusesAll ? "its allowed_networks include no other member" : undefined;
+  return refusesAll ? "its allowed_networks exclude all other members" : undefined;
 }
 
-/** Judges only edited addresses. The others work now. */
+/** Checks only the addresses that changed since startup. The others are known to work. */
 async function findAddressFault(
   { serf: { memberlist }, atStart, next }: Restart,
   platform: Platform,
@@ -94,16 +96,16 @@ async function findAddressFault(
     if (isLoopback(ip)) {
       const isGossip = option === "bind" || option === "advertise";
       if (isGossip && memberlist.aliveCount > 1 && !isLoopback(memberlist.local.ip)) {
-        return `${option} is a loopback address, which no other host reaches`;
+        return `${option} is a loopback address, which other hosts cannot reach`;
       }
     } else if (option !== "advertise" && own?.some((each) => sameIp(each, ip)) === false) {
-      return `${option.replace("Addr", "_addr")} is not an address of its host`;
+      return `${option.replace("Addr", "_addr")} is not one of its host's addresses`;
     }
   }
   return undefined;
 }
 
-/** An agent ends if all addresses of `start_join` fail. A member that has just gone is expected to return, and so is DNS. */
+/** An agent exits if all `start_join` addresses fail. Assumes that DNS errors and recent member failures are temporary. */
 async function findJoinFault(
   { serf, next: { startJoin } }: Restart,
   platform: Platform,
@@ -125,5 +127,5 @@ async function findJoinFault(
         resolve(error === undefined));
     });
   if ((await Promise.all(addresses.map(answers))).includes(true)) return undefined;
-  return "no agent answers at the addresses of start_join or -join";
+  return "no agent is responding at any start_join or -join address";
 }

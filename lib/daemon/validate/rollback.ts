@@ -25,7 +25,7 @@ const PROTECTION: Readonly<Partial<Record<OptionField, string>>> = {
 export function findLostProtection(setting: Setting, settings: readonly Setting[]): string | undefined {
   const cure = protectionCure(setting, settings);
   if (cure === undefined || !setting.file.endsWith(".serf")) return undefined;
-  return `HashiCorp's agent does not read .serf files in a directory, and starts without this. ${cure}`;
+  return `HashiCorp's agent does not read .serf files in a directory, so it would start without this setting. ${cure}`;
 }
 
 /** Returns a warning if HashiCorp's agent cannot use this setting. Only `serf validate -rollback` asks for it. */
@@ -33,12 +33,12 @@ export function findRollbackFault(setting: Setting, settings: readonly Setting[]
   const { file, field, value } = setting;
   const { since }: AgentOption = AGENT_OPTIONS[field];
   if (field === "retryJoin" && SRV_NAME.test(`${value}`)) {
-    return "HashiCorp's agent cannot resolve this name. Write addresses before a rollback";
+    return "HashiCorp's agent cannot resolve this name. Replace it with addresses before a rollback";
   }
   if (!file.endsWith(".json") || since === undefined && !hasOwnForm(field, value)) return undefined;
   const versions = typeof since === "string" ? ` before ${since}` : "";
   const cure = protectionCure(setting, settings) ?? "Remove it before a rollback";
-  return `HashiCorp's agent${versions} does not start with this. ${cure}`;
+  return `HashiCorp's agent${versions} will not start with this setting. ${cure}`;
 }
 
 /** True if no version of HashiCorp's agent has this option, or this form of its value. */
@@ -47,12 +47,12 @@ export function isOwnSetting({ field, value }: Setting): boolean {
   return since === false || hasOwnForm(field, value);
 }
 
-/** Says how HashiCorp's agent gets the protection of a setting. Undefined if it has it, or if there is none. */
+/** Explains how to give HashiCorp's agent the same protection as `setting`. Returns undefined if nothing would be lost. */
 function protectionCure({ field, value }: Setting, settings: readonly Setting[]): string | undefined {
   const protection = PROTECTION[field];
   const isProtected = protection === undefined || value === "" ||
     settings.some((other) => other.file.endsWith(".json") && other.key === protection && other.value !== "");
-  return isProtected ? undefined : `Before a rollback, write '${protection}' into a .json file instead`;
+  return isProtected ? undefined : `Before a rollback, set '${protection}' in a .json file instead`;
 }
 
 /** True if HashiCorp's agent has the option, but not this form of its value. */

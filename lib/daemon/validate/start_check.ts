@@ -71,7 +71,7 @@ export async function checkStart(settings: AgentSettings, platform: Platform): P
       const isSameHost = host === bind.host ||
         [host, bind.host].some((each) => ["", "0.0.0.0", "::"].includes(each));
       if (port !== 0 && port === bind.port && isSameHost) {
-        throw new Error(`gossip uses the port ${port}. Choose another`);
+        throw new Error(`port ${port} is already used for gossip. Choose another port`);
       }
     });
   }

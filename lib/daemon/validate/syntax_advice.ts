@@ -3,22 +3,22 @@
 /** The ends of Go's error texts after `invalid character `, with the advice. The first match counts. */
 const ADVICE: readonly (readonly [fault: RegExp, advice: string])[] = [
   [/^'\\x00' looking for beginning /, "The file seems to be in UTF-16. Save it as UTF-8"],
-  [/^'\/' looking for beginning of value$/, "Write a text in double quotes. JSON has no comments"],
+  [/^'\/' looking for beginning of value$/, "Put strings in double quotes. JSON does not allow comments"],
   [
     /^'[TF]' looking for beginning of value$| in literal (?:true|false) /,
-    "Write true or false in small letters, and a text in double quotes",
+    "Write true and false in lowercase, and put strings in double quotes",
   ],
-  [/^'[/#]' /, "JSON has no comments: remove the comment"],
+  [/^'[/#]' /, "JSON does not allow comments: remove the comment"],
   // The first byte of a curly quote in UTF-8.
-  [/^'(?:\\'|\xe2|`)' /, 'Write the quotes as "'],
-  [/ object key string$/, "Write the key in double quotes"],
-  [/^'[=]' after object key$/, "Write a colon after the key"],
-  [/^'"' after (?:array element|object key:value pair)$/, "Write a comma before it"],
-  [/ in string escape code$/, "Write each backslash of a text twice"],
-  [/^'\\n' in string literal$/, "Close the text with a double quote in the same line"],
+  [/^'(?:\\'|\xe2|`)' /, 'Use straight double quotes (")'],
+  [/ object key string$/, "Put the key in double quotes"],
+  [/^'[=]' after object key$/, "Use a colon after the key"],
+  [/^'"' after (?:array element|object key:value pair)$/, "Add a comma before it"],
+  [/ in string escape code$/, "Double each backslash in a string"],
+  [/^'\\n' in string literal$/, "Close the string with a double quote on the same line"],
   [
     /^'[^,{}[\]:]+' (?:looking for beginning of value|after (?:array element|object key:value pair)|in literal .*)$/,
-    'Write a text in double quotes, and a double quote in a text as \\"',
+    'Put strings in double quotes, and escape quotes inside them as \\"',
   ],
 ];
 

@@ -118,7 +118,7 @@ export class DeathWatch {
     const earlier = this.#checks.get(name);
     if (earlier?.isAnswered === false) return;
     earlier?.stop();
-    logger.log(LogLevel.debug, `memberlist: Connection to ${name} has ended without a goodbye`);
+    logger.log(LogLevel.debug, `memberlist: Connection to ${name} closed unexpectedly`);
     const check = new DeathCheck(this.#parts, node, (death) => {
       this.#checks.delete(name);
       if (death === undefined) return;

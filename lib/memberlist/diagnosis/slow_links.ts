@@ -72,5 +72,5 @@ function adviceFor(roundTripMs: number): string {
   const profile = BY_TIMEOUT.find((name) => roundTripMs < PROFILES[name].probeTimeoutMs);
   return profile === undefined
     ? "set a longer probe_timeout on all members"
-    : `use the profile ${profile} on all members`;
+    : `use the ${profile} profile on all members`;
 }

@@ -149,7 +149,7 @@ export class LongGossiper {
     const [oldest] = this.#messages.keys();
     this.#messages.delete(oldest!);
     counters.overLimit++;
-    peerLog.log(LogLevel.warn, "memberlist: Too many long user events and queries, dropping the oldest");
+    peerLog.log(LogLevel.warn, "memberlist: Too many large user events and queries, dropping the oldest");
   }
 }
 

@@ -114,7 +114,7 @@ export class LocalMember {
       const address = `${ipText(addr)}:${port}`;
       peerLog.log(
         LogLevel.info,
-        `memberlist: Replacing an older state of '${local.name}' (${address}) at the other members`,
+        `memberlist: Replacing outdated state for '${local.name}' (${address}) on other members`,
       );
     }
     this.#refute(incarnation);

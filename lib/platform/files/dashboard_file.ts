@@ -15,6 +15,8 @@ export function readDashboard(): Uint8Array<ArrayBuffer> {
     return new Uint8Array(brotliDecompressSync(Deno.readFileSync(new URL(NAME, Deno.mainModule))));
   } catch (cause) {
     if (!(cause instanceof Deno.errors.NotFound)) throw cause;
-    throw new Error("The dashboard is part of the compiled program only: run 'deno task build'.", { cause });
+    throw new Error("The dashboard is only available in the compiled program: run 'deno task build'.", {
+      cause,
+    });
   }
 }

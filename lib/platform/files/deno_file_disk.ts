@@ -100,7 +100,7 @@ export class DenoFileDisk implements FileDisk {
   async create(directory: string, name: string): Promise<NewFile> {
     if (Deno.build.os === "windows" && SPECIAL_ON_WINDOWS.test(name)) {
       throw new Error(
-        `Windows allows no file with the name '${name}'. Write -file=NAME=PATH with another name`,
+        `Windows does not allow the file name '${name}'. Use -file=NAME=PATH to choose another name`,
       );
     }
     const path = await this.makeSubdirectory(directory);

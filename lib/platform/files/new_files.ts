@@ -34,7 +34,7 @@ export async function ownDirectory(path: string, mode: number): Promise<string> 
   const found = await Deno.lstat(directory);
   if (found.uid !== Deno.uid() || (found.mode! & WRITABLE_BY_OTHERS) !== 0) {
     throw new Error(
-      "another user can write in this directory. Name one that belongs to the agent's user alone",
+      "another user can write to this directory. Choose one that only the agent's user can write to",
     );
   }
   return directory;

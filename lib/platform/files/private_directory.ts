@@ -19,7 +19,7 @@ export async function findOwnDirectory(path: string): Promise<string | undefined
     if (error instanceof Deno.errors.NotFound) return undefined;
     throw error;
   }
-  throw new Error("the directory belongs to another user. Give it to the agent's user");
+  throw new Error("the directory belongs to another user. Make the agent's user its owner");
 }
 
 /** Takes all permissions from the group and from others, unless the directory is shared on purpose. */

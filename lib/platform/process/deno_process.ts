@@ -132,7 +132,7 @@ function hasWindowsLineEnds(path: string): boolean {
 }
 
 function lineEndsAdvice(path: string): string {
-  return `: ${path} has the line ends of Windows. Run: ${shellCommand("sed -i 's/\\r$//'", { path })}`;
+  return `: ${path} has Windows line endings. Run: ${shellCommand("sed -i 's/\\r$//'", { path })}`;
 }
 
 /** Go's names for the signals that usually end a process. For all others, Deno's name is used. */

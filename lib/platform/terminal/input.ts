@@ -13,7 +13,7 @@ const LINE_END = 0x0a;
 /** See `Platform.readSecretLine` in platform.ts. */
 export function readSecretLine(what: string, isWhole?: (text: string) => boolean): Promise<string> {
   if (!Deno.stdin.isTerminal()) return isWhole === undefined ? readInputLine() : readInputUntil(isWhole);
-  const prompt = `Paste the ${what}, which is not shown, and press Enter: `;
+  const prompt = `Paste the ${what} and press Enter (input is hidden): `;
   return readHidden(
     prompt,
     LINE_BYTES_MAX,
@@ -57,7 +57,7 @@ export async function readInputUntil(
     const text = decodeFileText(bytes.subarray(0, length));
     if (count === null || isWhole(text)) return text;
   }
-  throw new Error(`the first ${SEARCH_MIB_MAX} MiB has none`);
+  throw new Error(`not found in the first ${SEARCH_MIB_MAX} MiB`);
 }
 
 /**

@@ -46,7 +46,7 @@ export function continueEarlierRun(
   if (lines.length === 0 && snapshot.ending !== "none" && bytes?.length) {
     const text = `${
       storage!.path
-    } is damaged or older than the snapshot. User events continue from the snapshot`;
+    } is damaged or older than the snapshot. Resuming user events from the snapshot`;
     engine.logger.log(LogLevel.info, `serf: ${text}`);
   }
   const savedMs = lines.at(-1)?.atMs ?? 0;

@@ -56,7 +56,7 @@ const SKIP_TEXTS = {
   left:
     "The user events since this node left the cluster are skipped. To get them after a reboot, set rejoin_after_leave",
   unsaved:
-    "The user events from before this start are skipped, because the snapshot does not say which have run",
+    "Skipping user events sent before startup, because the snapshot does not record which ones were handled",
 } as const;
 export type SkipCause = keyof typeof SKIP_TEXTS;
 

@@ -111,7 +111,7 @@ export class GapReports {
     this.missed.set(sender, { ...known, late: Math.min(known.missed, known.late + count) });
     this.onCountedLate(sender, Math.min(count, known.missed - known.late));
     if (known.late + count < known.missed) return;
-    this.#limiter.log(LogLevel.info, `serf: All missed user events of ${describe(sender)} have arrived`);
+    this.#limiter.log(LogLevel.info, `serf: All missed user events from ${describe(sender)} have arrived`);
   }
 
   stop(): void {
@@ -125,10 +125,10 @@ export class GapReports {
     const { missed = 0, late = 0 } = this.missed.get(sender) ?? {};
     setNewest(this.missed, sender, { missed: missed + count, late, atMs: clock.wallMs() }, SENDERS_MAX);
     metrics.counter("serf.user_events.missed", count);
-    const what = `${count} user event${count === 1 ? "" : "s"} of ${describe(sender)}`;
+    const what = `${count} user event${count === 1 ? "" : "s"} from ${describe(sender)}`;
     this.#limiter.log(
       LogLevel.warn,
-      `serf: Missed ${what}. Those that another member still has will be delivered late`,
+      `serf: Missed ${what}. Missed events will be delivered late if another member still has them`,
     );
     this.onReported(log);
     this.onGap({ sender, log: log.id, count });

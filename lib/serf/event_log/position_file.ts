@@ -260,9 +260,9 @@ export class PositionFile implements EventJournal {
     if (this.#hasFailed === (error !== undefined)) return;
     this.#hasFailed = error !== undefined;
     if (error === undefined) {
-      return logger.log(LogLevel.info, "serf: The positions of user events are saved again");
+      return logger.log(LogLevel.info, "serf: User event positions are being saved again");
     }
-    const text = `Failed to save the positions of user events: ${error.message}`;
-    logger.log(LogLevel.error, `serf: ${text}. After a restart, events can be lost or repeated`);
+    const text = `Failed to save user event positions: ${error.message}`;
+    logger.log(LogLevel.error, `serf: ${text}. Events may be lost or repeated after a restart`);
   }
 }

@@ -51,7 +51,7 @@ export class Leaver {
       }
       logger.log(
         LogLevel.warn,
-        `serf: No leave is announced, because the node at ${rival} has the same name`,
+        `serf: Not announcing the leave, because the node at ${rival} has the same name`,
       );
       this.#events.handOver(done);
     });

@@ -8,6 +8,7 @@ import { goBytes } from "../../base/go_text.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import { NO_NAME_VOTES } from "../../base/recognized_texts.ts";
 import type { NodeState } from "../../memberlist/state/node_state.ts";
 import { encodeText } from "../../wire/text.ts";
 import { decodeConflictResponse } from "./conflict_message.ts";
@@ -132,8 +133,8 @@ export class NameConflicts {
     if (state !== "alive") return;
     if (answers === 0) {
       const claims = `this one at ${memberlist.local.address}, or the one at ${this.#other}`;
-      const text = `No member answered which agent owns the name '${localName}': ${claims}`;
-      logger.log(LogLevel.warn, `serf: ${text}. This agent stays. Change the name of one of them`);
+      const text = `${NO_NAME_VOTES} '${localName}': ${claims}`;
+      logger.log(LogLevel.warn, `serf: ${text}. This agent will keep running. Rename one of the two agents`);
       return;
     }
     const result = `[${matching} / ${answers}]`;
@@ -146,7 +147,7 @@ export class NameConflicts {
       if (!isRunning) {
         logger.log(
           LogLevel.info,
-          `serf: The other node ${localName} at ${this.#other} has ended. This agent stays`,
+          `serf: The other node ${localName} at ${this.#other} has stopped. This agent will keep running`,
         );
         return;
       }

@@ -4,6 +4,7 @@ import { StateError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { type Clock, type Logger, LogLevel } from "../../base/ports.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import { LOST_RESPONSE, TOO_MANY } from "../../base/recognized_texts.ts";
 import { decodeText } from "../../wire/text.ts";
 import { QueryFlag, type QueryMessage, type QueryResponseMessage, ResponseFlag } from "./query_messages.ts";
 import { isHandlerFailure } from "./request_faults.ts";
@@ -128,7 +129,7 @@ export class QueryCollector {
     timeoutMs: number,
     sink: QuerySink,
   ): CollectedQuery {
-    if (this.#running.size >= RUNNING_MAX) throw new StateError("too many queries are running");
+    if (this.#running.size >= RUNNING_MAX) throw new StateError(`${TOO_MANY} queries are running`);
     const key = keyOf(query);
     const timer = new Timer(() => this.#finish(key));
     const reached = new Map<string, boolean>();
@@ -227,7 +228,7 @@ export class QueryCollector {
     for (const [from, why] of isRequest ? [] : missing) {
       if (isHandlerFailure(why)) continue;
       this.#metrics.counter("serf.query_lost_responses", 1);
-      this.#warn(`Lost the response of ${from} to the query ${name}: ${why}`);
+      this.#warn(`${LOST_RESPONSE} from ${from} to the query ${name}: ${why}`);
     }
     sink.onDone(missing.size === 0 ? undefined : missing);
   }

@@ -1,5 +1,6 @@
 /** Sends queries from the local node. See protocol.md D.5, interfaces.md 6.3. */
 import { SizeLimitError, StateError } from "../../base/errors.ts";
+import { NO_LIVE_MEMBER } from "../../base/recognized_texts.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -122,7 +123,7 @@ export class QuerySender {
     );
     const isDirect = (isBurst || named.size <= DIRECT_MEMBERS_MAX) && this.#isDirect(named);
     if (params.isRequest && (named.size !== 1 || !memberlist.liveNode(params.filterNodes[0]!))) {
-      throw new StateError(`There is no live member ${params.filterNodes.join(" and ")}`);
+      throw new StateError(`${NO_LIVE_MEMBER} ${params.filterNodes.join(" and ")}`);
     }
     const query = this.#compose(name, payload, { ...params, timeoutMs }, isDirect);
     const message = this.#encode(query, params.isRequest && isDirect ? Infinity : options.queryBytesMax);

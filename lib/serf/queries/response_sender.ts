@@ -4,6 +4,7 @@ import { SizeLimitError, StateError } from "../../base/errors.ts";
 import { LogLimiter } from "../../base/log_limiter.ts";
 import { setNewest } from "../../base/newest_entries.ts";
 import { LogLevel } from "../../base/ports.ts";
+import { RESPONSE_TOO_LARGE, TOO_MANY } from "../../base/recognized_texts.ts";
 import { MessageType } from "../../memberlist/messages/message_type.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 import { encodeText } from "../../wire/text.ts";
@@ -99,7 +100,7 @@ export class ResponseSender {
     const bytes = this.#message.length - 1;
     const bytesMax = this.bytesMaxFor(target);
     const isResponse = flags === 0;
-    if (bytes > bytesMax) throw new SizeLimitError(`response exceeds limit of ${bytesMax} bytes`);
+    if (bytes > bytesMax) throw new SizeLimitError(`${RESPONSE_TOO_LARGE} of ${bytesMax} bytes`);
     if (this.#hasGone(target)) return isResponse ? this.#onUnsent(target, ASKER_GONE_TEXT) : undefined;
     if (isResponse && this.#isLong(bytes, bytesMax)) return this.#sendLong(target);
     if (target.isDirect && (flags & ResponseFlag.ack) === 0 && bytes <= OUTCOME_BYTES_MAX) {
@@ -173,7 +174,7 @@ export class ResponseSender {
       this.decline(target, error.message);
     };
     const isQueued = this.#streams.add({ to: target.to, bytes: message.length, take, onEnd });
-    if (!isQueued) throw new StateError("too many long responses");
+    if (!isQueued) throw new StateError(`${TOO_MANY} long responses`);
     this.announce(target);
   }
 
@@ -192,7 +193,7 @@ export class ResponseSender {
     if (relayFactor === 0 || table.size < relayFactor + 1) return;
     const wrapped = wrapForRelay(to, sourceNode, this.#message.view());
     if (wrapped.length - 1 > options.responseBytesMax) {
-      throw new SizeLimitError(`relayed response exceeds limit of ${options.responseBytesMax} bytes`);
+      throw new SizeLimitError(`relayed ${RESPONSE_TOO_LARGE} of ${options.responseBytesMax} bytes`);
     }
     sendToRelays(this.#engine, wrapped, relayFactor);
   }

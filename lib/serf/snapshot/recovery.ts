@@ -12,7 +12,7 @@ import { type JoinMember, Rejoiner } from "./rejoiner.ts";
 import { Snapshot, type SnapshotFault } from "./snapshot.ts";
 
 const LEFT_BEFORE_TEXT =
-  "serf: The snapshot records that this node left the cluster: it does not rejoin. To rejoin also after a leave, " +
+  "serf: The snapshot records that this node left the cluster, so it will not rejoin. To rejoin even after leaving, " +
   "use -rejoin (rejoin_after_leave)";
 
 /** How the agent's previous run ended, according to the snapshot. */

@@ -9,6 +9,7 @@ import { LogLimiter } from "../../base/log_limiter.ts";
 import { LogLevel, type Storage, STORAGE_BYTES_MAX, type WriteMode } from "../../base/ports.ts";
 import { StateFile } from "../../base/state_file.ts";
 import { Timer } from "../../base/timer_heap.ts";
+import { SNAPSHOT_IGNORED } from "../../base/recognized_texts.ts";
 import { NOT_A_SNAPSHOT } from "../../report/report.ts";
 import { encodeText } from "../../wire/text.ts";
 import type { SerfEngine } from "../engine.ts";
@@ -219,7 +220,7 @@ export class Snapshot {
       ? `${storage.path} is too long: the limit is ${STORAGE_BYTES_MAX / 2 ** 20} MiB`
       : NOT_A_SNAPSHOT;
     const advice = "Restart with another path, or remove the file if it is a damaged snapshot";
-    logger.log(LogLevel.error, `serf: The snapshot is not used: ${cause}. ${advice}`);
+    logger.log(LogLevel.error, `serf: ${SNAPSHOT_IGNORED}: ${cause}. ${advice}`);
   }
 
   #recordClock(): void {

@@ -33,7 +33,7 @@ Deno.test("readTagsFile() rejects an invalid file with the cause", () => {
     [
       '{"a":"b",\n}',
       "invalid character '}' looking for beginning of object key string " +
-      "(line 1: remove the last comma: nothing follows it)",
+      "(line 1: remove the trailing comma)",
     ],
     ["[]", "json: cannot unmarshal array into Go value of type map[string]string"],
     ['"x"', "json: cannot unmarshal string into Go value of type map[string]string"],

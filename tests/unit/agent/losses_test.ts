@@ -230,7 +230,7 @@ Deno.test("losses: runs that the end of an agent drops are in its history after 
   c.agent.shutdown();
   const again = new Host(await Agent.create(c.agent.config, c.platform), c.platform);
   deepEqual(await again.history(), [
-    "The agent on c dropped 3 runs of event handlers for events of a: `deploy.sh` had not begun when the agent ended.",
+    "The agent on c dropped 3 runs of event handlers for events of a: `deploy.sh` had not started when the agent stopped.",
   ]);
 });
 

@@ -44,12 +44,12 @@ Deno.test("An agent logs a slow snapshot once, remembers it, and waits 5 s for i
   equal(slow(), undefined);
   await pass(platform, 60_000);
   equal(lines.length, 1);
-  match(lines[0]!, /The disk of \/s is slow/);
+  match(lines[0]!, /The disk holding \/s is slow/);
   equal(slow()![0]!.endedAtMs, 0);
   disk.resume();
   ok(slow()![0]!.endedAtMs > 0 && slow()![0]!.lengthMs > 60_000);
   disk.stall();
   agent.shutdown();
   await inTime(platform, agent.disk.finish());
-  match(lines.at(-1)!, /The last changes of \/s can be lost/);
+  match(lines.at(-1)!, /The latest changes to \/s may be lost/);
 });

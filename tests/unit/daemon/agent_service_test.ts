@@ -155,7 +155,7 @@ Deno.test("serf agent waits for running handlers before it ends under systemd, a
     equal(platform.scripts.length, 1);
     platform.signal("SIGTERM");
     await pass(platform, 60_000);
-    ok(platform.output.includes("==> Waiting for 1 event handler to end...\n"), platform.output);
+    ok(platform.output.includes("==> Waiting for 1 event handler to finish...\n"), platform.output);
     ok(!platform.output.includes("requesting serf shutdown"), "the handler can still use the agent");
     if (isPatient) platform.scripts[0]!.end();
     else platform.signal("SIGTERM");
@@ -179,7 +179,7 @@ Deno.test("serf agent waits for running handlers in a container, which ends with
   await pass(platform, 1_500);
   platform.signal("SIGINT");
   await pass(platform, 10_000);
-  ok(platform.output.includes("==> Waiting for 1 event handler to end...\n"), platform.output);
+  ok(platform.output.includes("==> Waiting for 1 event handler to finish...\n"), platform.output);
   platform.scripts[0]!.end();
   equal(await inTime(platform, exit, 50), 0);
 });

@@ -108,7 +108,7 @@ Deno.test("runAgent() listens for RPC on a Unix socket with the configured mode"
   const invalid = await ended({ configPaths: ["/c"] }, { files: { "/c": '{"rpc_socket_mode":"rw"}' } });
   equal(
     invalid.output,
-    `==> /c:1: rpc_socket_mode: Invalid mode of the RPC socket: 'rw'. Write it as "0660"\n`,
+    `==> /c:1: rpc_socket_mode: Invalid RPC socket mode: 'rw'. Write it as "0660"\n`,
   );
 });
 
@@ -317,7 +317,7 @@ Deno.test("runAgent() prints one line with the reason why it does not start", as
       {},
       `${starting}==> Error starting RPC listener: listen tcp 127.0.0.1:7373: bind: address already in use\n` +
       "==> listen tcp 127.0.0.1:7373: bind: address already in use. " +
-      "Another program, perhaps another agent, uses this port. Stop it, or change -rpc-addr\n",
+      "Another program, perhaps another agent, is using this port. Stop it, or change -rpc-addr\n",
       { taken: ["127.0.0.1:7373"] },
     ],
     [

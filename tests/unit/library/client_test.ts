@@ -120,7 +120,7 @@ Deno.test("Client: after a restart of the agent, streams and answers continue", 
   deepEqual(lines.map((line) => line.replace(/ \(.*/, "")), [
     "warn library: The connection to the agent at 127.0.0.1:7373 has ended",
     "warn library: No agent answers at 127.0.0.1:7373",
-    "info library: The agent answers again",
+    "info library: Reconnected to the agent",
   ]);
   const { query, calls } = fakeQuery("load");
   const other = fakeQuery("other");

@@ -131,7 +131,7 @@ Deno.test("Member: without a log, a snapshot that is another file is printed, an
     await inTime(platform, b.leave());
   });
   equal(lines.length, 1);
-  match(lines[0]!, /^serf-agent: The snapshot is not used: the file contains something else/);
+  match(lines[0]!, /^serf-agent: Ignoring the snapshot: the file contains something else/);
   equal(new TextDecoder().decode(disk.content), "{}");
 });
 
@@ -161,7 +161,7 @@ Deno.test("Member: an answer that is too long is printed at both ends, but a lat
   });
   equal(lines.length, 2, lines.join("\n"));
   match(lines[0]!, /"long": .*exceeds limit/);
-  match(lines[1]!, /^serf-agent: Lost the response of a to the query long: .*exceeds limit/);
+  match(lines[1]!, /^serf-agent: Lost the response from a to the query long: .*exceeds limit/);
 });
 
 Deno.test("Member: an answer that throws is printed, unless the program has a log", async () => {
@@ -313,7 +313,7 @@ Deno.test("Member: without a log, two members that keep the same name are printe
     await start("api", "10.0.0.2", { join: ["10.0.0.1"] });
     await pass(platform, 20_000);
   });
-  match(lines[0]!, /^serf-agent: No member answered which agent owns the name 'api'.*Change the name/);
+  match(lines[0]!, /^serf-agent: No member voted on which agent owns the name 'api'.*Rename one of the two/);
 });
 
 Deno.test("Member: with the new and the old key, a member joins in each step of a change of the key", async () => {

@@ -197,8 +197,8 @@ Deno.test("readConfigPaths() does not read files of other programs in a director
   deepEqual(skipped.map(({ file, skipped }) => `${file}: ${skipped}`), [
     "/d/.#a.json: not read, because it belongs to another program",
     "/d/._a.json: not read, because it belongs to another program",
-    "/d/history.json: not read, because it is a history",
-    "/d/history.serf: not read, because it is a history",
+    "/d/history.json: not read, because it is a history file",
+    "/d/history.serf: not read, because it is a history file",
     "/d/left.serf: not read, because it is a snapshot",
     "/d/local.serf: not read, because it is a snapshot",
     "/d/lost.serf: not read, because it is empty",
@@ -211,7 +211,7 @@ Deno.test("readConfigPaths() does not read files of other programs in a director
 });
 
 Deno.test("readConfigPaths() names a configuration that it does not read because of its name, as 'serf validate' does", async () => {
-  const rename = "not read, because its name must end in .json or .serf, in small letters. Rename the file";
+  const rename = "not read, because its name must end in .json or .serf, in lowercase. Rename the file";
   const cases: readonly (readonly [files: Record<string, string>, warnings: string[]])[] = [
     [{ "/d/serf.conf": "{}" }, ["/d: has no *.json or *.serf file"]],
     [{ "/d/KEY.JSON": "{}", "/d/a.json": "{}" }, [`/d/KEY.JSON: ${rename}`]],
@@ -254,11 +254,11 @@ Deno.test("readConfigPaths() refuses a file if it would drop a secret or a prote
   const cases: readonly (readonly [json: string, refusal: string])[] = [
     [
       '{"node_name":"a"},"encrypt_key":"SECRET"}',
-      `/c:1: the text from line 1, column 18 on has no effect, because the JSON object ends before it: 'encrypt_key'. ${REMEDY}`,
+      `/c:1: the text starting at line 1, column 18 has no effect, because the JSON object ends before it: 'encrypt_key'. ${REMEDY}`,
     ],
     [
       '{"node_name":"a"}\n{"Keyring_File":"/k"}\n',
-      `/c:2: the text from line 2, column 1 on has no effect, because the JSON object ends before it: 'keyring_file'. ${REMEDY}`,
+      `/c:2: the text starting at line 2, column 1 has no effect, because the JSON object ends before it: 'keyring_file'. ${REMEDY}`,
     ],
     ...[
       "{'encrypt_key':'SECRET'}",
@@ -271,7 +271,7 @@ Deno.test("readConfigPaths() refuses a file if it would drop a secret or a prote
       "{\u201cencrypt_key\u201d: \u201cSECRET\u201d}",
     ].map((rest): [json: string, refusal: string] => [
       `{"log_level":"info"}\n${rest}`,
-      `/c:2: the text from line 2, column 1 on has no effect, because the JSON object ends before it: 'encrypt_key'. ${REMEDY}`,
+      `/c:2: the text starting at line 2, column 1 has no effect, because the JSON object ends before it: 'encrypt_key'. ${REMEDY}`,
     ]),
     ['{"rpc_auth":"SECRET",\n"rpc_auth":""}', "/c:1: rpc_auth: has no effect, because line 2 sets it again"],
     [
@@ -288,11 +288,11 @@ Deno.test("readConfigPaths() warns of other text without effect", () => {
   const cases: readonly (readonly [json: string, warning: string])[] = [
     [
       '{"node_name":"a"}}',
-      `/c:1: the text from line 1, column 18 on has no effect, because the JSON object ends before it. ${REMEDY}`,
+      `/c:1: the text starting at line 1, column 18 has no effect, because the JSON object ends before it. ${REMEDY}`,
     ],
     [
       '{"encrypt_key":"x"}\n{\'encrypt_key\':\'x\', "encrypt_key_file": ""}',
-      `/c:2: the text from line 2, column 1 on has no effect, because the JSON object ends before it. ${REMEDY}`,
+      `/c:2: the text starting at line 2, column 1 has no effect, because the JSON object ends before it. ${REMEDY}`,
     ],
     ...[
       "# encrypt: the key comes from the vault",
@@ -301,7 +301,7 @@ Deno.test("readConfigPaths() warns of other text without effect", () => {
       "}, # encrypt_key: none",
     ].map((comment): [json: string, warning: string] => [
       `{"node_name":"a"}\n${comment}\n`,
-      `/c:2: the text from line 2, column 1 on has no effect, because the JSON object ends before it. ${REMEDY}`,
+      `/c:2: the text starting at line 2, column 1 has no effect, because the JSON object ends before it. ${REMEDY}`,
     ]),
     ...['"encrypt_key":""', '"rpc_auth":""', '"Keyring_File":null', '"read_tokens":{ }'].map((
       pair,

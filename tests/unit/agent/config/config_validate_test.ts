@@ -193,7 +193,7 @@ Deno.test("readSettings() keeps the order of reconnect_timeout_by_tag, and names
 
 Deno.test("readSettings() ignores an empty join_command", () => {
   const { settings, notices } = read({ configPaths: ["/c"] }, { files: { "/c": '{"join_command":" "}' } });
-  deepEqual([settings.joinCommand, notices], ["", ["Warning: an empty join_command is ignored"]]);
+  deepEqual([settings.joinCommand, notices], ["", ["Warning: ignoring an empty join_command"]]);
 });
 
 Deno.test("readSettings() leaves the warning about an empty -encrypt to the command line", () => {

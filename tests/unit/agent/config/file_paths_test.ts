@@ -5,7 +5,7 @@ import { FakePlatform } from "../../../support/fakes/platform.ts";
 Deno.test("readSettings() refuses one file for the history and the snapshot, which would destroy each other", () => {
   const read = (historyPath: string, snapshotPath: string) =>
     readSettings({ historyPath, snapshotPath }, new FakePlatform({}), () => {});
-  throws(() => read("s", "/s"), /^ConfigError: history_path and snapshot_path name the same file$/);
+  throws(() => read("s", "/s"), /^ConfigError: history_path and snapshot_path must be different files$/);
   equal(read("/a/h", "/a/s").historyPath, "/a/h");
   equal(read("", "").historyPath, "");
 });
@@ -16,7 +16,7 @@ Deno.test("readSettings() warns of a snapshot that is also the tags file or the 
     readSettings({ snapshotPath: "/s", ...files }, new FakePlatform({}), (text) => notices.push(text));
     return notices.join("\n");
   };
-  match(noticesOf({ tagsFile: "s" }), /^Warning: tags_file and snapshot_path name the same file/);
-  match(noticesOf({ keyringFile: "s" }), /^Warning: keyring_file and snapshot_path name the same file/);
+  match(noticesOf({ tagsFile: "s" }), /^Warning: tags_file and snapshot_path point to the same file/);
+  match(noticesOf({ keyringFile: "s" }), /^Warning: keyring_file and snapshot_path point to the same file/);
   equal(noticesOf({ tagsFile: "t", keyringFile: "k" }), "");
 });

@@ -80,7 +80,7 @@ Deno.test("parseEventHandler() says what is wrong in an object, and names the ne
     [{ command: 3 }, "Invalid event handler: 'command' must be a string"],
     [
       { command: "x", events: ["member-jion"] },
-      "Invalid event handler 'x': 'events' has the unknown event 'member-jion'. Did you mean 'member-join'?",
+      "Invalid event handler 'x': 'events' has an unknown event 'member-jion'. Did you mean 'member-join'?",
     ],
     [
       { command: "x", events: [] },
@@ -114,7 +114,7 @@ Deno.test("parseEventHandler() says what is wrong in an object, and names the ne
 Deno.test("findHandlerMistake() finds a space at the start or end of an event or a tag", () => {
   const mistake = (keys: JsonObject) => findHandlerMistake({ command: "x", ...keys });
   const text = (word: string) =>
-    `the event or tag '${word}' of a handler begins or ends with a space. Remove the space`;
+    `the handler's event or tag '${word}' begins or ends with a space. Remove the space`;
   equal(mistake({ events: ["user: deploy"] }), text(" deploy"));
   equal(mistake({ tags: { "role ": "web" } }), text("role "));
   equal(mistake({ tags: { role: " web" } }), text(" web"));
@@ -136,7 +136,7 @@ Deno.test("one text in 'events' can have several filters, as a handler that is a
 
 Deno.test("findHandlerMistake() finds a list of events that counts as one name", () => {
   const text = (name: string) =>
-    `'${name}' counts as the name of one event. For several, write user:a,user:b without spaces`;
+    `'${name}' is treated as a single event name. To list several events, write user:a,user:b without spaces`;
   for (const name of ["a,b", "a, user:b", "a,user:b,"]) {
     equal(findHandlerMistake({ command: "x", events: [`user:${name}`] }), text(name));
   }
@@ -148,7 +148,10 @@ Deno.test("findHandlerMistake() finds a list of events that counts as one name",
 
 Deno.test("a handler with 'files' names its events, and is for each host", () => {
   const parse = (keys) => () => parseEventHandler({ command: "x", files: true, ...keys });
-  throws(parse({}), /'files' needs 'events' that all have a name/);
-  throws(parse({ events: ["user:deploy", "query:deploy"] }), /'files' needs 'events' that all have a name/);
-  throws(parse({ events: ["user:deploy"], once: true }), /'once' does not go with 'files'/);
+  throws(parse({}), /'files' needs 'events' to list only named user events/);
+  throws(
+    parse({ events: ["user:deploy", "query:deploy"] }),
+    /'files' needs 'events' to list only named user events/,
+  );
+  throws(parse({ events: ["user:deploy"], once: true }), /'once' cannot be used with 'files'/);
 });

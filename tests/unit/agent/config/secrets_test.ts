@@ -71,8 +71,8 @@ Deno.test("readSettings() refuses ambiguous and missing secrets, and shows none 
     [{ rpc_auth_file: "/blank" }, "Error reading 'rpc_auth_file': /blank is empty"],
     [{ read_tokens: { a: "" } }, "The token 'a' is empty"],
     [{ read_tokens: { a: "x" }, admin_tokens: { a: "y" } }, "Two tokens have the name 'a'"],
-    [{ read_tokens: { a: "x" }, write_tokens: { b: "x" } }, "The tokens 'a' and 'b' are equal"],
-    [{ rpc_auth: "x", write_tokens: { b: "x" } }, "The tokens 'rpc_auth' and 'b' are equal"],
+    [{ read_tokens: { a: "x" }, write_tokens: { b: "x" } }, "The tokens 'a' and 'b' have the same value"],
+    [{ rpc_auth: "x", write_tokens: { b: "x" } }, "The tokens 'rpc_auth' and 'b' have the same value"],
   ];
   for (const [config, message] of cases) {
     throws(() => read(config, { files: { "/blank": " \n" } }), { name: "ConfigError", message });

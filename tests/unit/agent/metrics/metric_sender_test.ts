@@ -82,7 +82,7 @@ Deno.test("MetricSender waits for 5 s after a failed connection, and logs it onc
     clock.runFor(1_000);
   }
   equal(collector.opened, 2);
-  deepEqual(collector.lines, ["agent: Metrics cannot be sent to statsd at x:1: nobody there"]);
+  deepEqual(collector.lines, ["agent: Cannot send metrics to statsd at x:1: nobody there"]);
   collector.isReachable = true;
   sender.write("back\n");
   await settle();

@@ -111,7 +111,7 @@ testShell(
     clock.runFor(30_000);
     deepEqual([await first, await second], [["10.0.0.1"], ["10.0.0.1"]]);
     equal(world.runs, 1, "joins at the same time share one run");
-    deepEqual(logger.lines, ["WARN agent: join_command 'printf' failed: ended after its timeout of 30s"]);
+    deepEqual(logger.lines, ["WARN agent: join_command 'printf' failed: timed out after 30s"]);
     equal(clock.armedCount, 0);
   },
 );
@@ -122,7 +122,7 @@ testShell("JoinCommand ends a command that prints without end, and uses 256 addr
   deepEqual([addresses.length, addresses.at(-1)], [256, "10.0.0.256"]);
   match(logger.lines[0]!, /join_command 'seq' printed \d+ addresses: only the first 256 are used$/);
   deepEqual(logger.lines.slice(1), [
-    "WARN agent: join_command 'seq' failed: ended after 65536 bytes of output",
+    "WARN agent: join_command 'seq' failed: stopped after 65536 bytes of output",
   ]);
 });
 
@@ -212,7 +212,7 @@ Deno.test("JoinCommand gives up after 40 s if the system cannot end a command, a
   };
   const command = new JoinCommand("cat /nfs/peers", { clock, runScript }, new RecordingLogger());
   for (let call = 0; call < 2; call++) {
-    const joining = rejects(command.addresses(), /^Error: join_command does not end$/);
+    const joining = rejects(command.addresses(), /^Error: join_command has not exited$/);
     clock.runFor(40_000);
     await joining;
   }

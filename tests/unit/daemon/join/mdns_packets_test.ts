@@ -111,8 +111,8 @@ Deno.test("endpointsIn() finds the IPv4 and IPv6 endpoints in answers for the sa
 });
 
 Deno.test("mDNS: the names of nodes and hosts are shortened to fit into DNS; a cluster's name that does not fit is rejected", () => {
-  throws(() => serviceName("x".repeat(60)), /does not fit into a DNS name/);
-  throws(() => serviceName("a..b"), /does not fit into a DNS name/);
+  throws(() => serviceName("x".repeat(60)), /does not fit in a DNS name/);
+  throws(() => serviceName("a..b"), /does not fit in a DNS name/);
   fc.assert(fc.property(fc.string({ unit: "grapheme", minLength: 1, maxLength: 512 }), (name) => {
     const packet = answersTo(encodeQuestion(SERVICE), { ...OWN, nodeName: name, hostName: `${name}.` })[0]!;
     deepEqual(endpointsIn(packet, SERVICE), ["10.0.0.1:7946"]);

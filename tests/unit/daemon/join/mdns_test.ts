@@ -178,6 +178,6 @@ Deno.test("Mdns joins a bounded number of forged endpoints", async () => {
 Deno.test("Mdns rejects a cluster's name that does not fit into DNS", async () => {
   await rejects(
     new FakeNetwork().start({ ...CONFIG, discover: "x".repeat(80) }),
-    /does not fit into a DNS name/,
+    /does not fit in a DNS name/,
   );
 });

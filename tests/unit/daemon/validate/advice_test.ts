@@ -18,7 +18,7 @@ Deno.test("an unknown event in the text of a handler has advice", async () => {
     ["user,failed=x", "Did you mean 'member-failed'?"],
     ["member-join, user=x", "Remove the spaces around 'user'"],
     ["member-join =x", "Remove the spaces around 'member-join'"],
-    ["user,=x", "Remove the comma that has no event beside it"],
+    ["user,=x", "Remove the extra comma"],
     ["deploy=x", "For a user event, write 'user:deploy'"],
     ["event:deploy=x", "For a user event, write 'user:deploy'"],
     ["LANG=x", "A command with an equals sign needs a filter, such as '*='"],
@@ -36,9 +36,9 @@ Deno.test("a value of the wrong type, and an address that cannot exist, have adv
     ['{"retry_join":"10.0.0.1"}', 'retry_join: must be a list. Write it as ["10.0.0.1"]'],
     ['{"reconnect_timeout_by_tag":[]}', 'must be an object. Write it as {"role=pod": "5m"}'],
     ['{"reconnect_timeout_by_tag":{"role=pod ":"5m"}}', "Remove the spaces around the tag"],
-    ['{"retry_join":["10.0.0.1:x"]}', "must be a port from 1 to 65535"],
-    ['{"retry_join":["10.0.0.1:"]}', "must be a port from 1 to 65535"],
-    ['{"start_join":["10.0.0.1:70000"]}', "must be a port from 1 to 65535"],
+    ['{"retry_join":["10.0.0.1:x"]}', "port must be a number from 1 to 65535"],
+    ['{"retry_join":["10.0.0.1:"]}', "port must be a number from 1 to 65535"],
+    ['{"start_join":["10.0.0.1:70000"]}', "port must be a number from 1 to 65535"],
     ['{"retry_join":["10.0.0:7946"]}', "lookup 10.0.0: no such host"],
     ['{"retry_join":["10.0.0.0/24"]}', "Write the address of an agent, not a network"],
     ['{"handlers":[]}', "handlers: unknown key. Did you mean 'event_handlers'?"],
@@ -63,19 +63,19 @@ Deno.test("an unknown event in a flag has advice", async () => {
 
 Deno.test("invalid JSON, as people type it, has advice", async () => {
   const cases = [
-    ['{"bind":"a" # x\n}', "JSON has no comments: remove the comment"],
-    ['{// x\n"bind":"a"}', "JSON has no comments: remove the comment"],
-    ["{'bind':'a'}", 'Write the quotes as "'],
-    ['{"bind":\u201ca\u201d}', 'Write the quotes as "'],
-    ["{bind:1}", "Write the key in double quotes"],
-    ['{"bind"="a"}', "Write a colon after the key"],
-    ['{"retry_join":["a" "b"]}', "Write a comma before it"],
-    ['{"bind":"a"\n"label":"b"}', "Write a comma before it"],
-    ['{"join_command":"C:\\peers"}', "Write each backslash of a text twice"],
-    ['{"join_command":"cat\n"}', "Close the text with a double quote in the same line"],
-    ['{"join_command":"sh "a""}', 'Write a text in double quotes, and a double quote in a text as \\"'],
-    ['{"retry_interval":5s}', 'Write a text in double quotes, and a double quote in a text as \\"'],
-    ['{"bind":web1}', 'Write a text in double quotes, and a double quote in a text as \\"'],
+    ['{"bind":"a" # x\n}', "JSON does not allow comments: remove the comment"],
+    ['{// x\n"bind":"a"}', "JSON does not allow comments: remove the comment"],
+    ["{'bind':'a'}", 'Use straight double quotes (")'],
+    ['{"bind":\u201ca\u201d}', 'Use straight double quotes (")'],
+    ["{bind:1}", "Put the key in double quotes"],
+    ['{"bind"="a"}', "Use a colon after the key"],
+    ['{"retry_join":["a" "b"]}', "Add a comma before it"],
+    ['{"bind":"a"\n"label":"b"}', "Add a comma before it"],
+    ['{"join_command":"C:\\peers"}', "Double each backslash in a string"],
+    ['{"join_command":"cat\n"}', "Close the string with a double quote on the same line"],
+    ['{"join_command":"sh "a""}', 'Put strings in double quotes, and escape quotes inside them as \\"'],
+    ['{"retry_interval":5s}', 'Put strings in double quotes, and escape quotes inside them as \\"'],
+    ['{"bind":web1}', 'Put strings in double quotes, and escape quotes inside them as \\"'],
   ];
   for (const [json, advice] of cases) equal((await validate(json!)).split(". ").at(-1), advice, json);
 });
@@ -85,7 +85,7 @@ Deno.test("the advice for a port in use follows from the cause, and not from wor
   const cause = new ListenError("unix", true, "listen unix /run/DNS/rpc: taken");
   deepEqual(await advise(new ServerError("-rpc-addr", "no start", { cause })), [
     "no start",
-    `${cause.message}. Another program, perhaps another agent, uses this socket. Stop it, or change -rpc-addr`,
+    `${cause.message}. Another program, perhaps another agent, is using this socket. Stop it, or change -rpc-addr`,
   ]);
   const quoted = "Invalid profile: address already in use";
   deepEqual(await advise(new ConfigError(quoted)), [quoted]);

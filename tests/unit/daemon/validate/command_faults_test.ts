@@ -56,11 +56,11 @@ Deno.test({
           `${key}: ${text.replaceAll(directory, "D").replace(/user .*/, "user U")}`
         ).sort(),
         [
-          "event_handlers[1]: D/dos has the line ends of Windows. Run: sed -i 's/\\r$//' 'D/dos'",
+          "event_handlers[1]: D/dos has Windows line endings. Run: sed -i 's/\\r$//' 'D/dos'",
           "event_handlers[2]: D/none does not exist for the user U",
-          `event_handlers[3]: ./nowhere/x does not exist in ${Deno.cwd()}. Write its whole path`,
+          `event_handlers[3]: ./nowhere/x does not exist in ${Deno.cwd()}. Use an absolute path`,
           "event_handlers[4]: / is not a file",
-          "event_handlers[8]: 'user:x' is an event, not a part of the command. Write it into 'events'",
+          "event_handlers[8]: 'user:x' is an event, not part of the command. Move it to 'events'",
           "join_command: D/mode is not executable. Run: chmod +x 'D/mode'",
         ],
       );

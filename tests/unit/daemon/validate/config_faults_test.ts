@@ -117,7 +117,7 @@ Deno.test("checkFiles() makes every check of a start", async () => {
       '{"advertise":":7946"}',
       'advertise: Failed to get final advertise address: Failed to parse advertise address "<nil>"',
     ],
-    ['{"discover":"a..b"}', "discover: the name of the cluster does not fit into a DNS name: a..b"],
+    ['{"discover":"a..b"}', "discover: the cluster name does not fit in a DNS name: a..b"],
     ['{"rpc_addr":"x"}', "rpc_addr: Invalid RPC address: listen tcp: address x: missing port in address"],
     ['{"interface":"eth9"}', "interface: Invalid network interface: route ip+net: no such network interface"],
     [
@@ -161,14 +161,17 @@ Deno.test("checkFiles() reports a syntax error with its line, and goes on with t
 Deno.test("checkFiles() names the cause of ordinary mistakes, and the cure", async () => {
   const cases: readonly (readonly [json: string, finding: string])[] = [
     ["", "F undefined undefined: the file is empty"],
-    ['{\n"bind": "10.0.0.1",\n}', "F 2 undefined: remove the last comma: nothing follows it"],
-    ['{"tags": {"a": "b",}}', "F 1 undefined: remove the last comma: nothing follows it"],
+    ['{\n"bind": "10.0.0.1",\n}', "F 2 undefined: remove the trailing comma"],
+    ['{"tags": {"a": "b",}}', "F 1 undefined: remove the trailing comma"],
     [
       '{"retry_interval":"1d"}',
       'F 1 retry_interval: "1d" is not a duration. The units are h, m, s and ms, as in "1m30s"',
     ],
     ['{"encrypt_key":""}', "W 1 encrypt_key: is empty, so it has no effect. Set it, or remove it"],
     ['{"retry_interval":"5 s"}', 'F 1 retry_interval: "5 s" must not contain spaces'],
+    // Options that have no effect are not suggested, whether by spelling or by suffix.
+    ['{"disable_coordinate":true}', "F 1 disable_coordinate: unknown key"],
+    ['{"compression":false}', "F 1 compression: unknown key"],
     ['{"join":["a"]}', "F 1 join: unknown key. Did you mean 'start_join'?"],
     ['{"snapshot":"/s"}', "F 1 snapshot: unknown key. Did you mean 'snapshot_path'?"],
     ['{"encrypt":"x"}', "F 1 encrypt: unknown key. Did you mean 'encrypt_key'?"],
@@ -243,9 +246,10 @@ Deno.test("checkFiles() warns of files that the user of the service cannot use, 
 });
 
 Deno.test("checkFiles() says how HashiCorp's agent keeps the key and the token after a rollback", async () => {
-  const write = (key: string) => `Before a rollback, write '${key}' into a .json file instead`;
-  const refused = "HashiCorp's agent does not start with this.";
-  const ignored = "HashiCorp's agent does not read .serf files in a directory, and starts without this.";
+  const write = (key: string) => `Before a rollback, set '${key}' in a .json file instead`;
+  const refused = "HashiCorp's agent will not start with this setting.";
+  const ignored =
+    "HashiCorp's agent does not read .serf files in a directory, so it would start without this setting.";
   const secret = { "/key": KEY };
   const cases: readonly (readonly [file: string, json: string, finding: string])[] = [
     ["/c.json", '{"encrypt_key_file":"/key"}', `encrypt_key_file: ${refused} ${write("encrypt_key")}`],
@@ -259,7 +263,7 @@ Deno.test("checkFiles() says how HashiCorp's agent keeps the key and the token a
     [
       "/c.json",
       '{"retry_join":["10.0.0.2","_serf._tcp.example.com"]}',
-      "retry_join[1]: HashiCorp's agent cannot resolve this name. Write addresses before a rollback",
+      "retry_join[1]: HashiCorp's agent cannot resolve this name. Replace it with addresses before a rollback",
     ],
     ["/c.serf", `{"encrypt_key":"${KEY}"}`, `encrypt_key: ${ignored} ${write("encrypt_key")}`],
     ["/c.serf", '{"rpc_auth":"x"}', `rpc_auth: ${ignored} ${write("rpc_auth")}`],
@@ -290,7 +294,7 @@ Deno.test("checkFiles() reports addresses that an agent can never join", async (
     'F start_join[0]: strconv.ParseUint: parsing "99999": value out of range',
   ]);
   deepEqual(await find('{"retry_join":["10.0.0.1, 10.0.0.2"]}'), [
-    'W retry_join[0]: is more than one address. Write a list: ["10.0.0.1", "10.0.0.2"]',
+    'W retry_join[0]: contains more than one address. Use a list: ["10.0.0.1", "10.0.0.2"]',
   ]);
   const valid = [
     "web1",
@@ -325,9 +329,9 @@ Deno.test("checkFiles() warns of secrets that every user can read, of corrected 
   };
   deepEqual(await findings(files, ["/c.json", "/k"], true), [
     "W 1 rpc_auth: every user of this host can read the secret. Run: chmod o-r '/c.json'",
-    "W 1 mdns.disable_ipv6: HashiCorp's agent before 0.10.2 does not start with this. " +
+    "W 1 mdns.disable_ipv6: HashiCorp's agent before 0.10.2 will not start with this setting. " +
     "Remove it before a rollback",
-    "W 1 event_handlers[1]: HashiCorp's agent does not start with this. Remove it before a rollback",
+    "W 1 event_handlers[1]: HashiCorp's agent will not start with this setting. Remove it before a rollback",
     "W 1 keyring_file: every user of this host can read the secrets in /k. Run: chmod o-r '/k'",
     "W 1 retry_interval: 'RetryInterval' is too low. Setting to 1s",
   ]);
@@ -338,8 +342,8 @@ Deno.test("checkFiles() warns of secrets that every user can read, of corrected 
 
 Deno.test("checkFiles() warns of numbers that do not count as they are written", async () => {
   const cases: readonly (readonly [json: string, finding: RegExp])[] = [
-    ['{"gossip_nodes":2.5}', /^W 1 gossip_nodes: the fraction of 2.5 .* counts as 2\./],
-    ['{\n"Retry_Max_Attempts":15e-1}', /^W 2 Retry_Max_Attempts: the fraction of 1.5 /],
+    ['{"gossip_nodes":2.5}', /^W 1 gossip_nodes: the fractional part of 2.5 .* the value is 2\./],
+    ['{\n"Retry_Max_Attempts":15e-1}', /^W 2 Retry_Max_Attempts: the fractional part of 1.5 /],
     ['{"retry_max_attempts":-3}', /^W 1 retry_max_attempts: -3 is negative, so there is no limit/],
     ['{"suspicion_mult":-4}', /^W 1 suspicion_mult: -4 is negative, so it is ignored/],
     ['{"user_event_size_limit":-1}', /^W 1 user_event_size_limit: -1 is negative, so no message fits/],
@@ -399,12 +403,12 @@ Deno.test("serf validate prints one line for each fault, and fails if there is o
   deepEqual((await run("[]", ["-config-dir=/none", "/c"]))[0], 1);
   deepEqual(await run("[]"), [
     1,
-    "/c: '' expected a map, got 'slice'. Write the options between { and }\n1 fault\n",
+    "/c: '' expected a map, got 'slice'. Enclose the options in { and }\n1 fault\n",
   ]);
   equal((await run("{}", []))[0], 1);
   const platform = new FakePlatform({ files: { "/c.json": '{"label":"x"}' } });
   equal(await runCli(["validate", "-rollback", "/c.json"], platform), 0);
-  match(platform.output, /^\/c.json:1: warning: label: HashiCorp's agent does not start/);
+  match(platform.output, /^\/c.json:1: warning: label: HashiCorp's agent will not start/);
   const { files } = await checkFiles(["/none", "/c"], new FakePlatform({ files: { "/c": "{" } }));
   deepEqual(files, ["/c"], "the missing file is not counted");
 });

@@ -13,7 +13,7 @@ async function withoutEffect(files: Record<string, string>): Promise<string[]> {
 Deno.test("serf validate warns of empty values that do not override an earlier file", async () => {
   const set = '{"leave_on_terminate":true,"tags":{"a":"b"},\n"event_handlers":["x"],"retry_interval":"5s"}';
   const empty = '{"leave_on_terminate":false,"tags":{},"event_handlers":[],"retry_interval":"0s"}';
-  const text = "has no effect, because an empty value overrides nothing. Change";
+  const text = "has no effect, because an empty value cannot override an earlier one. Change";
   deepEqual((await withoutEffect({ "/1.json": set, "/2.json": empty })).sort(), [
     `/2.json event_handlers ${text} /1.json:2`,
     `/2.json leave_on_terminate ${text} /1.json:1`,
@@ -27,7 +27,7 @@ Deno.test("serf validate warns of a zero that leaves the default, and not of opt
   deepEqual(
     await withoutEffect({ "/c": '{"reconnect_timeout":"0s","retry_max_attempts":0,"log_level":""}' }),
     [
-      "/c reconnect_timeout has no effect: 0 stands for the default 24h0m0s",
+      "/c reconnect_timeout has no effect: 0 selects the default of 24h0m0s",
     ],
   );
   const verify = (value: boolean) => `{"encrypt_verify_incoming":${value}}`;

@@ -54,7 +54,7 @@ Deno.test("LongGossiper limits the open connections, the waiting messages and th
   for (let i = 0; i < 300; i++) world.memberlist.gossipLong(message(i, 9_000), true);
   equal(world.transport.exchanges.length, 64);
   equal(world.memberlist.counters.overLimit, 300 - 256);
-  ok(world.logger.take().some((line) => line.includes("Too many long user events and queries")));
+  ok(world.logger.take().some((line) => line.includes("Too many large user events and queries")));
   const sentBytes = () => finish(world).reduce((bytes, { request }) => bytes + request.length, 0);
   const burst = sentBytes();
   ok(burst >= 16 * 2 ** 20 && burst < 16.1 * 2 ** 20, `${burst} bytes`);

@@ -338,7 +338,7 @@ Deno.test("alive about the local node: other content, or a higher incarnation, i
   equal(world.memberlist.healthScore, 3);
   equal(
     world.logger.matching("Replacing")[1],
-    "INFO memberlist: Replacing an older state of 'me' (127.0.0.1:7946) at the other members",
+    "INFO memberlist: Replacing outdated state for 'me' (127.0.0.1:7946) on other members",
   );
   deepEqual([...world.memberlist.local.meta], [0xff, 0x80]);
 });

@@ -93,8 +93,8 @@ Deno.test("name conflict: without a response, the agent stays, and logs both add
     f.clock.runFor(3200);
     equal(f.world.minorities, 0);
     deepEqual(f.logger.matching("WARN serf: "), [
-      "WARN serf: No member answered which agent owns the name 'me': this one at 127.0.0.1:7946, or the one at " +
-      "127.0.0.9:7001. This agent stays. Change the name of one of them",
+      "WARN serf: No member voted on which agent owns the name 'me': this one at 127.0.0.1:7946, or the one at " +
+      "127.0.0.9:7001. This agent will keep running. Rename one of the two agents",
     ]);
   }
 });
@@ -186,7 +186,9 @@ Deno.test("name conflict: a node that has lost the vote stays, if the other node
   f.clock.runFor(3200);
   equal(f.world.minorities, 0);
   equal(
-    f.logger.matching("INFO serf: The other node me at 127.0.0.9:7001 has ended. This agent stays").length,
+    f.logger.matching(
+      "INFO serf: The other node me at 127.0.0.9:7001 has stopped. This agent will keep running",
+    ).length,
     1,
   );
 });

@@ -1,0 +1,17 @@
+/** Message fragments that one module writes and another module matches. */
+
+// The library derives its error codes from these fragments (see library/error_codes.ts). Released versions send and
+// match them too, so they must not change.
+export const NO_LIVE_MEMBER = "There is no live member";
+export const TOO_MANY = "too many";
+export const RESPONSE_TOO_LARGE = "response exceeds limit";
+export const PAYLOAD_TOO_LARGE = "A payload of";
+export const AFTER_SHUTDOWN = "after Shutdown";
+export const AFTER_LEAVE = "after Leave or Shutdown";
+export const SHUT_DOWN = "shut down";
+
+// The library prints log lines that start with these fragments even without a `log` callback (see library/library_log.ts).
+export const LOST_RESPONSE = "Lost the response";
+export const NO_NAME_VOTES = "No member voted on which agent owns the name";
+export const SNAPSHOT_IGNORED = "Ignoring the snapshot";
+export const UNSAVED_CHANGES = "The latest changes to";
