@@ -309,9 +309,10 @@ export class Deployments implements RunAdmitter {
       ) {
         continue;
       }
-      const advice = "If it is the newer one, check the clocks, and use 'serf rollout'";
+      const advice =
+        "If the skipped event is actually newer, check the clocks and deploy it with 'serf rollout'";
       this.#warn(
-        `The retained event '${name}' from ${from} does not run, because a newer event has. ${advice}`,
+        `The retained event '${name}' from ${from} was skipped, because a newer event has already run. ${advice}`,
       );
     }
     this.#deployer.review();
@@ -321,7 +322,7 @@ export class Deployments implements RunAdmitter {
     this.files.warnIfOpen(this.#options.handlers.configured);
     if (this.#records.isSaved || !this.#options.handlers.configured.some(({ retained }) => retained)) return;
     this.#warn(
-      "No handler catches up with retained events, because their runs cannot be saved. Restart with a snapshot",
+      "Handlers will not catch up on retained events, because their runs cannot be saved. Restart the agent with a snapshot file",
     );
   }
 

@@ -23,11 +23,11 @@ const TICK_MS = 500;
 const PAUSE_MS_MIN = 40;
 const PAUSE_MS_MAX = 500;
 const PAUSE_GROWTH = 1.15;
-/** The first peer that a reply names probably has a piece. So it is asked before those that had none within this time. */
+/** The first peer that a reply names probably has a piece. So it is asked before peers that had none within this time. */
 const HEAD_START_MS = 1_000;
 /** After a piece that took this long, the download tries whether another peer is faster. */
 const SLOW_PIECE_MS = 1_000;
-/** Without a piece for this time, the download searches for further holders. The time doubles with each search. */
+/** If no piece arrives for this long, the download searches for more holders. The time doubles with each search. */
 const SEARCH_MS_MIN = 2_000;
 const SEARCH_MS_MAX = 16_000;
 /** The download fails if no holder has accepted a connection, although each was tried for this time. */
@@ -211,7 +211,7 @@ export class Download {
     });
     if (reply.index === NO_PIECE_INDEX) return this.#onEmptyReply(peer, reply.isBusy);
     if (reply.content.length === this.#stored.list?.pieceBytes) this.#client.onFullPiece(nowMs - startMs);
-    if (!await this.#store(request, reply)) return this.#onFailure(request, "it sends damaged pieces");
+    if (!await this.#store(request, reply)) return this.#onFailure(request, "it is sending damaged pieces");
     freeBuffer(reply.content);
     peer.onPiece(nowMs - startMs, nowMs);
     if (nowMs - startMs >= SLOW_PIECE_MS) this.#slowPeer = peer;
@@ -255,7 +255,7 @@ export class Download {
     if (hash === undefined || await store.hashOf(content) !== hash) {
       reporter.count("rejectedPieces");
       reporter.warn(
-        `A piece of the files ${this.#stored.set.id} from ${request.peer.name} is damaged, and is fetched again`,
+        `A piece of file set ${this.#stored.set.id} from ${request.peer.name} is damaged and will be fetched again`,
       );
       return false;
     }

@@ -62,7 +62,7 @@ export function decodeFileList(encoded: Uint8Array): FileList {
   const countOf = ({ bytes }: NamedSize) => Math.ceil(bytes / pieceBytes);
   const count = files.reduce((sum, file) => sum + countOf(file), 0);
   if (count > PIECES_MAX || count * HASH_BYTES !== hashes.length) {
-    throw new WireError("the hashes do not fit the sizes of the files");
+    throw new WireError("the number of hashes does not match the file sizes");
   }
   let at = 0;
   const nextHash = () => hexOf(hashes.subarray(at, at += HASH_BYTES));

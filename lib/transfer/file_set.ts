@@ -68,22 +68,24 @@ export function isFileName(name: string): boolean {
 
 /** @returns why these files cannot be a set, or "". */
 export function faultOfFiles(files: readonly NamedSize[], bytesMax: number): string {
-  if (files.length === 0) return "a set needs a file";
-  if (files.length > FILES_MAX) return `a version has at most ${FILES_MAX} files. Pack them into an archive`;
+  if (files.length === 0) return "at least one file is required";
+  if (files.length > FILES_MAX) {
+    return `a version can have at most ${FILES_MAX} files. Pack them into an archive`;
+  }
   const invalid = files.find(({ name }) => !isFileName(name));
   if (invalid !== undefined) {
-    return `'${invalid.name.slice(0, 128)}' cannot be the name of a file. ` +
-      "Write -file=NAME=PATH, with a name of up to 128 letters, digits and ._-+@%~";
+    return `'${invalid.name.slice(0, 128)}' is not a valid file name. ` +
+      "Use -file=NAME=PATH, with a name of up to 128 letters, digits and ._-+@%~";
   }
   // Some file systems ignore the case.
   const names = files.map(({ name }) => name.toLowerCase());
   const repeated = files.find((_, index) => names.indexOf(names[index]!) < index);
   if (repeated !== undefined) {
-    return `two files have the name '${repeated.name}'. Write -file=NAME=PATH for one`;
+    return `two files are named '${repeated.name}'. Use -file=NAME=PATH to rename one of them`;
   }
-  if (!files.every(({ bytes }) => Number.isSafeInteger(bytes) && bytes >= 0)) return "a size is invalid";
+  if (!files.every(({ bytes }) => Number.isSafeInteger(bytes) && bytes >= 0)) return "invalid file size";
   if (totalBytes({ files }) <= bytesMax) return "";
-  return `the files have more than ${bytesMax} bytes. Raise the agent's option files_size_limit`;
+  return `the files total more than ${bytesMax} bytes. Raise the agent's files_size_limit option`;
 }
 
 /** Such as `38 MB` or `1.5 kB`. */

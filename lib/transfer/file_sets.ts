@@ -25,7 +25,7 @@ import { StoredSet } from "./stored_set.ts";
 import type { MemberDirectory, TransferContext } from "./transfer_context.ts";
 import { type SetLimits, Upload, type UploadUse } from "./upload.ts";
 
-/** A copy is given up after so many attempts that have found damaged pieces. */
+/** Copying fails after this many attempts have found damaged pieces. */
 const COPY_TRIES = 4;
 const RELEASED_TEXT = "the files are no longer needed";
 const STOPPED_TEXT = "the agent has stopped";
@@ -324,14 +324,14 @@ export class FileSets {
       ]);
       if (copy !== undefined) return copy;
     }
-    throw new Error("its disk damages the files again and again. Check the disk");
+    throw new Error("its disk keeps corrupting the files. Check the disk");
   }
 
   #onDamaged(hash: string): void {
     this.#context.reporter.count("damagedPieces");
     for (const entry of this.#entries.values().filter(({ stored }) => stored.contains(hash))) {
       this.#context.reporter.warn(
-        `The kept files ${entry.stored.set.id} are damaged, and are fetched again. Check the disk`,
+        `Stored file set ${entry.stored.set.id} is damaged and will be fetched again. Check the disk`,
       );
       void this.#fetch(entry);
     }
@@ -350,7 +350,7 @@ export class FileSets {
       entry.isKept = false;
       this.#spare.delete(entry);
       this.#context.reporter.warn(
-        `The old files ${entry.stored.set.id} are deleted, because the disk is full. A rollback to them needs another host that has them`,
+        `Deleting old file set ${entry.stored.set.id}, because the disk is full. Rolling back to it will require a copy from another host`,
       );
     }
     return this.#sweep();
@@ -371,7 +371,7 @@ export class FileSets {
     let isComplete = true;
     for (const { stored } of this.#entries.values().filter(({ stored }) => stored.list === undefined)) {
       await stored.load().catch((error) => {
-        this.#context.reporter.warn(`The files ${stored.set.id} cannot be read: ${errorText(error)}`);
+        this.#context.reporter.warn(`Cannot read file set ${stored.set.id}: ${errorText(error)}`);
         isComplete = false;
       });
     }

@@ -54,15 +54,15 @@ export class FileFrameReader implements FrameReader {
 
 /** @throws {WireError} */
 export function splitFrame(frame: Uint8Array): Frame {
-  if (frame[0] !== FRAME_TYPE) throw new WireError("it is no frame of a transfer");
+  if (frame[0] !== FRAME_TYPE) throw new WireError("not a file transfer frame");
   if (frame.length < HEADER_BYTES || readU32(frame, 1) !== frame.length - PREFIX_BYTES) {
-    throw new WireError("the frame has a wrong length");
+    throw new WireError("the frame has the wrong length");
   }
   const header = frame.subarray(0, HEADER_BYTES);
   const form = frame[PREFIX_BYTES];
   if (form === PLAIN) return { header, nonce: undefined, body: frame.subarray(HEADER_BYTES) };
   if (form !== SEALED || frame.length < PREFIX_BYTES + CIPHER_OVERHEAD_BYTES) {
-    throw new WireError("the frame has an unknown form");
+    throw new WireError("the frame has an unknown format");
   }
   const bodyAt = HEADER_BYTES + CIPHER_NONCE_BYTES;
   return { header, nonce: frame.subarray(HEADER_BYTES, bodyAt), body: frame.subarray(bodyAt) };
@@ -113,7 +113,7 @@ export class FrameCodec {
       freeBuffer(frame);
       return message;
     }
-    throw new WireError("no installed key decrypts the frame");
+    throw new WireError("no installed key can decrypt the frame");
   }
 }
 

@@ -98,7 +98,7 @@ export class PieceServer implements FileRequestSink {
       return exchange.reply;
     } catch (error) {
       if (error instanceof WireError) reporter.count("refusedRequests");
-      reporter.warn(`No answer to a request for files: ${errorText(error)} from=${from}`);
+      reporter.warn(`Cannot answer a request for files: ${errorText(error)} from=${from}`);
       return null;
     } finally {
       this.#answering--;

@@ -49,7 +49,7 @@ export class PieceStore {
   readonly #pins = new Map<string, number>();
   /** For each file that is being written, synced or deleted, the end of its last queued change. */
   readonly #changes = new Map<string, Promise<void>>();
-  /** The pieces that this process has not synced. That includes those of an earlier process, which may have been killed. */
+  /** The pieces that this process has not synced. Includes pieces from an earlier process, which may have been killed. */
   readonly #unsynced = new Set<string>();
   /** The pieces that must not be deleted, because they may be the files of another program. */
   #protected: ReadonlySet<string> = new Set();
@@ -91,8 +91,8 @@ export class PieceStore {
     }
     this.#protected = new Set(this.#present.keys());
     this.#reporter.warn(
-      `${this.disk.path} has entries that are not the agent's, such as '${foreign.name}', so old files there are not ` +
-        "deleted. Move those entries away, or link to an empty directory, and restart the agent",
+      `${this.disk.path} contains entries that the agent did not create, such as '${foreign.name}', so old files there will not be ` +
+        "deleted. Move the entries elsewhere or link to an empty directory, then restart the agent",
     );
   }
 
@@ -247,7 +247,11 @@ export class PieceStore {
       if (this.#unsynced.has(hash)) await this.disk.sync(hash);
       this.#unsynced.delete(hash);
     }).catch((error) =>
-      this.#reporter.warn(`A power failure can damage the kept files: ${errorText(error)}. Check the disk`)
+      this.#reporter.warn(
+        `Cannot sync the stored files, so a power failure could damage them: ${
+          errorText(error)
+        }. Check the disk`,
+      )
     );
   }
 

@@ -36,7 +36,7 @@ export async function makeCopy(
   }
 }
 
-/** After a damaged piece, it still reads the others. So one further download gets all that are damaged. */
+/** Keeps reading after a damaged piece, so that a single download can replace all damaged pieces. */
 async function writeFiles(
   store: PieceStore,
   { files }: FileList,
@@ -80,7 +80,7 @@ async function* readAhead(
 async function readExactly(store: PieceStore, { hash, bytes }: Piece): Promise<Uint8Array | undefined> {
   const content = await store.read(hash, bytes);
   if (content !== undefined && content.length !== bytes) {
-    throw new Error("the list of the files has a wrong size");
+    throw new Error("the file list contains an incorrect size");
   }
   return content;
 }

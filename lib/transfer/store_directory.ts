@@ -30,8 +30,8 @@ export class StoreDirectory {
     const other = await this.#disk.findOtherUser();
     if (other !== undefined && other !== this.otherUser) {
       this.#reporter.warn(
-        `${this.#disk.path} is the same directory as ${other} of another agent, so old files there are not deleted. ` +
-          "Give each agent a directory of its own",
+        `${this.#disk.path} is the same directory as another agent's ${other}, so old files there will not be deleted. ` +
+          "Give each agent its own directory",
       );
     }
     this.otherUser = other;
@@ -46,7 +46,7 @@ export class StoreDirectory {
       this.#note = note;
       await this.isShared();
     } catch (error) {
-      this.#reporter.warn(`The list of the kept files is not saved: ${errorText(error)}. Check the disk`);
+      this.#reporter.warn(`Cannot save the list of stored files: ${errorText(error)}. Check the disk`);
     }
   }
 
@@ -57,9 +57,9 @@ export class StoreDirectory {
     } catch (error) {
       if (isCopyName(name)) setNewest(this.#unremoved, name, errorText(error), UNREMOVED_MAX);
       this.#reporter.warn(
-        `Unused files stay on the disk: ${
+        `Cannot delete unused files: ${
           errorText(error)
-        }. Unmount what is mounted there, and then delete them`,
+        }. Unmount anything that is mounted there, then delete them`,
       );
     }
   }

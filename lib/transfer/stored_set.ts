@@ -103,7 +103,7 @@ export class StoredSet {
     if (this.list !== undefined || this.#isDropped) return;
     const list = decodeFileList(encoded);
     if (!areSameFiles(list.files, this.set.files)) {
-      throw new Error("the list has other files than were announced");
+      throw new Error("the file list does not match the announced files");
     }
     this.list = list;
     this.pieces = list.files.flatMap(({ pieces }) => pieces);

@@ -75,7 +75,7 @@ export class Upload {
 
   /**
    * The store keeps the set until {@linkcode close}. Its digest does not depend on the order of the files.
-   * @param base its files with other names join the set, without their pieces. A further call can have another base.
+   * @param base its files with other names join the set, without their pieces. A later call can use another base.
    */
   async finish(base?: FileList): Promise<FileSet> {
     const { pieceBytes } = this.#options;
@@ -94,7 +94,7 @@ export class Upload {
   keptOf(base: FileList | undefined): ListedFile[] {
     if (base === undefined) return [];
     if (base.pieceBytes !== this.#options.pieceBytes) {
-      throw new Error("the kept files have pieces of another size");
+      throw new Error("the kept files use a different piece size");
     }
     return base.files.filter(({ name }) => !this.#files.some((file) => file.name === name));
   }

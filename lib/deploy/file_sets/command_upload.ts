@@ -28,7 +28,7 @@ export class CommandUpload {
   readonly #claims: FileClaims;
   readonly #search: SetSearch;
   readonly #upload: Promise<Upload>;
-  /** One for each set that it has made. There is a further one only if the base has changed during a wait. */
+  /** One per file set created. There is more than one only if the base changed during a wait. */
   readonly #made: Claim[] = [];
   readonly #names = new Set<string>();
   #isOver = false;
@@ -72,18 +72,18 @@ export class CommandUpload {
     const claim = await this.#makeSet(name, version, undefined);
     if (claim.progress.isWhole || this.isDryRun) return claim.set.id;
     throw new Error(
-      "the agent's disk has damaged the files. Check the disk, or ask another agent with -rpc-addr",
+      "the files were corrupted on the agent's disk. Check the disk, or use -rpc-addr to connect to another agent",
     );
   }
 
   /**
    * Like {@linkcode finish}, but the set also has the other files of a base. Only their list travels to this agent.
-   * @returns the id, and the names of those files.
+   * @returns the id, and the names of the files kept from the base.
    */
   async finishWith(name: string, version: string, base: Base): Promise<{ id: string; kept: string[] }> {
     const list = await this.#fetchList(name, base).catch((error) => {
       const failure = `The files of ${base.version}@${base.files} cannot be kept: ${errorText(error)}`;
-      throw new Error(`${failure}. Name all files with -file, and leave out -keep-files`);
+      throw new Error(`${failure}. Pass all files with -file, and omit -keep-files`);
     });
     const { set } = await this.#makeSet(name, version, list);
     return { id: set.id, kept: (await this.#upload).keptOf(list).map((file) => file.name) };

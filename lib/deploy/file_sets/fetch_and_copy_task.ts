@@ -2,6 +2,7 @@
  * Prepares the files for a deployment on this host: determines which files are needed, waits for them to download, and
  * makes a private copy for each handler.
  */
+import { NO_FILE_SOURCE } from "../../base/deploy_texts.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { type FileSet, filesText } from "../../transfer/file_set.ts";
@@ -12,7 +13,7 @@ import { STALL_MS } from "./calls.ts";
 import { unlessEmpty } from "./empty_set.ts";
 
 const POLL_MS = 1_000;
-/** Without a piece for this time, people are told that the files do not come. */
+/** If no piece arrives for this long, users are told that the transfer has stalled. */
 const QUIET_MS = 10_000;
 
 export class FetchAndCopyTask {
@@ -60,7 +61,7 @@ export class FetchAndCopyTask {
   }
 
   /**
-   * Waits until there is this number of unused copies. After a failure, a further call continues.
+   * Waits until `count` unused copies exist. After a failure, call it again to resume.
    * @returns the failure, or "".
    */
   async prepare(count: number): Promise<string> {
@@ -98,7 +99,7 @@ export class FetchAndCopyTask {
     try {
       this.#claim ??= await this.#claimSet();
       if (this.#claim === undefined) {
-        return `no live member has the files of this version. ${this.#advice}`;
+        return `${NO_FILE_SOURCE} has the files of this version. ${this.#advice}`;
       }
       if (!this.#isClosed) this.#unused.push(await this.#claim.copy());
       return "";
@@ -111,8 +112,10 @@ export class FetchAndCopyTask {
 
   #lostText({ set, progress: { holderError } }: Claim): string {
     if (holderError !== undefined) {
-      return `it cannot fetch ${filesText(set)} from ${holderError}. Check that agent, and the network to it`;
+      return `it cannot fetch ${
+        filesText(set)
+      } from ${holderError}. Check that agent and its network connection`;
     }
-    return `no live member has sent the missing pieces of ${filesText(set)}. ${this.#advice}`;
+    return `${NO_FILE_SOURCE} has sent the missing pieces of ${filesText(set)}. ${this.#advice}`;
   }
 }

@@ -124,7 +124,7 @@ export class FileDistribution {
   #failureOf({ failure, idleMs, heardAtMs }: Receiver): string {
     const nowMs = this.#endedMs ?? this.#cluster.clock.nowMs();
     if (failure !== "") return failure.slice(0, 512);
-    if (idleMs >= STALL_MS) return "no piece has arrived for a minute";
+    if (idleMs >= STALL_MS) return "it has received no data for a minute";
     return nowMs - heardAtMs >= SILENT_MS ? "it does not answer" : "";
   }
 

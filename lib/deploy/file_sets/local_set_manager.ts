@@ -160,8 +160,8 @@ export class LocalSetManager {
     const { serf, support: { transport } } = this.#options;
     if (serf.memberlist.keyring?.verifyIncoming || isLoopback(transport.bound.ip)) return;
     if (!handlers.some(({ files }) => files)) return;
-    const effect = "every host that reaches this agent can read its files, and send it files to run";
-    this.#warn(`A handler has 'files', but gossip needs no key: ${effect}. Set encrypt_key`);
+    const effect = "any host that can reach this agent can read its files and send it files to run";
+    this.#warn(`A handler sets 'files', but gossip encryption is not enforced: ${effect}. Set encrypt_key`);
   }
 
   /** The files for a run. A catch-up gets the copies that {@linkcode prepare} has made for it. */
@@ -186,7 +186,7 @@ export class LocalSetManager {
     if (count === 0 || this.#awaited.has(value)) return count === 0 ? undefined : this.#awaited.get(value);
     const subject = deploymentText(value.name, versionIn(value).version);
     const onFailure = (failure: string) =>
-      this.#warn(`Catching up with ${subject} waits for its files: ${failure}`);
+      this.#warn(`The catch-up to ${subject} is waiting for its files: ${failure}`);
     const awaited = new CatchUpPrefetcher(
       clock,
       this.#newFiles(catchUpWith(value)),
@@ -332,13 +332,13 @@ export class LocalSetManager {
     void this.#removeAbandonedFiles();
     const hasDirectory = directory !== undefined && attempt(() => files.stat(directory)) !== undefined;
     if (!hasDirectory && !this.#keepsSets()) return;
-    this.#claims.open().catch((error) => this.#warn(`The kept files cannot be read: ${errorText(error)}`));
+    this.#claims.open().catch((error) => this.#warn(`Cannot read the stored files: ${errorText(error)}`));
   }
 
   async #removeAbandonedFiles(): Promise<void> {
     const { support, logger } = this.#options;
     for (const path of await support.platform.removeAbandonedFiles?.() ?? []) {
-      logger.log(LogLevel.info, `agent: Deleted ${path}, which has the files of an agent that was killed`);
+      logger.log(LogLevel.info, `agent: Deleted ${path}, which held files left behind by a killed agent`);
     }
   }
 

@@ -38,11 +38,11 @@ export class Offers {
     const copies = this.#copiesFor(name);
     if (set === undefined || !isValidSet(set) || copies === 0) {
       if (!this.#open.get(id)?.isLasting) this.#end(id);
-      return refusal("it takes no files");
+      return refusal("it does not accept files");
     }
     if (this.#open.get(id)?.claim.set.digest !== set.digest) this.#end(id);
     if (!this.#open.has(id) && this.#open.size >= OFFERS_MAX) {
-      return refusal(`it fetches ${OFFERS_MAX} other sets`);
+      return refusal(`it is already fetching ${OFFERS_MAX} other file sets`);
     }
     const offer = this.#open.get(id) ??
       { claim: this.#claims.claim(set, from, { copies }), timer: new Timer(() => this.#end(id)) };

@@ -15,7 +15,7 @@ export interface SetUse {
 
 /** The runs of one name that have had files. Both lists have the oldest run first. */
 export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
-  // A run without a revision is as new as those before it.
+  // A run without a revision is as new as the runs before it.
   let highest = 0;
   const stamps = runs.map(({ revision }) => {
     highest = Math.max(highest, revision?.stamp ?? 0);
@@ -29,10 +29,10 @@ export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
 }
 
 /**
- * The sets that a host keeps for a name: that of the last run, and the newest ones that have succeeded and were not
- * taken back.
+ * The sets that a host keeps for a name: the last run's set, and the newest sets that deployed successfully and were
+ * not rolled back.
  * @param uses of one name, the oldest first.
- * @param versionsKept how many sets stay besides that of the last run.
+ * @param versionsKept how many sets to keep in addition to the last run's set.
  */
 export function keptSets(uses: readonly SetUse[], versionsKept: number): FileSet[] {
   const present = uses.at(-1);
@@ -41,7 +41,7 @@ export function keptSets(uses: readonly SetUse[], versionsKept: number): FileSet
   return firstOfEachSet([present, ...good]).slice(0, 1 + versionsKept).map(({ set }) => set);
 }
 
-/** Those of {@linkcode keptSets} that stay on a full disk too: the set of the last run, and the last good one. */
+/** The {@linkcode keptSets} that are kept even on a full disk: the last run's set, and the last good set. */
 export function requiredSets(uses: readonly SetUse[]): FileSet[] {
   const lastGood = uses.findLast(({ isOk, isTakenBack }) => isOk && !isTakenBack);
   return [uses.at(-1), lastGood].flatMap((use) => use?.set ?? []);

@@ -12,7 +12,7 @@ import type { Records } from "../records/records.ts";
 import type { RetainedValues } from "../retained/retained_values.ts";
 import { keptSets, requiredSets, type SetUse, usesOf } from "./set_policy.ts";
 
-/** The key of a name has the time at which this host has noticed that no handler takes its files. */
+/** For each event name, this key stores when the host noticed that no handler uses its files. */
 const PREFIX = "files unused ";
 /** The removal of a handler can be a mistake, so its files stay for this time. */
 const UNUSED_DAYS = 7;
@@ -43,7 +43,7 @@ export class SetRetention {
     this.#host = host;
   }
 
-  /** The sets of the retained values, and those that a rollback may need. It also notes which handlers are gone. */
+  /** The sets of the retained values, and the sets that a rollback may need. It also notes which handlers are gone. */
   update(): KeptSets {
     const { records, retained, extras, versionsKept } = this.#host;
     const names = new Set([...retained.table.values, ...records.all].map(({ name }) => name));
@@ -97,7 +97,7 @@ export class SetRetention {
     extras.set(PREFIX + name, nowMs);
     logger.log(
       LogLevel.warn,
-      `agent: No handler takes the files of '${name}' any more. They are deleted in ${UNUSED_DAYS} days, unless it comes back`,
+      `agent: No handler uses the files of '${name}' any more. They will be deleted in ${UNUSED_DAYS} days unless you restore the handler`,
     );
     return nowMs;
   }

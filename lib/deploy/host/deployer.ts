@@ -145,7 +145,7 @@ export class Deployer {
     );
     const run = this.#open(request);
     void this.#deploy(run, limits, find).then(onEnded);
-    for (const other of earlier) other.replace(failureOf("a newer roll-out has replaced it", "replaced"));
+    for (const other of earlier) other.replace(failureOf("a newer rollout has replaced it", "replaced"));
     return run;
   }
 
@@ -161,7 +161,7 @@ export class Deployer {
 
   /**
    * Forgets what a name has installed here, so that the host catches up like a new one. Its open runs are killed first.
-   * @param command the handler whose work is gone. Nothing is forgotten unless that one has run.
+   * @param command the handler whose work is gone. Nothing is forgotten unless this handler has run.
    * @param keepsHistory true to keep the runs and their files, so that a restored host can still roll back.
    * @returns false if nothing was forgotten. @throws {Error} if a run does not end.
    */
@@ -170,7 +170,7 @@ export class Deployer {
     const open = () => this.#state.runs.all.filter(({ request }) => request.name === name);
     if (!records.of(name).cursors.some(({ script }) => script === hashScript(command))) return false;
     for (const endMs = clock.nowMs() + KILL_MS; open().length > 0; await sleep(clock, KILL_POLL_MS)) {
-      if (clock.nowMs() > endMs) throw new Error(`A run of '${name}' does not end`);
+      if (clock.nowMs() > endMs) throw new Error(`Timed out waiting for a run of '${name}' to stop`);
       for (const run of open()) run.kill(failureOf("it was removed from this host", "killed"));
       handlers.startAll();
     }
@@ -235,7 +235,7 @@ export class Deployer {
   }
 
   /**
-   * Gives the services all holds: those that follow from the record, and the drains of runs. Resolves when that is
+   * Gives the services all holds: the holds that the record implies, and the drains of runs. Resolves when that is
    * sent.
    */
   #publishHolds(): Promise<void> {
@@ -275,7 +275,7 @@ export class Deployer {
         : holdOf(handlers, this.#state.deploymentStateOf(name), this.#isStarting && !files.isOverdue(value));
       return hold === "none"
         ? []
-        : { targets, failure: hold === "held" ? "" : `its first run of '${name}' has failed` };
+        : { targets, failure: hold === "held" ? "" : `its first run of '${name}' failed` };
     });
   }
 
@@ -349,7 +349,10 @@ export class Deployer {
     const held = this.holds.flatMap(({ targets }) => targets);
     const isUnused = held.includes(ALL) ||
       drainedBy(find(this.#host.services.deploymentTags)).every((target) => held.includes(target));
-    this.#log(LogLevel.info, `${subjectOf(run.request)} ${requesterText(run.request)} begins here`);
+    this.#log(
+      LogLevel.info,
+      `${subjectOf(run.request)} ${requesterText(run.request)} is starting on this host`,
+    );
     const failure = await this.#stepsOf(run).deploy({ ...limits, find, isUnused });
     await this.#end(run, failure, limits.observeMs);
   }
@@ -393,15 +396,15 @@ export class Deployer {
     const subject = subjectOf(run.request);
     if (run.phase === "skipped") {
       await settle();
-      return this.#log(LogLevel.info, `${subject} is not needed here, as only_if says`);
+      return this.#log(LogLevel.info, `${subject} was skipped on this host because of only_if`);
     }
     if (failure === undefined) this.monitor.observe(run, observeMs);
     else if (run.id !== undefined && !run.hasKeptVersion) void this.explanations.fetch(run);
     await run.end(failure, settle);
-    if (failure === undefined) this.#log(LogLevel.info, `${subject} has succeeded here`);
+    if (failure === undefined) this.#log(LogLevel.info, `${subject} succeeded on this host`);
     else if (run.id === undefined && run.request.trigger === "catch-up") {
-      this.#log(LogLevel.info, `${subject} has ended before a handler started`);
-    } else this.#log(LogLevel.error, `${subject} has failed here: ${failure.text}`);
+      this.#log(LogLevel.info, `${subject} ended before any handler started`);
+    } else this.#log(LogLevel.error, `${subject} failed on this host: ${failure.text}`);
   }
 
   /** Waits for the handlers of a plain event, and records their result. */
@@ -410,15 +413,15 @@ export class Deployer {
     const failure = await run.handled();
     void run.end(failure);
     if (run.files.failure !== "") {
-      this.#log(LogLevel.error, `The event '${run.request.name}' has failed here: ${run.files.failure}`);
+      this.#log(LogLevel.error, `The event '${run.request.name}' failed on this host: ${run.files.failure}`);
     }
     if (run.isOlder) {
       const advice = run.request.revision === undefined ? "send it again" : "check the clocks";
       const text =
-        `Skipped the event '${run.request.name}', because a newer roll-out or retained value exists`;
-      this.#log(LogLevel.warn, `${text}. If the event is the newer one, ${advice}`);
+        `Skipped the event '${run.request.name}', because a newer rollout or retained value exists`;
+      this.#log(LogLevel.warn, `${text}. If the skipped event is actually newer, ${advice}`);
     }
-    // The checks run anew, because their results from before the run must not bring held services into DNS.
+    // Rerun the health checks, so that a stale result cannot put a held service back into DNS.
     if (run.hasRetained) await services.rerunChecks(this.holds.flatMap(({ targets }) => targets));
     this.#state.runs.delete(run);
     if (this.#isClosed) return;
@@ -435,5 +438,5 @@ export class Deployer {
 
 function subjectOf(request: RunRequest): string {
   const what = deploymentText(request.name, versionIn(request).version);
-  return request.trigger === "rollout" ? `The roll-out of ${what}` : `Catching up with ${what}`;
+  return request.trigger === "rollout" ? `The rollout of ${what}` : `The catch-up to ${what}`;
 }

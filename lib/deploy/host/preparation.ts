@@ -5,7 +5,7 @@
 import type { EventHandlers } from "../../handlers/event_handlers.ts";
 import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/script_queue.ts";
 
-const CANCELLED: RunEnd = { failure: "its prepare has not started", lines: () => [] };
+const CANCELLED: RunEnd = { failure: "its 'prepare' command did not start", lines: () => [] };
 
 /** It uses the queue of its handler, so that it never overlaps with an earlier run of either command. */
 export class Preparation {

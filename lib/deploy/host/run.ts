@@ -26,7 +26,7 @@ export interface RunOwner {
   readonly installs: Installs;
 }
 
-/** The targets that a run drains, and those that it checks. */
+/** Which targets a run drains, and which it checks. */
 export type Scope = Pick<Restart, "drains" | "checks">;
 
 /** One handler of a run. */
@@ -403,7 +403,7 @@ export class Run {
     task.state = "saving";
     const fault = await this.#host.records.save();
     if (fault !== "" && this.#restart !== undefined) {
-      this.#interrupt(failureOf(`its record would not survive the restart: ${fault}`));
+      this.#interrupt(failureOf(`its deployment record would be lost in the restart: ${fault}`));
     }
     if (task.state === "saving") task.state = "ready";
     this.#host.handlers.startAll();

@@ -11,7 +11,13 @@ import type { Tags } from "../../checks/check_spec.ts";
 import type { CheckResult } from "../../checks/service_checks.ts";
 import { ALL } from "../../checks/targets.ts";
 import { eventOf } from "../model/entry.ts";
-import { type Failure, failureOf, lostServiceText } from "../model/failure.ts";
+import {
+  checkTimeoutText,
+  type Failure,
+  failureOf,
+  LEGACY_TEXTS,
+  lostServiceText,
+} from "../model/failure.ts";
 import type { RunLimits } from "../model/limits.ts";
 import { begunRuns, isSameVersion, type Restart } from "../records/record.ts";
 import { hasBooted, readBoot } from "./boot.ts";
@@ -28,12 +34,12 @@ const EXPLAIN_MS = 5_000;
 /** The time limit for the test of whether the agent would start again, and for the checks of a skipped host. */
 const TRIAL_MS = 60_000;
 const FOREIGN_CHECK_ADVICE =
-  "It also failed before the run. If it belongs to another application, give the handler the key 'services'";
-/** The advice must fit into the text of a failure, after this much about the check. */
+  "It also failed before the run. If it belongs to another application, set the handler's 'services' key";
+/** The check's error is truncated to this length, to leave room for the advice in the failure message. */
 const FAULT_LENGTH_MAX = 360;
 
 export interface StepPlan extends RunLimits {
-  /** Finds the handlers. @param tags those of the checks that count. */
+  /** Finds the handlers. @param tags the tags of the checks that count. */
   find(tags: Tags): readonly EventHandler[];
   /** True if the services are already out of DNS, so that the drain need not wait for their last requests. */
   readonly isUnused: boolean;
@@ -145,7 +151,7 @@ export class RunSteps {
       await run.resultOf(services.rerunChecks(checkedBy(handlers)), TRIAL_MS);
       if (run.interruption !== undefined) return run.interruption;
       const fault = serviceFailure(this.#host, name, handlers);
-      if (fault !== "") return failureOf(`only_if skips it, but its last run has failed, and ${fault}`);
+      if (fault !== "") return failureOf(`only_if skipped it, but its last run failed and ${fault}`);
     }
     run.markSkipped(handlers);
     run.enter("skipped");
@@ -175,9 +181,9 @@ export class RunSteps {
     const fault = await run.resultOf(startFault(), TRIAL_MS);
     if (fault === undefined) {
       return run.interruption ??
-        failureOf("the trial of its next start hangs. Check its disk and its resolver");
+        failureOf("timed out testing whether its agent can restart. Check its disk and DNS resolver");
     }
-    return fault === "" ? undefined : failureOf(`its agent would not start again: ${fault}`);
+    return fault === "" ? undefined : failureOf(`its agent would fail to restart: ${fault}`);
   }
 
   /** Fetches the files, and runs the commands `prepare`. After a failure, the host has not begun the version. */
@@ -260,10 +266,10 @@ export class RunSteps {
     const handlers = find();
     if (run.interruption !== undefined) return run.interruption;
     if (this.#count(handlers) < Math.max(1, this.#count(planned))) {
-      return failureOf("a reload or a change of tags has removed the handler");
+      return failureOf("the handler was removed by a reload or a tag change");
     }
     if (handlers.some(({ prepare }) => prepare && !planned.some((each) => each.prepare === prepare))) {
-      return failureOf("a reload has changed the handler's prepare");
+      return failureOf("a reload changed the handler's 'prepare' command");
     }
     const unverified = this.#findUnverified(handlers);
     if (unverified !== undefined) return unverified;
@@ -290,7 +296,7 @@ export class RunSteps {
     void this.#host.records.save();
     await run.wait(leftMs);
     return run.interruption ??
-      failureOf(`the ${run.restart.of} has not restarted within ${formatGoDuration(run.restart.restartMs)}`);
+      failureOf(`the ${run.restart.of} did not restart within ${formatGoDuration(run.restart.restartMs)}`);
   }
 
   /**
@@ -325,14 +331,14 @@ export class RunSteps {
       if (results === undefined) break;
       const [lost] = withoutCheck(services, run.scope.checks);
       if ((results.length > 0 || lost !== undefined) && this.#isReplaced()) {
-        return failureOf("another deployment has begun before its checks passed", "replaced");
+        return failureOf("another deployment started before its checks passed", "replaced");
       }
       failed = results.find(({ failure }) => failure !== "");
       passes = failed === undefined && lost === undefined ? passes + 1 : 0;
       if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
       this.#returns.count(results);
       if (lost !== undefined) fault = lostServiceText(lost);
-      if (failed !== undefined) fault = `the check '${failed.name}' fails: ${failed.failure}`;
+      if (failed !== undefined) fault = `${LEGACY_TEXTS.check} '${failed.name}' fails: ${failed.failure}`;
       run.waitForCheck(passes === 0 ? failureOf(fault) : undefined);
       if (clock.nowMs() >= explainMs) {
         explainMs = clock.nowMs() + EXPLAIN_MS;
@@ -343,7 +349,7 @@ export class RunSteps {
     if (failed !== undefined && this.#failedBefore.includes(failed.name)) {
       fault = `${fault.slice(0, FAULT_LENGTH_MAX)}. ${FOREIGN_CHECK_ADVICE}`;
     }
-    return failureOf(`after ${formatGoDuration(limitMs)}, ${fault}`, "checks");
+    return failureOf(checkTimeoutText(formatGoDuration(limitMs), fault), "checks");
   }
 
   /** True if a later run has installed another version, which the checks would judge instead. */

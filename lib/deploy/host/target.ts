@@ -10,7 +10,7 @@ import type { GrantedLeases } from "../leases/granted_leases.ts";
 import { decodeLease, decodeLeaseId } from "../leases/lease.ts";
 import { OWN_CAPABILITY } from "../model/capability.ts";
 import { isValidEvent, SENDER_LENGTH_MAX, versionIn } from "../model/entry.ts";
-import { causeOf, type Failure, failureOf } from "../model/failure.ts";
+import { causeOf, type Failure, failureOf, LEGACY_TEXTS } from "../model/failure.ts";
 import { userOf } from "../model/labels.ts";
 import { boundedLimits, LIMITS_MAX } from "../model/limits.ts";
 import { PHASES } from "../model/phases.ts";
@@ -97,7 +97,7 @@ export class RolloutTarget {
   }
 
   /**
-   * The handlers that a roll-out runs; none if this host is no target. Those with `once` are left out, because they
+   * The handlers that a rollout runs; none if this host is not a target. `once` handlers are skipped, because they
    * would need the other hosts to agree.
    */
   #handlersOf(name: string): EventHandler[] {
@@ -211,9 +211,11 @@ export class RolloutTarget {
     const [handler] = this.#handlersOf(request.name);
     if (handler === undefined) return failureOf("it no longer has a handler for this event");
     const { action } = runVerdict(request, handler, this.#state.deploymentStateOf(request.name));
-    if (action !== "run") return failureOf("it has had a newer event with this name", "replaced");
+    if (action !== "run") return failureOf(LEGACY_TEXTS.replaced, "replaced");
     const running = this.#state.runs.nonEventRuns.filter((run) => run.request.trigger === "rollout");
-    return running.length < RUNNING_MAX ? undefined : failureOf(`${RUNNING_MAX} other roll-outs run on it`);
+    return running.length < RUNNING_MAX
+      ? undefined
+      : failureOf(`it is already running ${RUNNING_MAX} other rollouts`);
   }
 
   /**

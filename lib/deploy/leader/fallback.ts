@@ -46,11 +46,9 @@ export async function chooseFallback(
 
 function whyNoFallback({ unanswered }: DeploymentHistory, haveOwnVersion: boolean): string {
   if (unanswered.length > 0) {
-    return `the earlier version of ${listNames(unanswered)} is unknown without an answer`;
+    return `${listNames(unanswered)} did not answer, so the earlier version is unknown`;
   }
-  return haveOwnVersion
-    ? "the targets that have a version have this one"
-    : "no target has had an earlier version";
+  return haveOwnVersion ? "every target has either this version or none" : "no target has an earlier version";
 }
 
 /** Warns if hosts that require a signature would return to a version that has none. */

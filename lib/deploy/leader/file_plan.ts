@@ -15,7 +15,7 @@ import { Refusal } from "../rollback/history.ts";
 const COMPARED_MAX = 8;
 
 export const KEEP_MORE_ADVICE =
-  "To keep more versions in the future, raise the agent option files_versions_kept";
+  "To keep more versions in the future, raise the agent's files_versions_kept option";
 
 type Facts = ReadonlyMap<string, HostFacts>;
 
@@ -51,7 +51,7 @@ export async function chooseFiles(
     throw new Refusal(
       `No live member has the files of ${
         versionText(needed)
-      } any more, so only a roll-out with -file can bring it back. ${KEEP_MORE_ADVICE}`,
+      } any more, so it can only be restored by a rollout with -file. ${KEEP_MORE_ADVICE}`,
     );
   }
   return files;
@@ -103,15 +103,17 @@ export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts):
   const without = plan.targets.filter((member) => !facts.get(member)?.takesFiles);
   if (without.length === plan.targets.length) {
     throw new Error(
-      `No target takes files. Add "files": true to the handler for 'user:${name}', and reload the agents`,
+      `No target accepts files. Add "files": true to the handler for 'user:${name}', and reload the agents`,
     );
   }
   const isOtherRetained = !retain && plan.targets.some((member) => {
     const { version, files: retained = files } = facts.get(member)!.retained ?? {};
     return version === settings.version && retained !== files;
   });
-  const alone = `the payload goes without the files to ${listNames(without)}, where no handler has 'files'`;
-  const other = "other files are still retained for this payload, so new hosts will get those. " +
+  const alone = `the files will not be sent with the payload to ${
+    listNames(without)
+  }, where no handler sets 'files'`;
+  const other = "this payload is still retained with different files, which new hosts will get. " +
     "To replace them, roll out to all hosts with -retain";
   return {
     ...plan,

@@ -27,7 +27,7 @@ export interface KeptFiles {
 }
 
 /**
- * @param releases those before the command, the oldest first.
+ * @param releases the releases that precede the command, oldest first.
  * @returns the refusal, if an absent or rebuilt host would get a kept file that was meant only for other hosts.
  */
 export function foreignFilesText(
@@ -47,9 +47,7 @@ export function foreignFilesText(
   const files = foreign.map(({ file }) => file);
   const hosts = listNames([...new Set(foreign.flatMap(({ leftOut }) => leftOut))]);
   return `${hosts} could get the ${filesText(files)} of ${quoted(base)}, which went only to other hosts. ` +
-    `Add ${fileFlags(files)}, or select the hosts with that version${
-      retains ? " and leave out -retain" : ""
-    }`;
+    `Add ${fileFlags(files)}, or select the hosts with that version${retains ? " and omit -retain" : ""}`;
 }
 
 function emptyHosts({ hosts }: DeploymentHistory): string[] {

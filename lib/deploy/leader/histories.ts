@@ -127,6 +127,6 @@ export async function payloadOf(
     if (isRight(payload)) return payload!;
   }
   throw new Error(
-    `No host can tell the payload of ${quoted(identity)}. Roll it out with 'serf rollout -payload-file'`,
+    `No host could provide the payload of ${quoted(identity)}. Roll it out with 'serf rollout -payload-file'`,
   );
 }

@@ -77,16 +77,16 @@ export class KeepFilesResolver {
    */
   async atTurn(settings: Settings, requested: Revision | undefined): Promise<Settings> {
     const options = await this.#options(settings, requested);
-    if (options === undefined) throw new Error("No target is left after the wait. Check the members");
+    if (options === undefined) throw new Error("No targets remain after the wait. Check 'serf members'");
     const [present, ...others] = distinct(options.candidates.map(({ version }) => ({ version, files: "" })));
     if (
       this.#namesBase && present !== undefined && others.length === 0 && present.version !== settings.version
     ) {
       const named = quoted({ version: settings.version, files: "" });
       throw new Error(
-        `The targets have gone from ${named} to ${
+        `The targets changed from ${named} to ${
           quoted(present)
-        } while this roll-out waited. Repeat it with that version`,
+        } while this rollout was waiting. Run it again with the new version`,
       );
     }
     const base = chooseBase(settings, options);
@@ -143,7 +143,7 @@ export class KeepFilesResolver {
       return { ...settings, files: id, kept: { from, names: kept }, ...warning };
     }
     if (settings.namedFiles.length === 0) {
-      throw new Error("The targets have no version whose files can be kept. Name the files with -file");
+      throw new Error("The targets have no version to keep files from. Pass the files with -file");
     }
     return { ...settings, files: await this.#upload.finish(name, version), kept: { from: "", names: [] } };
   }
@@ -195,14 +195,14 @@ function chooseBase({ version }: Settings, options: BaseOptions): Base | undefin
   return base;
 }
 
-/** An event brings no files, so hosts wait forever for those of a payload that only an event has retained. */
+/** Events carry no files. If a payload was retained only by an event, hosts wait forever for its files. */
 function unknownFilesText(members: readonly string[], value: RetainedEntry | undefined): string {
   const text = `The files of ${listNames(members)} are not known yet`;
   if (value === undefined || originOf(value.revision) === "rollout") {
-    return `${text}. Check 'serf doctor', and repeat it`;
+    return `${text}. Check 'serf doctor', then try again`;
   }
   return `${text}, because an event retained ${quoted(identityOf(versionIn(value)))}. ` +
-    "Name all files without -keep-files. " +
+    "Pass all files without -keep-files. " +
     `Or, if that event was a mistake, first run: ${shellCommand("serf retained -delete", value)}`;
 }
 
@@ -215,6 +215,6 @@ function onlyBase(candidates: readonly Base[]): Base | undefined {
   );
   throw new Error(
     `The targets have different versions, so it is not clear whose files to keep: ${versions.join("; ")}. ` +
-      "Select hosts with one version, or name all files without -keep-files",
+      "Select hosts that have the same version, or pass all files without -keep-files",
   );
 }

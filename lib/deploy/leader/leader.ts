@@ -144,7 +144,9 @@ export class Leader {
 
   #checkRoom(): void {
     if (this.#running.length < RUNNING_MAX) return;
-    throw new Error(`This agent leads ${RUNNING_MAX} roll-outs, which is the limit. Wait for their end`);
+    throw new Error(
+      `This agent is already leading ${RUNNING_MAX} rollouts, which is the limit. Wait for one to finish`,
+    );
   }
 
   get #running(): Rollout[] {
@@ -156,7 +158,7 @@ export class Leader {
     this.#rollouts = [...this.#rollouts, rollout];
     this.#note(rollout);
     this.#log(
-      `Leading the roll-out of ${deploymentText(view.name, view.label ?? view.version)} ${
+      `Leading the rollout of ${deploymentText(view.name, view.label ?? view.version)} ${
         requesterText(view)
       }`,
     );
@@ -182,7 +184,7 @@ export class Leader {
       this.#context.records.releases.cut(name, release, this.#context.cluster.roster.localMember().name);
     }
     this.#led.delete(id);
-    this.#log(`The restart of this agent has cut the roll-out of ${deploymentText(name, version)}`);
+    this.#log(`A restart of this agent interrupted the rollout of ${deploymentText(name, version)}`);
     const entry = [
       "Stopped by the restart of its leader",
       version && `Payload \`${version}\``,
@@ -204,7 +206,7 @@ export class Leader {
     if (rollout.release !== undefined) records.releases.end(name, rollout.release, "ended");
     this.#led.delete(rollout.plan.id);
     this.#log(
-      [`The roll-out of ${deploymentText(name, version)} has ended`, end!.summary, end!.fault].filter(Boolean)
+      [`The rollout of ${deploymentText(name, version)} has ended`, end!.summary, end!.fault].filter(Boolean)
         .join(". "),
     );
     const failed = results.filter(({ status }) => status !== "ok").map(({ member }) => member);

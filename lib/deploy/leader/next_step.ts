@@ -43,7 +43,7 @@ export type LeaderStep =
   | { readonly action: "yield" }
   /** Stop, because a newer deployment has replaced the version on this host. */
   | { readonly action: "resign"; readonly host: string }
-  /** No further host starts. `isFailure` if failures are the reason. `isBusy` while hosts have no result. */
+  /** No more hosts start. `isFailure` if failures are the reason. `isBusy` while hosts have no result. */
   | { readonly action: "end"; readonly isFailure: boolean; readonly isBusy: boolean }
   | { readonly action: "retain" };
 
@@ -97,8 +97,8 @@ export function canStart(fleet: FleetEvidence): boolean {
 }
 
 /**
- * True if a rollback that one failure has stopped can afford to try one more host. That is the only way to tell a broken
- * host from a broken version, but it must not put the last healthy host of a service at risk.
+ * True if a rollback can afford to try one more host after a single failure stopped it. That is the only way to tell a
+ * broken host from a broken version, but it must not put the last healthy host of a service at risk.
  */
 export function canPassFailedHost({ targets, services }: FleetEvidence): boolean {
   // A plain repeat gets past a host that is excused, as it will be after a success on any other host.
@@ -229,7 +229,7 @@ function candidatesOf(pending: readonly Target[], { targets }: FleetEvidence): T
 // Rule 1, spare: a host may go only if each service that it serves, and that the run interrupts, keeps its minimum.
 
 /**
- * The services that a run on this host interrupts: those that it drains. Without `drain`, its checked services count
+ * The services that a run on this host interrupts by draining them. Without `drain`, its checked services count
  * instead, but only if the user has set `-min-healthy`.
  */
 function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEvidence): readonly string[] {
@@ -329,7 +329,7 @@ export function observationResult(
   const health = healthOf(host);
   switch (health.is) {
     case "gone":
-      return { status: "unknown", why: "it has left the cluster before the end of its observation" };
+      return { status: "unknown", why: "it left the cluster during its observation period" };
     case "failing":
       return { status: "failed", why: health.why };
     case "hidden":

@@ -23,7 +23,7 @@ export interface PayloadFiles {
 }
 
 /**
- * @param releases those before the command, the oldest first.
+ * @param releases the releases that precede the command, oldest first.
  * @param named the files that the command names.
  */
 export function payloadFilesOf(
@@ -114,7 +114,7 @@ export function unfinishedChangeText(
   return isTakenBack
     ? `The rollback of ${version}, which was sent with the ${what}, is unfinished on ${hosts}, so it is not clear ` +
       `what to keep. Add ${flags}, or finish the rollback first`
-    : `${version} brought its own ${what} to ${hosts}, and keeping the files of ${
+    : `${version} delivered its own ${what} to ${hosts}, and keeping the files of ${
       quoted(base)
     } could undo that change. ` +
       `Add ${flags}, or first finish that deployment or roll it back`;

@@ -27,7 +27,7 @@ import { planRollback } from "./rollback_plan.ts";
 import type { RollbackRole } from "./target_tracker.ts";
 
 const REPAIR_WARNING =
-  "-auto-rollback will do nothing, because the targets have had this version before this roll-out";
+  "-auto-rollback will do nothing, because the targets already had this version before this rollout";
 
 /**
  * @param firstTurn the revision of its first turn; undefined before that.
@@ -108,10 +108,8 @@ async function planForward(
   const behind = settings.retain ? behindOutside(fleet, members, settings.version) : [];
   if (behind.length > 0) {
     throw new Error(
-      `A retained roll-out cannot select members while others may lack the payload, because ${
-        listNames(behind)
-      } ` +
-        "would then deploy at once. Leave out -retain, or select all and use -skip-current",
+      `-retain cannot be used while unselected hosts may lack the payload, because ${listNames(behind)} ` +
+        "would then deploy it immediately. Omit -retain, or select all hosts and use -skip-current",
     );
   }
   const changing = plan.targets.map((name) => fleet.facts.get(name)!).filter(({ current }) =>

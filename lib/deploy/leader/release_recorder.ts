@@ -130,7 +130,7 @@ export class ReleaseRecorder {
   /** The revision at which the roll-out was requested; undefined for a rollback. */
   #requested: Revision | undefined = undefined;
   #release: Release | undefined = undefined;
-  /** After a restart of the leader, this revision stands in for that of the request. */
+  /** After a restart of the leader, this revision stands in for the request's revision. */
   #restoredTurn: Revision | undefined = undefined;
   /** The revision with which a rollback is yet to be recorded. See {@linkcode recordRollback}. */
   #postponed: Revision | undefined = undefined;
@@ -334,7 +334,7 @@ export class ReleaseRecorder {
     if (newer === undefined) return "";
     const label = labelOf(identityOf(newer), [identityOf(this.#settings)]);
     const what = `${deploymentText(name, label)} ${requesterText(newer)}`.trim();
-    return `It has lost its turn, because ${what} was requested later, and has begun. 'serf deployed' shows the versions`;
+    return `This rollout lost its lease, because ${what} was requested later and has already started. Run 'serf deployed' to see the current versions`;
   }
 
   #tellOutcome({ targets, down, silent, left }: RolloutPlan, outcome: ReleaseOutcome): Promise<void> {
@@ -368,7 +368,7 @@ function selectionFor(
   const all = [...new Set([...targets, ...away])].sort();
   if (areFew(all)) return () => all;
   const selected = new Set(targets);
-  // Without the names of those that are away, the outcome must count for all.
+  // Without the names of the absent hosts, the outcome must apply to all hosts.
   if (!targets.every((member) => areFew([member, ...away]))) return () => undefined;
   return (member) => selected.has(member) ? [member, ...away] : [...away];
 }

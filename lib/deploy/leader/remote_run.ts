@@ -36,7 +36,7 @@ export const unknown = (text: string, cause?: Cause): RunOutcome => ({
 /** What the leader's side of a run needs to know about its roll-out. */
 export interface RolloutStatus {
   readonly settings: Settings;
-  /** True if no further host may start. */
+  /** True if no more hosts may start. */
   isStopped(): boolean;
   /** True after `serf rollout -stop`. The leader then no longer waits long for hosts that restart. */
   isDismissed(): boolean;
@@ -95,7 +95,7 @@ export class RemoteRun {
       const outcome = state === undefined ? this.#outcomeOfSilence(restarts) : this.#onState(state, restarts);
       if (outcome !== undefined && state !== undefined) return outcome;
       if (!restarts && hasLeft(roster.member(this.#member))) {
-        return unknown("it has left the cluster during its run");
+        return unknown("it left the cluster during its run");
       }
       if (outcome !== undefined) return outcome;
       queuedMs = state!.phase === "waiting" ? Math.min(queuedMs, clock.nowMs()) : Infinity;
@@ -119,7 +119,7 @@ export class RemoteRun {
     const { settings: { name, version, files } } = this.#rollout;
     const tell = () => calls.ask(this.#member, RELAPSE, { name, version, files, failure: text });
     const ask = cause === "relapse" ? tell : () => this.#askStatus();
-    // The failure of an agent can be that of the network, and says nothing about the version on its host.
+    // An agent may only appear failed because of the network, which says nothing about the version on its host.
     if (cause === "relapse" && this.#calls.isAlive) {
       this.#takeOutput(await this.#calls.retryWhileAlive(ask, () => HIDDEN_MS_MIN));
     }
@@ -139,7 +139,7 @@ export class RemoteRun {
     if (step === "failed") return failed(failure, causeOf(state));
     if (step === "ok" || phase === "returning") return phase === "skipped" ? { status: phase } : OK;
     if (!isAtWork(step)) {
-      return unknown(`its agent has restarted${restarts ? " before its handler had ended" : ""}`, "ended");
+      return unknown(`its agent restarted${restarts ? " before its handler finished" : ""}`, "ended");
     }
     this.#show(
       isAtWork(phase) ? phase : step,
@@ -161,7 +161,7 @@ export class RemoteRun {
     if (restarts && this.#calls.isRemoved) {
       return unknown("it was removed from the cluster during its restart");
     }
-    if (!restarts || isDismissed()) return unknown("its agent no longer answers");
+    if (!restarts || isDismissed()) return unknown("its agent stopped answering");
     return unknown(`${LEGACY_TEXTS.away} within ${formatGoDuration(settings.restartMs)}`, "away");
   }
 

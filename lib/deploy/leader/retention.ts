@@ -19,7 +19,7 @@ export async function prepareRetention(
   { plan, trackers, settings: { files } }: RolloutState,
   event: OrderedEvent,
 ): Promise<void> {
-  if (plan.isMinority) throw new Error(`It is not retained, because ${MINORITY_TEXT}`);
+  if (plan.isMinority) throw new Error(`The version was not retained, because ${MINORITY_TEXT}`);
   const earlier = trackers.filter(({ phase, stamp }) =>
     phase === "skipped" ? stamp !== undefined : phase === "ok" && stamp !== event.revision.stamp
   );
@@ -33,6 +33,8 @@ export async function prepareRetention(
   );
   const doubtful = members.filter((member) => !answers.get(member)?.isAdopted);
   if (doubtful.length === 0) return;
-  const advice = plan.wayBack === undefined ? "Repeat it with -skip-current" : "Repeat the rollback";
-  throw new Error(`It is not retained, because ${listNames(doubtful)} may lack the payload now. ${advice}`);
+  const advice = plan.wayBack === undefined ? "Repeat the rollout with -skip-current" : "Repeat the rollback";
+  throw new Error(
+    `The version was not retained, because ${listNames(doubtful)} may no longer have the payload. ${advice}`,
+  );
 }

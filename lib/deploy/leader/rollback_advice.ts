@@ -59,16 +59,16 @@ export class RollbackAdvice {
     const meant = earlier.filter((each) => each.version === named || meantBy(named ?? "", [each]).length > 0);
     const tried = meant.length > 0 ? meant : earlier;
     const found = await this.#firstPossible(tried);
-    // An even older version is no way around a bystander, because it would pass over a good one.
+    // Don't try an even older version to avoid moving a bystander, because that would skip a good version.
     const isSafe = found !== undefined && (meant.length > 0 || !movesBystander(history, found.routes));
     const command = isSafe ? this.#commandText(found) : undefined;
     if (history.unanswered.length > 0) {
-      const unknown = `What runs on ${listNames(history.unanswered)} is unknown without an answer`;
+      const unknown = `No answer from ${listNames(history.unanswered)}, so the version there is unknown`;
       return `${state}. ${unknown}. ${command ?? "Repeat the rollback later"}`;
     }
     if (command !== undefined) return `${state}. ${command}`;
     if (tried.length === 0) {
-      return `${state}. No earlier version is known to work. Roll out one with 'serf rollout'`;
+      return `${state}. No earlier version is known to work. Deploy a working version with 'serf rollout'`;
     }
     return [
       state,

@@ -23,7 +23,7 @@ export async function askForRollback(leader: LeaderContext, settings: Settings):
   }
   throw new Error(
     members.warnings[0] ??
-      `No selected member that answers has a handler for 'user:${settings.name}'. Check the name, and 'serf members'`,
+      `None of the selected members that answered has a handler for 'user:${settings.name}'. Check the event name and 'serf members'`,
   );
 }
 

@@ -47,7 +47,7 @@ export async function planRequestedRollback<Planned>(
       : markReleasesAfter(history, request.version);
     return await plan(await rollbackSettings(leader, settings, history, mark));
   } catch (cause) {
-    const stopped = hasStopped ? ["The running roll-out is stopped"] : [];
+    const stopped = hasStopped ? ["The rollout in progress was stopped"] : [];
     const advice = cause instanceof Refusal
       ? [await new RollbackAdvice(leader, settings, facts).afterRefusal(cause, request.version)]
       : [];
@@ -57,7 +57,7 @@ export async function planRequestedRollback<Planned>(
 
 /**
  * For `-auto-rollback`, which acts on the hosts of its own command.
- * @param revision that of the release that has failed.
+ * @param revision the failed release's revision.
  * @throws {Error} in doubt.
  */
 export async function planAutoRollback<Planned>(

@@ -212,7 +212,7 @@ export class Rollout {
     return this.#state.end !== undefined;
   }
 
-  /** The id in its leases. An automatic rollback has that of the roll-out whose leases it has taken over. */
+  /** The id in its leases. An automatic rollback reuses the id of the rollout whose leases it took over. */
   get leaseOwnerId(): number {
     return this.#leases.lease.ownerId;
   }
@@ -250,7 +250,7 @@ export class Rollout {
   }
 
   /**
-   * Starts no further host, and retains nothing.
+   * Starts no more hosts, and retains nothing.
    * @param why the reason that the client shows; "" if that client has asked for the stop.
    */
   stop(why = ""): void {
@@ -276,7 +276,7 @@ export class Rollout {
 
   /** The client is gone. That stops the roll-out, unless the restart of this agent may be the cause. */
   abandon(): void {
-    if (this.#saved === undefined) this.stop("Its command has ended");
+    if (this.#saved === undefined) this.stop("The command that started this rollout exited");
   }
 
   /** @param known the number of results that the caller has. */
@@ -304,7 +304,7 @@ export class Rollout {
   }
 
   /**
-   * True if no further host may start. A leader that reboots leaves the cluster first, which does not end its roll-out.
+   * True if no more hosts may start. A leader that reboots leaves the cluster first, which does not end its roll-out.
    */
   get #isEnding(): boolean {
     const { state } = this.#leader.cluster.roster;
@@ -330,7 +330,9 @@ export class Rollout {
     const { lease, batchLease } = this.#leases;
     const { event, deadline, isFailure, mustRollBack } = this.#controller;
     const state = this.#state;
-    for (const target of state.trackers) target.abandon("the roll-out has ended before its result");
+    for (const target of state.trackers) {
+      target.abandon("the rollout ended before this host reported a result");
+    }
     await Promise.all(state.trackers.map(({ reported }) => reported));
     await this.#controller.confirmRollback();
     const rollsBack = mustRollBack && !this.#isDismissed && roster.state === "alive";
@@ -370,7 +372,7 @@ export class Rollout {
       await rollback.#recorder.recordRollback(rollback.plan);
       return rollback;
     } catch (error) {
-      this.#fault = `-auto-rollback has changed nothing. ${errorText(error)}`;
+      this.#fault = `-auto-rollback made no changes. ${errorText(error)}`;
       return undefined;
     }
   }
@@ -387,7 +389,9 @@ export class Rollout {
       // The next process would not know that the rollback has yet to be recorded.
       await this.#controller.confirmRollback();
       const fault = await this.#save(this.#snapshot());
-      if (fault !== "") return `it leads the roll-out, which would not survive its restart: ${fault}`;
+      if (fault !== "") {
+        return `it is leading the rollout, which could not resume after the restart: ${fault}`;
+      }
       await Promise.all([lease.extend(settings.restartMs), batchLease.extend(settings.restartMs)]);
     }
     if (restarts) this.#listener.onRestart(this, member);

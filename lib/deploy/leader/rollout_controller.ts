@@ -20,9 +20,9 @@ import type { RolloutState } from "./rollout_state.ts";
 import type { SavedRollout } from "./saved_rollout.ts";
 import { lastHostText, WaitDeadline } from "./wait_deadline.ts";
 
-/** How often the leader decides anew, unless a change of a host wakes it earlier. */
+/** How often the leader reconsiders its next step, unless a change on a host wakes it earlier. */
 const POLL_MS = 250;
-/** If the transfer of its files has taken longer than this, a roll-out makes its plan anew. */
+/** If the file transfer takes longer than this, the rollout is planned again. */
 const PLAN_MS = 5_000;
 /** After its own restart, the leader waits this long for the cluster. */
 const REJOIN_MS = 60_000;
@@ -36,7 +36,7 @@ export interface RolloutContext {
   readonly recorder: ReleaseRecorder;
   readonly files: RolloutSetSender;
   isStopped(): boolean;
-  /** Starts no further host. */
+  /** Starts no more hosts. */
   stop(why: string): void;
 }
 
@@ -119,18 +119,18 @@ export class RolloutController {
     while (isAlone(roster) && clock.nowMs() < endMs && !isStopped()) await sleep(clock, POLL_MS);
     await lease.confirm();
     if (fleet.facts.values().some(({ lastStamp = 0 }) => lastStamp > event.revision.stamp)) {
-      stop("Another deployment has begun while the leader was away");
+      stop("Another deployment started while the leader was restarting");
     } else if (awayMs > state.settings.restartMs) {
-      stop(`The leader has not returned within ${formatGoDuration(state.settings.restartMs)}`);
+      stop(`The leader did not come back within ${formatGoDuration(state.settings.restartMs)}`);
     } else if (lease.lossReason === "") lease.startRenewing(event.revision.stamp);
     void trackers.get(roster.localMember().name)?.resume(event, Math.max(0, clock.wallMs() - atMs));
     await this.#lead();
   }
 
   /**
-   * Waits for the lease of all targets. Only then does the roll-out get its revision, so that it comes after those that
+   * Waits for the lease of all targets. Only then does the rollout get its revision, so that it follows the rollouts that
    * it has waited for.
-   * @param isOutdated true if the plan must be made anew.
+   * @param isOutdated true if the plan must be recomputed.
    * @returns false if it was stopped before.
    */
   async #waitForTurn(isOutdated: boolean): Promise<boolean> {
@@ -152,7 +152,7 @@ export class RolloutController {
   }
 
   /**
-   * Plans and delivers anew if the base of `-keep-files` has changed. It keeps the lease meanwhile, because a later
+   * Plans and delivers again if the base of `-keep-files` has changed. It keeps the lease meanwhile, because a later
    * roll-out would overtake it otherwise. The targets already have most pieces.
    * @returns true if it has changed.
    */
@@ -207,7 +207,7 @@ export class RolloutController {
     const plan = await planRollout(this.#leader, fleet, state.settings, state.plan.id, this.#firstTurn);
     state.applyPlan(this.#firstTurn === undefined ? plan : withIntentOf(state.plan, plan));
     if (state.plan.targets.length === 0) {
-      throw new Error("No target is left after the wait. Check the members");
+      throw new Error("No targets remain after the wait. Check 'serf members'");
     }
   }
 
@@ -241,7 +241,7 @@ export class RolloutController {
     if (lease.lossReason === "" || isStopped() || step.action === "resign" || step.action === "end") {
       return step;
     }
-    stop(`It has lost its turn, because ${lease.lossReason}`);
+    stop(`This rollout lost its lease, because ${lease.lossReason}`);
     return this.#decide();
   }
 
@@ -277,7 +277,7 @@ export class RolloutController {
         return await this.#waitForTurn(true) ? undefined : "over";
       case "resign":
         return stop(
-          `It has lost its turn, because a newer deployment has replaced its version on ${step.host}`,
+          `This rollout lost its lease, because a newer deployment has replaced its version on ${step.host}`,
         );
       case "end":
         return await this.#end(step);
@@ -335,7 +335,7 @@ export class RolloutController {
       await this.confirmRollback();
       await this.#planAgain();
       if (!state.plan.wayBack!.retains) {
-        throw new Error(state.plan.warnings.at(-1) ?? "The retained value has changed meanwhile");
+        throw new Error(state.plan.warnings.at(-1) ?? "The retained value changed in the meantime");
       }
       if (await lease.acquire(state.plan.targets, true) !== undefined) {
         return await this.#waitForTurn(true) ? undefined : "over";

@@ -42,7 +42,7 @@ export async function whyNobody(all: readonly Tagged[], filters: Tags, clock: Cl
     if (rest.length === 0) {
       const who = members.length < all.length
         ? "none of the members that the other filters select"
-        : "no member";
+        : "no members";
       return `-tag ${tag}=${expression} selects ${who}. ${choicesText(members, tag)}`;
     }
     members = rest;
@@ -64,21 +64,22 @@ export function checkPlainWords(targets: readonly Tagged[], filters: Tags): stri
     if (!PLAIN_WORDS.test(expression) || partly.length === 0) return [];
     const filter = `-tag ${tag}=${expression}`;
     const group = words.length === 1 ? expression : `(${expression})`;
-    const advice = `Write '${tag}=^${group}$' for whole values, or '${tag}=.*${group}' for parts too`;
+    const advice =
+      `Use '${tag}=^${group}$' for an exact match, or '${tag}=.*${group}' to allow partial matches`;
     if (partly.length < values.length) {
       throw new Error(`${filter} also matches ${listNames(partly)}. ${advice}`);
     }
-    return `${filter} matches only a part of ${listNames(partly)}. ${advice}`;
+    return `${filter} only partially matches ${listNames(partly)}. ${advice}`;
   });
 }
 
 function choicesText(members: readonly Tagged[], tag: string): string {
   const values = valuesOf(members, tag);
-  if (values.length > 0) return `Choose among the values ${listNames(values.map((value) => `'${value}'`))}`;
+  if (values.length > 0) return `Available values: ${listNames(values.map((value) => `'${value}'`))}`;
   const keys = [...new Set(members.flatMap(({ tags }) => [...tags.keys()]))].sort(compareBytewise);
   return keys.length === 0
-    ? "None has tags, so use -node"
-    : `None has this tag. Choose among ${listNames(keys)}`;
+    ? "None of them has any tags, so use -node"
+    : `None of them has this tag. Available tags: ${listNames(keys)}`;
 }
 
 function valuesOf(members: readonly Tagged[], tag: string): string[] {

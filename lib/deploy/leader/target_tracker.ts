@@ -26,7 +26,7 @@ const POLL_MS_MAX = 100;
 const FRESH_MS = 1_000;
 
 const STRANDED_TEXT =
-  "it has had no earlier version, and the other hosts differ. Add the version that you want";
+  "it has no earlier version, and the other hosts have different versions. Specify the version to restore";
 
 /** The roll-out, as the tracker of one of its targets uses it. */
 export interface TrackedRollout extends RolloutStatus {
@@ -141,7 +141,7 @@ export class TargetTracker {
     if (this.#phase !== "starting") return;
     if (facts === undefined && this.evidence.presence !== "left" && !this.#rollout.isStopped()) {
       this.#durationMs = this.#elapsedMs;
-      return this.#end(failed("it does not answer, and was not started"));
+      return this.#end(failed("it did not answer, so its deployment was not started"));
     }
     this.#ready = facts && { facts, atMs: clock.nowMs() };
     this.#phase = "pending";
@@ -295,7 +295,7 @@ export class TargetTracker {
     }
     // Without -observe, a stop still waits for the moment in which gossip brings the tags.
     const isCut = isStopped() && (settings.observeMs > 0 || observer.hiddenMs >= HIDDEN_MS_MIN);
-    return isCut ? unknown("it was stopped before the end of its observation") : undefined;
+    return isCut ? unknown("the rollout was stopped during this host's observation period") : undefined;
   }
 
   /** The host is seen serving, for the first time or again. */

@@ -12,12 +12,12 @@ const SPARE_HOST = 0;
 
 const SPARE_REMEDY = "-min-healthy=0 lets it go anyway";
 
-/** Why a roll-out stops without a wait for a spare host. */
+/** Explains why a rollout stops instead of waiting for a spare host. */
 export function lastHostText({ host, service }: Shortage): string {
-  return `${host} was not started, because all other hosts of ${service} have failed. ${SPARE_REMEDY}`;
+  return `${host} was not started, because all other hosts that serve ${service} have failed. Use -min-healthy=0 to deploy to it anyway`;
 }
 
-/** The time begins anew whenever the roll-out waits for something else, such as the lease of another holder. */
+/** The timeout restarts whenever the rollout starts waiting for something else, such as another holder's lease. */
 export class WaitDeadline {
   /** What the roll-out waits for, as the user reads it; "" while the roll-out does not wait. */
   text = "";
@@ -42,7 +42,7 @@ export class WaitDeadline {
   forTurn(holder: Lease, own: Versioned): string {
     return this.#wait(
       encodeLeaseId(holder),
-      rolloutText(holder, own),
+      `the roll-out of ${rolloutText(holder, own)}`,
       `\`${shellCommand("serf rollout -stop", holder)}\` stops it`,
     );
   }

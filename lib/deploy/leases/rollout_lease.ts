@@ -187,9 +187,9 @@ export class RolloutLease {
       facts = await this.#ask(member);
     }
     if (facts?.holder !== undefined) {
-      this.#lossReason ||= `${rolloutText(facts.holder, this.#lease)} has taken over`;
+      this.#lossReason ||= `the rollout of ${rolloutText(facts.holder, this.#lease)} took over`;
     } else if (facts?.isLost) {
-      this.#lossReason ||= "it was stopped or replaced while its leader did not answer";
+      this.#lossReason ||= "it was stopped or replaced while its leader was unreachable";
     }
     return facts;
   }

@@ -3,16 +3,16 @@ import { described, type Of, oneOf } from "../../base/schema.ts";
 
 export const CAUSE = described(
   oneOf("ended", "killed", "replaced", "checks", "relapse", "away", "other"),
-  "'ended': its agent has ended. 'killed': by -stop -kill. 'replaced': by a newer deployment. 'checks': the handlers " +
-    "have succeeded, but the checks have not passed in time. 'relapse': they have passed at first. 'away': the host has " +
-    "not returned from its restart.",
+  "'ended': its agent exited. 'killed': by -stop -kill. 'replaced': by a newer deployment. 'checks': the handlers " +
+    "succeeded, but the checks did not pass in time. 'relapse': the checks passed, then failed. 'away': the host did " +
+    "not come back after restarting.",
 );
 export type Cause = Of<typeof CAUSE>;
 
 export interface Failure {
   readonly cause: Cause;
   readonly text: string;
-  /** True if a command `prepare` has failed. It is no {@linkcode Cause}, because older members know no further ones. */
+  /** True if a `prepare` command failed. This is not a {@linkcode Cause}, because older members don't know new causes. */
   readonly isRefusal?: boolean;
   /** True if the version has no signature that the host accepts. */
   readonly isSignatureRejected?: boolean;
@@ -20,21 +20,15 @@ export interface Failure {
 
 const TEXT_LENGTH_MAX = 512;
 
-/** Version 1.4.0 compares these texts in the records and results that it reads, so their wording must stay. */
+/** Released versions match these texts in records and results, as does {@linkcode causeOf}, so don't reword them. */
 export const LEGACY_TEXTS = {
   ended: "the agent has ended during the run",
   away: "it has not returned from its restart",
+  killed: "killed",
+  check: "the check",
+  replaced: "it has had a newer event with this name",
+  relapse: "it has passed at first",
 } as const;
-
-/** How the texts of versions 1.3.0 and 1.4.0 begin. These versions store and send no cause. */
-const LEGACY_PREFIXES: readonly (readonly [Cause, RegExp])[] = [
-  ["ended", /^the agent has ended during the run$/],
-  ["away", /^it has not returned from its restart/],
-  ["killed", /^killed (by|from) /],
-  ["checks", /^after \S+, the check /],
-  ["replaced", /^it has had a newer event with this name$/],
-  ["relapse", /^it has passed at first/],
-];
 
 export const AGENT_ENDED: Failure = { cause: "ended", text: LEGACY_TEXTS.ended };
 
@@ -44,15 +38,34 @@ export function failureOf(text: string, cause: Cause = "other"): Failure {
 
 /** The failure of a host that had succeeded. */
 export function relapseOf(text: string): Failure {
-  return failureOf(`it has passed at first, but now ${text}`, "relapse");
+  return failureOf(`${LEGACY_TEXTS.relapse}, but now ${text}`, "relapse");
+}
+
+/** For health checks that did not pass in time. Like {@linkcode LEGACY_TEXTS}, the wording must stay. */
+export function checkTimeoutText(timeout: string, reason: string): string {
+  return `after ${timeout}, ${reason}`;
 }
 
 /** For a service that had a check before a run. */
 export function lostServiceText(service: string): string {
-  return `the service '${service}' no longer has a check. If that is intended, leave it out of the handler's key 'services'`;
+  return `the service '${service}' no longer has a check. If that is intended, omit it from the handler's 'services' key`;
 }
 
-/** The cause of a stored or received failure, also if it comes from a version without causes. */
+/** The cause of a stored or received failure, even if it comes from a version without causes. */
 export function causeOf({ cause, failure }: { readonly cause?: Cause; readonly failure: string }): Cause {
-  return cause ?? LEGACY_PREFIXES.find(([, prefix]) => prefix.test(failure))?.[0] ?? "other";
+  return cause ?? legacyCauseOf(failure);
+}
+
+/** Versions 1.3.0 and 1.4.0 don't store or send a cause, so it has to be inferred from the text. */
+function legacyCauseOf(text: string): Cause {
+  const { ended, away, killed, check, replaced, relapse } = LEGACY_TEXTS;
+  const prefixes: readonly (readonly [Cause, string])[] = [
+    ["ended", `${ended}$`],
+    ["away", away],
+    ["killed", `${killed} (by|from) `],
+    ["checks", checkTimeoutText("\\S+", `${check} `)],
+    ["replaced", `${replaced}$`],
+    ["relapse", relapse],
+  ];
+  return prefixes.find(([, prefix]) => new RegExp(`^${prefix}`).test(text))?.[0] ?? "other";
 }

@@ -9,8 +9,8 @@ const NAMES = listOf(TEXT);
 const RETAINED_VALUE = objectOf({
   name: TEXT,
   payload: described(TEXT, "In base64."),
-  from: described(TEXT, "The member that has sent it."),
-  atMs: described(NUMBER, "When that was, by its clock, in milliseconds since the Unix epoch."),
+  from: described(TEXT, "The member that sent it."),
+  atMs: described(NUMBER, "When it was sent, by the sender's clock, in milliseconds since the Unix epoch."),
 });
 export const RETAINED = objectOf({ values: listOf(RETAINED_VALUE) });
 export type RetainedValue = Of<typeof RETAINED_VALUE>;
@@ -21,20 +21,20 @@ export const TRIGGER = oneOf("rollout", "catch-up", "event", "unknown");
 /** `version` and `payload` are missing for a run of an older agent, which has not recorded them. */
 export const RUN_FIELDS = {
   ...VERSION_FIELDS,
-  files: described(TEXT, "The id of its set of files. Missing for none."),
+  files: described(TEXT, "The ID of its file set, if any."),
   state: RESULT,
   failure: FAILURE,
   way: TRIGGER,
-  by: described(TEXT, "The user, as the client has claimed it; '' if unknown."),
-  from: described(TEXT, "The member that has sent it; '' if unknown."),
+  by: described(TEXT, "The user name that the client claimed; '' if unknown."),
+  from: described(TEXT, "The member that sent it; '' if unknown."),
   ageMs: described(NUMBER, "The time since the run began."),
   failedAgeMs: described(
     NUMBER,
-    "The time since it has failed. Only for a failed run, and not from version 1.4.0.",
+    "The time since the run failed. Only for failed runs. Version 1.4.0 omits it.",
   ),
   hasNotBegun: described(
     FLAG,
-    "True if it has failed before a handler started, so that the host has kept its version. Otherwise missing.",
+    "True if the run failed before any handler started, so the host kept its version. Otherwise missing.",
   ),
 };
 export const RUN_SUMMARY = objectOf(RUN_FIELDS, [
@@ -47,7 +47,7 @@ export const RUN_SUMMARY = objectOf(RUN_FIELDS, [
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
 /**
- * The hosts with one version and state. The other fields are those of the release of that version, or else of their
+ * The hosts with one version and state. The other fields come from that version's release, or else from their
  * newest run that is no catch-up.
  */
 const RUN_GROUP = objectOf({
@@ -56,11 +56,11 @@ const RUN_GROUP = objectOf({
   isRetained: FLAG,
   isTakenBack: described(
     FLAG,
-    "Only with the earlier runs: true if the version was taken back. Otherwise missing.",
+    "Only when earlier runs are requested: true if the version was rolled back. Otherwise missing.",
   ),
   areFilesGone: described(
     FLAG,
-    "Only with the earlier runs: true if no live host has its files any more. Otherwise missing.",
+    "Only when earlier runs are requested: true if no live host has its files any more. Otherwise missing.",
   ),
   label: LABEL,
 }, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack", "areFilesGone"]);
@@ -72,9 +72,9 @@ export type ReleaseEnd = Of<typeof RELEASE_END>;
 
 export const FAILED_RUN_FIELDS = {
   failure: FAILURE,
-  ageMs: described(NUMBER, "The time since it has failed."),
-  output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
-  explanation: described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed."),
+  ageMs: described(NUMBER, "The time since the run failed."),
+  output: described(OUTPUT_LINES, "The last lines of handler output."),
+  explanation: described(OUTPUT_LINES, "The output of a failing check's 'explain' command."),
 };
 const FAILED_RUN = objectOf({ member: TEXT, ...FAILED_RUN_FIELDS });
 export type FailedRun = Of<typeof FAILED_RUN>;
@@ -86,27 +86,27 @@ const LAST_RELEASE = objectOf({
   by: RUN_FIELDS.by,
   from: RUN_FIELDS.from,
   ageMs: described(NUMBER, "The time since it was requested."),
-  isSelection: described(FLAG, "True if -tag or -node has selected its targets. Missing if that is unknown."),
+  isSelection: described(FLAG, "True if its targets were selected with -tag or -node. Missing if unknown."),
   isRetained: described(FLAG, "True if its version is the retained one."),
-  isTakenBack: described(FLAG, "True if a rollback has taken it back on all hosts that have answered."),
+  isTakenBack: described(FLAG, "True if it was rolled back on every host that answered."),
   end: described(
     RELEASE_END,
-    "'cut' if its leader has restarted, and does not resume it. Missing while it runs, for an event, and if its leader does not tell.",
+    "'cut' if its leader restarted without resuming it. Missing if it is still running, was an event, or its leader does not report this.",
   ),
   failedRun: described(
     FAILED_RUN,
-    "The first of its runs that have failed and were taken back. Missing for none.",
+    "Its first run that failed and was rolled back, if any.",
   ),
 }, ["files", "label", "isSelection", "end", "failedRun"]);
 export type LastRelease = Of<typeof LAST_RELEASE>;
 
 const DEPLOYMENT = objectOf({
   name: TEXT,
-  runs: described(listOf(RUN_GROUP), "The newest first. A run of an older agent has no version."),
+  runs: described(listOf(RUN_GROUP), "Newest first. Runs on older agents have no version."),
   retained: described(VERSION, "Missing if no value is retained."),
   catchingUp: described(NAMES, "The hosts that have a handler with 'retained'."),
-  withoutRun: described(NAMES, "Those among them that have not run it yet."),
-  lastRelease: described(LAST_RELEASE, "Missing if no member knows a release."),
+  withoutRun: described(NAMES, "The hosts with a 'retained' handler that have not run it yet."),
+  lastRelease: described(LAST_RELEASE, "Missing if no member has a record of a release."),
 }, ["retained", "lastRelease"]);
 export type Deployment = Of<typeof DEPLOYMENT>;
 
@@ -114,12 +114,15 @@ export const DEPLOYED = objectOf({
   deployments: listOf(DEPLOYMENT),
   rollouts: described(
     listOf(ROLLOUT_VIEW),
-    "The running roll-outs, and the last ended one of each other name.",
+    "The rollouts in progress, and the last finished rollout for every other event name.",
   ),
   down: described(NAMES, "The failed members."),
-  silent: described(NAMES, "The live members that have not answered."),
-  older: described(NAMES, "The members that are older than version 1.4.0, and cannot tell."),
-  cut: described(NAMES, "The members with more names than fit into an answer. Ask for a single name."),
+  silent: described(NAMES, "The live members that did not answer."),
+  older: described(NAMES, "The members that are older than version 1.4.0 and cannot report deployments."),
+  cut: described(
+    NAMES,
+    "The members with too many event names to fit in one reply. Request a single name instead.",
+  ),
 });
 export type Deployed = Of<typeof DEPLOYED>;
 
@@ -132,7 +135,7 @@ export const RUN_LOG = objectOf({
   ...RUN_OUTPUT_FIELDS,
   takenBack: described(
     RUN_OUTPUT,
-    "An earlier run that has failed with the last release, and was taken back. Missing for none.",
+    "An earlier run of the last release that failed and was rolled back, if any.",
   ),
 }, ["takenBack"]);
 export type RunLog = Of<typeof RUN_LOG>;

@@ -24,13 +24,13 @@ export function deploymentText(name: string, version: string): string {
 }
 
 /**
- * Such as `the roll-out of 'deploy v2' by alice on lb`.
- * @param own the version of the roll-out whose user reads this.
+ * Identifies a rollout, as in `'deploy v2' by alice on lb`.
+ * @param own the version that the reader is rolling out.
  */
 export function rolloutText(
   rollout: Record<"name" | "version" | "by" | "from", string> & Versioned,
   own: Versioned,
 ): string {
   const label = labelOf(identityOf(rollout), [identityOf(own)]);
-  return `the roll-out of ${deploymentText(rollout.name, label)} ${requesterText(rollout)}`;
+  return `${deploymentText(rollout.name, label)} ${requesterText(rollout)}`;
 }

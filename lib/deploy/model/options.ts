@@ -26,7 +26,7 @@ export type Option =
   };
 
 /**
- * The default of `-min-healthy`. It is no number, because it depends on the service. RPC and the settings have "" for
+ * The default of `-min-healthy`. It is not a number, because it depends on the service. RPC and the settings have "" for
  * it.
  */
 export const AUTO = "auto";
@@ -40,7 +40,7 @@ export const ROLLOUT_OPTIONS = {
     setting: "batch",
     kind: "amount",
     default: "1",
-    what: "the batch",
+    what: "batch size",
     since: Capability.rollouts,
     about:
       "How many hosts to deploy to at a time. Give a number, or a percentage of the targets such as 25%.",
@@ -49,7 +49,7 @@ export const ROLLOUT_OPTIONS = {
     setting: "maxFailures",
     kind: "amount",
     default: "0",
-    what: "the allowed failures",
+    what: "failure limit",
     since: Capability.rollouts,
     about: "How many hosts may fail, as a number or a percentage. If more fail, no more deployments start.",
   },
@@ -59,7 +59,7 @@ export const ROLLOUT_OPTIONS = {
     defaultMs: MINUTE_MS,
     msMax: HOUR_MS,
     isZeroDefault: true,
-    what: "for the checks",
+    what: "check timeout",
     since: Capability.rollouts,
     about:
       "How long to wait for a host's health checks to pass after its handlers finish. A handler can change " +
@@ -70,7 +70,7 @@ export const ROLLOUT_OPTIONS = {
     kind: "duration",
     defaultMs: 10_000,
     msMax: HOUR_MS,
-    what: "to observe",
+    what: "observation period",
     since: Capability.records,
     about:
       "How long a host must stay healthy after deploying. For each service, the rollout is limited to one " +
@@ -80,7 +80,7 @@ export const ROLLOUT_OPTIONS = {
     setting: "minHealthy",
     kind: "amount",
     default: AUTO,
-    what: "the healthy hosts",
+    what: "minimum number of healthy hosts",
     since: Capability.records,
     about:
       "The number or percentage of hosts that must stay healthy for each service. Use 0 for no minimum. " +
@@ -92,7 +92,7 @@ export const ROLLOUT_OPTIONS = {
     kind: "duration",
     defaultMs: 10 * MINUTE_MS,
     msMax: 24 * HOUR_MS,
-    what: "to wait",
+    what: "wait time",
     since: Capability.records,
     about:
       "How long to wait for another rollout to finish, for a service to have enough healthy hosts, or for a " +
@@ -104,7 +104,7 @@ export const ROLLOUT_OPTIONS = {
     defaultMs: 10 * MINUTE_MS,
     msMax: 24 * HOUR_MS,
     isZeroDefault: true,
-    what: "for a restart",
+    what: "restart timeout",
     since: Capability.records,
     about: "How long to wait for the agent or host to restart, if the handler sets 'restarts'.",
   },

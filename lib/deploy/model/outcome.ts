@@ -1,9 +1,10 @@
 /** Summarizes a rollout, as in `Stopped: 1 ok, 1 failed, 5 not started`, and chooses the exit code. */
+import { ROLLOUT_DONE } from "../../base/deploy_texts.ts";
 import { listNames } from "../../base/human_text.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, SkippedHost } from "./progress.ts";
 
 export const MINORITY_TEXT =
-  "more members are out of reach than targets were reached, and they could all deploy at once when they return. " +
+  "the unreachable members outnumber the targets that were reached, and could all deploy at once when they return. " +
   "Use -retain-minority if they are gone for good";
 
 export interface Outcome {
@@ -35,7 +36,7 @@ export function outcomeOf(
   const done = new Set([...results, ...skipped].map(({ member }) => member));
   const notStarted = plan.targets.filter((target) => !done.has(target));
   const hasFailure = results.some(({ status }) => status !== "ok");
-  const word = notStarted.length > 0 ? "Stopped" : hasFailure ? "Failed" : "Done";
+  const word = notStarted.length > 0 ? "Stopped" : hasFailure ? "Failed" : ROLLOUT_DONE;
   const skippedFor = (why: SkippedHost["reason"]) =>
     skipped.filter(({ reason }) => reason === why).map(({ member }) => member);
   const counts = `${word}: ${countsText(results, skipped.length, notStarted.length)}`;
@@ -45,7 +46,7 @@ export function outcomeOf(
     ...retains ? [end?.isRetained ? "Retained" : "Not retained"] : [],
   ];
   const summary = [counts, ...remarks].join(". ");
-  const isOk = word === "Done" && end?.retainFault === "" && (!retains || end.isRetained);
+  const isOk = word === ROLLOUT_DONE && end?.retainFault === "" && (!retains || end.isRetained);
   return {
     results,
     skipped,

@@ -7,15 +7,15 @@ import { TRANSFER_VIEW } from "./transfer_view.ts";
 const NAMES = listOf(TEXT);
 
 export const VERSION_FIELDS = {
-  version: described(TEXT, "The payload if it is printable and has at most 64 bytes, and otherwise a hash."),
-  payload: described(TEXT, "In base64. Missing if it has more than 768 bytes."),
+  version: described(TEXT, "The payload if it is printable and at most 64 bytes long; otherwise its hash."),
+  payload: described(TEXT, "In base64. Missing if longer than 768 bytes."),
 };
 export const VERSION = objectOf(VERSION_FIELDS, ["payload"]);
 export type Version = Of<typeof VERSION>;
 
 export const LABEL = described(
   TEXT,
-  "The version with the id of its files, if another set has the same payload. Otherwise missing.",
+  "The version and its file set ID, if another file set has the same payload. Otherwise missing.",
 );
 
 /** A version, and the roll-out or event that has brought it. */
@@ -58,7 +58,7 @@ export const KEPT_FILES = objectOf({ from: TEXT, names: NAMES });
 export const ROLLOUT_PLAN = objectOf({
   /** In the order in which they start. */
   targets: NAMES,
-  /** The targets with a check that fails already. In a rollback, also those whose last run has not succeeded. */
+  /** The targets with an already failing check. In a rollback, also the targets whose last run did not succeed. */
   failing: NAMES,
   batch: NUMBER,
   /** The services that can be without a host during a drain. */
@@ -108,7 +108,7 @@ export const ROLLOUT_PLAN = objectOf({
 }, ["previous", "wayBack", "fallback", "isRepair", "isMarkedBad", "isRepeat", "forgotten", "label", "kept"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
 
-const EXPLANATION = described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed.");
+const EXPLANATION = described(OUTPUT_LINES, "The output of a failing check's 'explain' command.");
 
 export const HOST_RESULT = objectOf({
   member: TEXT,
@@ -118,13 +118,13 @@ export const HOST_RESULT = objectOf({
   cause: CAUSE,
   hasNotBegun: described(
     FLAG,
-    "True if it has failed before its handlers, and has kept its version. Otherwise missing.",
+    "True if the host failed before its handlers ran, and so kept its version. Otherwise missing.",
   ),
   isSignatureRejected: described(
     FLAG,
     "True if it rejected the version's signature, or found none. Otherwise missing.",
   ),
-  output: described(OUTPUT_LINES, "The last lines that the handlers have printed."),
+  output: described(OUTPUT_LINES, "The last lines of handler output."),
   explanation: EXPLANATION,
 }, ["cause", "hasNotBegun", "isSignatureRejected", "explanation"]);
 export type HostResult = Of<typeof HOST_RESULT>;
@@ -132,7 +132,7 @@ export type HostResult = Of<typeof HOST_RESULT>;
 const RUNNING_HOST = objectOf({
   member: TEXT,
   step: TEXT,
-  failure: described(FAILURE, "What the host waits for; '' for nothing."),
+  failure: described(FAILURE, "What the host is waiting for, or ''."),
   durationMs: NUMBER,
   lastLine: OUTPUT,
   explanation: EXPLANATION,
@@ -149,11 +149,11 @@ export type SkippedHost = Of<typeof SKIPPED_HOST>;
 const STEP_FIELDS = {
   results: described(
     listOf(HOST_RESULT),
-    "In the order of their ends. A host that fails after its success gets a second one.",
+    "In order of completion. A host that succeeds and later fails has two results.",
   ),
   running: listOf(RUNNING_HOST),
-  waiting: described(TEXT, "Why no further host starts for now, unless the batch is full."),
-  sending: described(TRANSFER_VIEW, "The transfer of its files. Missing if no target has lacked any."),
+  waiting: described(TEXT, "Why no more hosts can start yet, other than a full batch."),
+  sending: described(TRANSFER_VIEW, "The file transfer. Missing if no target needed any files."),
 };
 
 const END = objectOf({
@@ -188,7 +188,7 @@ const RESULT_FIELDS = {
 
 const AUTO_ROLLBACK = objectOf({
   id: NUMBER,
-  version: described(TEXT, "Where most hosts go, as a label."),
+  version: described(TEXT, "The label of the version that most hosts roll back to."),
   end: objectOf(RESULT_FIELDS, ["isSignatureRejected"]),
 }, ["end"]);
 
@@ -201,32 +201,32 @@ export const ROLLOUT_VIEW = objectOf({
   name: TEXT,
   version: TEXT,
   label: LABEL,
-  by: described(TEXT, "The user, as the client has claimed it."),
+  by: described(TEXT, "The user name that the client claimed."),
   from: described(TEXT, "The member that leads it."),
-  ageMs: described(NUMBER, "The time since its start, or since its end."),
+  ageMs: described(NUMBER, "The time since it started or, once finished, since it ended."),
   hasLease: FLAG,
   total: described(NUMBER, "The number of targets."),
-  done: described(NUMBER, "How many of them have a result, or were skipped."),
+  done: described(NUMBER, "The number of targets that have a result or were skipped."),
   ...STEP_FIELDS,
   pending: described(NAMES, "The first targets that have not started."),
   end: objectOf({
     ...RESULT_FIELDS,
     isFirst: described(
       FLAG,
-      "True if no target that it changes had succeeded with another version. Otherwise missing.",
+      "True if none of the targets that it changes had successfully deployed another version. Otherwise missing.",
     ),
-    isRepair: described(FLAG, "True if it has changed no target's good version. Otherwise missing."),
+    isRepair: described(FLAG, "True if it did not change any target's good version. Otherwise missing."),
   }, ["isSignatureRejected", "isFirst", "isRepair"]),
   rollback: described(
     oneOf("requested", "automatic"),
-    "Only if it is a rollback. 'automatic': a roll-out has failed.",
+    "Only for rollbacks. 'automatic': triggered by a failed rollout.",
   ),
-  autoRollback: described(AUTO_ROLLBACK, "The rollback that its failure has started. Missing for none."),
+  autoRollback: described(AUTO_ROLLBACK, "The rollback that its failure triggered, if any."),
 }, ["label", "sending", "end", "rollback", "autoRollback"]);
 export type RolloutView = Of<typeof ROLLOUT_VIEW>;
 
 export const ROLLOUT_STOPPED = objectOf({
-  /** The members that have stopped a roll-out, and those that have ended a run. */
+  /** The members that stopped a rollout, and the members that killed a run. */
   leaders: NAMES,
   killed: NAMES,
   /** The members that lead a roll-out which has waited for a killed run, and goes on. */

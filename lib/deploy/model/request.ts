@@ -73,7 +73,7 @@ export function settingsOf(request: RolloutRequest): Settings {
   const options = Object.fromEntries(
     OPTIONS.map(([key, option]) => [option.setting, checkOption(option, request[key])]),
   ) as CheckedOptions;
-  if (amountOf(options.batch, 100) === 0) throw new Error("The batch must be at least 1");
+  if (amountOf(options.batch, 100) === 0) throw new Error("The batch size must be at least 1");
   return {
     name,
     payload: encodePayload(payload),
@@ -148,13 +148,13 @@ function checkOption(option: Option, sent: string | number | boolean | undefined
 
 function checkAmount(text: string, what: string): string {
   if (/^\d{1,6}%?$/.test(text) && !(text.endsWith("%") && parseInt(text) > 100)) return text;
-  throw new Error(`Write ${what} as a number such as 2, or a share such as 25%`);
+  throw new Error(`Invalid ${what}: use a number such as 2, or a percentage such as 25%`);
 }
 
 function checkTime(ms: number, { msMax, what }: { readonly msMax: number; readonly what: string }): number {
-  if (ms < 0) throw new Error(`The time ${what} is negative. Write a time such as 30s`);
+  if (ms < 0) throw new Error(`The ${what} cannot be negative. Use a duration such as 30s`);
   if (ms > msMax) {
-    throw new Error(`The time ${what} must be at most ${formatGoDuration(msMax).replace("0m0s", "")}`);
+    throw new Error(`The ${what} must be at most ${formatGoDuration(msMax).replace("0m0s", "")}`);
   }
   return ms;
 }

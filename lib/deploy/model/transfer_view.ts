@@ -9,12 +9,12 @@ import { SET_SUMMARY_FIELDS } from "../../transfer/file_set.ts";
 export const TRANSFER_VIEW = objectOf({
   ...SET_SUMMARY_FIELDS,
   hosts: described(NUMBER, "The number of targets that get the files."),
-  share: described(NUMBER, "How much of the files they have together, from 0 to 1."),
+  share: described(NUMBER, "The overall progress of the transfer, from 0 to 1."),
   durationMs: NUMBER,
   isOver: FLAG,
   lacking: described(
     listOf(objectOf({ member: TEXT, share: NUMBER, failure: FAILURE })),
-    "Up to 16 targets that lack a part. Nobody waits for one with a failure.",
+    "Up to 16 targets that are still missing data. The rollout does not wait for a failed transfer.",
   ),
 });
 export type TransferView = Of<typeof TRANSFER_VIEW>;

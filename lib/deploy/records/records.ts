@@ -42,7 +42,7 @@ const FORMAT: LineFormat<Line> = {
   // This leaves out the fields of a run that belong in `SNAPSHOT.extra`.
   write: (line) => "node" in line ? line : toStored(NAME_RECORD, line),
   subject: "The records of deployments",
-  damageText: "The runs in its damaged lines are forgotten",
+  damageText: "The runs recorded on the damaged lines are lost",
   // Only the lines of plain events wait for this flush. If the agent is killed before it, the notes of older_agents.ts
   // still tell that these events have run.
   flushMs: 500,

@@ -46,7 +46,7 @@ const FORMAT: LineFormat<RetainedEntry> = {
   },
   write: (entry) => toStored(ENTRY, entry),
   subject: "Retained values",
-  damageText: "Its lost values come back if another member has them",
+  damageText: "The lost values will be restored if another member has them",
 };
 
 type RetainingSerf = Roster & Pick<Serf, "extension" | "userEvent" | "events" | "lamportTimes">;
@@ -217,7 +217,7 @@ export class RetainedValues {
       `${each.isDeleted ? "a deletion" : `'${versionIn(each).version}'`} from ${each.from}`;
     const text = `In the retained value '${entry.name}', ${textOf(entry)} replaces ${
       textOf(replaced)
-    }, which was made later`;
-    this.#logger.log(LogLevel.warn, `agent: ${text}. Check the clocks, and 'serf deployed'`);
+    }, which has a later timestamp`;
+    this.#logger.log(LogLevel.warn, `agent: ${text}. Check the clocks, and run 'serf deployed'`);
   }
 }

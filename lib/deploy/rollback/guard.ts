@@ -63,7 +63,9 @@ function whyMarkedBad(
     const members = same.map(([member]) => member);
     const reasons = reasonsToAvoid(history, version, members).filter((outcome) => !isOwn(outcome));
     if (reasons.length === 0) continue;
-    const why = reasons.some(({ kind }) => kind === "rollback") ? "was taken back" : failureText(reasons);
+    const why = reasons.some(({ kind }) => kind === "rollback")
+      ? "was rolled back earlier"
+      : failureText(reasons);
     return `${listNames(members)} would go back to ${quoted(version)}, which ${why}`;
   }
   return undefined;
@@ -123,7 +125,7 @@ function whyNobodyGets(
   const isPresent = (version: VersionIdentity | undefined) =>
     hosts.values().some((host) => hasVersion(host, version));
   if (routes.destinations.size > 0 || isPresent(to) && !versions.some(isPresent)) return undefined;
-  return `No host would get ${quoted(to!)}, because those that lack it have had no later version`;
+  return `No host would get ${quoted(to!)}, because the hosts that lack it never had a later version`;
 }
 
 function whyAllStay(
@@ -136,7 +138,7 @@ function whyAllStay(
     version === last.version && (files === last.files || !hosts.get(member)!.takesFiles);
   const ends = [...routes.concerned];
   if (ends.length === 0 || !ends.every(stays)) return undefined;
-  return `Taking back ${quoted(last)} would lead to the same version again`;
+  return `Rolling back ${quoted(last)} would restore the same version`;
 }
 
 /** Only a named rollback undoes another rollback. Without this check, a plain one would claim that its work is done. */
@@ -167,7 +169,7 @@ function whyNoHostHasIt(history: DeploymentHistory, mark: RollbackMark, routes: 
   }
   const version = quoted(identityOf(last));
   if (releases.every((each) => hasNotBegun(history, each))) {
-    return `No host has begun the last release, ${version}`;
+    return `No host has started deploying the last release, ${version}`;
   }
   const mayHaveIt = routes.destinations.size + routes.stranded.length + routes.forgotten.length > 0 ||
     routes.value === "taken-back" && !history.hasOtherTargets || history.absent.length > 0;

@@ -36,7 +36,9 @@ export function versionMeantBy(
   if (meant.length === 1) return meant[0]!;
   const list = (some: readonly VersionIdentity[]) => listNames(some.toReversed().map(quoted));
   if (meant.length === 0) {
-    const known = versions.length === 0 ? "'serf deployed' lists the names" : `They know ${list(versions)}`;
+    const known = versions.length === 0
+      ? "Run 'serf deployed' to list the event names"
+      : `Known versions: ${list(versions)}`;
     throw new Refusal(`No target has a record of the version '${word}'. ${known}`);
   }
   const [last, ...others] = lastSuccesses(history, releases, word);
@@ -44,12 +46,12 @@ export function versionMeantBy(
   const isClear = last !== undefined && others.length === 0 &&
     reasonsToAvoid(history, last, [...history.hosts.keys()]).length === 0;
   if (isClear) return last;
-  throw new Refusal(`'${word}' has had different files: ${list(meant)}`);
+  throw new Refusal(`'${word}' matches more than one set of files: ${list(meant)}`);
 }
 
 /**
- * The different sets with which a payload last succeeded on the selected hosts, not counting those that were rolled
- * back. For a host that is down or has lost its records, the releases stand in for its runs.
+ * The distinct file sets with which a payload last succeeded on the selected hosts. Rolled-back deployments don't
+ * count. For a host that is down or has lost its records, the releases stand in for its runs.
  */
 function lastSuccesses(
   history: DeploymentHistory,

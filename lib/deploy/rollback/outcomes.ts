@@ -105,7 +105,7 @@ export function reasonsToAvoid(
   );
   const unjudged = releases.filter(getsNoOutcome);
   return bad.filter((outcome) => {
-    // A named rollback can also undo an earlier rollback. That says nothing against the version which that one has chosen.
+    // A named rollback can also undo an earlier rollback. That says nothing against the version restored earlier.
     if (outcome.mark.to !== undefined && !releases.some((release) => undoes(outcome, release))) {
       return false;
     }
@@ -121,8 +121,8 @@ export function reasonsToAvoid(
 /** Says how the rollouts among these reasons ended. */
 export function failureText(reasons: readonly KnownOutcome[]): string {
   return reasons.every(({ wasStopped }) => wasStopped)
-    ? "was stopped before it had finished"
-    : "has failed in its roll-out";
+    ? "was stopped partway through its rollout"
+    : "failed during its rollout";
 }
 
 function marksBad({ kind, mark: { versions } }: KnownOutcome, version: VersionIdentity): boolean {

@@ -12,7 +12,7 @@ import type { Routes } from "./routes.ts";
 export interface FleetState {
   /** The version that the rollback would retain. */
   readonly main: VersionIdentity;
-  /** The selected hosts that fail already, and those that have the main version. */
+  /** The selected hosts that are already failing, and the selected hosts that have the main version. */
   readonly failing: ReadonlySet<string>;
   readonly current: ReadonlySet<string>;
   /** The members outside the selection that may lack the main version. */
@@ -36,7 +36,7 @@ const NONE: Retention = { retains: false, offered: [] };
 export function decideRetention(history: DeploymentHistory, routes: Routes, fleet: FleetState): Retention {
   if (!isDue(history, routes, fleet)) return NONE;
   if (!routes.isAgreed || !isCompatible(routes.main, fleet.main)) {
-    const warning = "nothing will be retained, because the hosts go to different versions";
+    const warning = "nothing will be retained, because the hosts are rolling back to different versions";
     return routes.value === "taken-back" ? { ...NONE, warning } : NONE;
   }
   const lacking = [...history.hosts].filter(([member, { hasRetained }]) =>
@@ -52,7 +52,7 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
     : [];
   if (behind.length + down.length === 0) return { retains: true, offered };
   const why = behind.length > 0
-    ? `${listNames(behind)} would then deploy it at once`
+    ? `${listNames(behind)} would then deploy it immediately`
     : `it may not be meant for ${listNames(down)}`;
   return { ...NONE, warning: `${quoted({ ...fleet.main, files: "" })} will not be retained, because ${why}` };
 }

@@ -51,7 +51,7 @@ interface MarkedHost {
   readonly history: MemberHistory;
   /** True if the rollback marks one of its runs. */
   readonly isConcerned: boolean;
-  /** The runs that it must leave: those, and the ones that an earlier rollback of the same release has marked. */
+  /** The runs to undo: every run marked by this rollback, or by an earlier rollback of the same release. */
   readonly leaving: ReadonlySet<PastRun>;
   /** True if it has begun one of them since its last other success. */
   readonly mustReturn: boolean;
@@ -78,7 +78,7 @@ export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes
   const value = judgeValue(history, mark, hosts, main, all !== undefined);
   if (value === "taken-back" && all === undefined && !history.hasOtherTargets) {
     throw new Refusal(
-      `The hosts would go to different versions, and only one can be retained: ${endsText(ends)}`,
+      `The hosts would roll back to different versions, and only one can be retained: ${endsText(ends)}`,
     );
   }
   return {
@@ -175,7 +175,7 @@ function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[]
 }
 
 /**
- * The marks of an earlier rollback move no host, unless this rollback repeats that one. Only a recorded rollback tells
+ * The marks of an earlier rollback move no host, unless this rollback is a repeat of it. Only a recorded rollback tells
  * which release it was about, so the marks of older leaders still count.
  * @returns a test for a run that was taken back. It is true if the run's mark moves no host.
  */
@@ -196,8 +196,8 @@ function leftOverTest(
 }
 
 /**
- * What has worked on a host directly before the runs that it must leave. If the host has gone on from a run that was
- * taken back, it does not return to that one.
+ * What last worked on a host before the runs to undo. A host never returns to a rolled-back run that it has moved on
+ * from.
  */
 function successBefore(
   runs: readonly PastRun[],
@@ -303,11 +303,13 @@ function noRollbackTarget(
   others: ReadonlyMap<string, VersionIdentity>,
 ): Refusal {
   const bad = quoted(versions.at(-1)!);
-  const who = unanswered.length > 0 ? "No target that answers" : "No target";
+  const who = unanswered.length > 0 ? "No target that answered" : "No target";
   return new Refusal(
     others.size === 0
-      ? `${who} has had a good version before ${bad}`
-      : `The hosts with ${bad} have had no other version, and the others differ: ${endsText(others)}`,
+      ? `${who} had a good version before ${bad}`
+      : `The hosts with ${bad} never had another version, and the other hosts have different versions: ${
+        endsText(others)
+      }`,
   );
 }
 

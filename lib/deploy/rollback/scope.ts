@@ -31,7 +31,7 @@ import {
 import { versionMeantBy } from "./named_version.ts";
 import { hasEndedWell } from "./outcomes.ts";
 
-/** For `serf rollback NAME`: the last release that concerns the hosts, and those that the rollback stops. */
+/** For `serf rollback NAME`: the last release that concerns the hosts, and any releases that the rollback stops. */
 export function markLastRelease(history: DeploymentHistory): RollbackMark {
   const all = releasesOf(history);
   const releases = concerning(history, all);
@@ -109,7 +109,7 @@ function canariesOf(
   return canaries;
 }
 
-/** For `serf rollback NAME VERSION`: all other versions since the first release of that one. */
+/** For `serf rollback NAME VERSION`: all other versions since VERSION was first released. */
 export function markReleasesAfter(history: DeploymentHistory, word: string): RollbackMark {
   const all = releasesOf(history);
   const to = versionMeantBy(history, all, word);
@@ -127,11 +127,11 @@ export function markReleasesAfter(history: DeploymentHistory, word: string): Rol
   const versions = distinct([...unordered, ...ordered].map(identityOf));
   if (versions.length > 0) return { ...mark, versions };
   throw new Refusal(
-    `${quoted(to)} is the newest version, so no way leads back to it`,
+    `${quoted(to)} is the newest version, so you cannot roll back to it`,
   );
 }
 
-/** A release, with those of its version that come directly before it, such as a canary. They count as one. */
+/** A release and the immediately preceding releases of the same version, such as a canary. They count as one. */
 function seriesOf(release: KnownRelease, releases: readonly KnownRelease[]): KnownRelease[] {
   const earlier = releases.slice(0, releases.indexOf(release) + 1);
   const other = earlier.findLastIndex((each) => !isSameIdentity(identityOf(each), identityOf(release)));
@@ -166,13 +166,15 @@ function lastVersion({ name, hosts }: DeploymentHistory, releases: readonly Know
   if (last !== undefined && left.every((version) => isCompatible(version, last))) return last;
   if (newest.length > 0) {
     throw new Refusal(
-      `Older agents do not tell which is the last release: ${listNames(newest.map(quoted))}`,
+      `Older agents do not report which of these versions was released last: ${
+        listNames(newest.map(quoted))
+      }`,
     );
   }
   throw new Refusal(
     [...hosts.values()].some(({ runs }) => runs.length > 0)
-      ? `No member knows a release of '${name}'`
-      : `No target that answers has a record of '${name}'. 'serf deployed' lists the names`,
+      ? `No member has a record of any release of '${name}'`
+      : `No target that answered has a record of '${name}'. Run 'serf deployed' to list the event names`,
   );
 }
 
@@ -196,7 +198,7 @@ function checkKnown(
     !known.some((version) => isCompatible(version, identityOf(each)))
   );
   if (unknown === undefined) return;
-  throw new Refusal(`No member knows the release of ${quoted(identityOf(unknown))}`);
+  throw new Refusal(`No member has a record of the release of ${quoted(identityOf(unknown))}`);
 }
 
 /** The runs of the selected hosts that have a revision, the oldest first. */

@@ -36,12 +36,12 @@ function markedBadWarning(
   );
   return takenBack.length > 0
     ? releasedAgainText(to, takenBack)
-    : `${quoted(to)} ${failureText(reasons)}, and is released again`;
+    : `${quoted(to)} ${failureText(reasons)}, and is being released again`;
 }
 
 /** @param takenBack the hosts on which the version was taken back. */
 export function releasedAgainText(version: VersionIdentity, takenBack: readonly string[]): string {
-  return `${quoted(version)} was taken back on ${listNames(takenBack)}, and is released again`;
+  return `${quoted(version)} was rolled back on ${listNames(takenBack)}, and is being released again`;
 }
 
 /** A selected host on which the version failed goes first, which protects the others. An unselected one does not. */

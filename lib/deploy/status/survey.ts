@@ -60,7 +60,7 @@ export class Survey {
     const key = `${withHistory} ${name}`;
     // The survey of all names is never refused, because the doctor needs it.
     if (!this.#running.has(key) && name !== "" && this.#running.size >= RUNNING_MAX) {
-      throw new Error("Too many clients ask for deployments at the moment. Try again");
+      throw new Error("Too many clients are requesting deployment status. Try again");
     }
     const running = this.#running.get(key) ??
       this.#survey(name, withHistory).finally(() => this.#running.delete(key));
@@ -74,18 +74,22 @@ export class Survey {
     const { roster, calls } = this.#cluster;
     const record = roster.member(member);
     if (record === undefined) {
-      throw new Error(`The cluster has no member '${member}'. 'serf members' lists them`);
+      throw new Error(`The cluster has no member '${member}'. Run 'serf members' to list the members`);
     }
     const reply = await calls.ask(member, RUNS, { name, detail: "output", withNotBegun: true });
     if (reply === undefined && hasExtension(record)) {
-      throw new Error(`${member} does not answer. Run 'serf doctor'`);
+      throw new Error(`${member} is not answering. Run 'serf doctor'`);
     }
     if (reply === undefined || !hasRecords(reply)) {
-      throw new Error(`${member} is older than 1.4.0, and keeps no output. Read the log of its agent`);
+      throw new Error(
+        `${member} is older than 1.4.0 and does not store handler output. Check its agent's log`,
+      );
     }
     const run = reply.names[0]?.runs[0];
     if (run === undefined) {
-      throw new Error(`${member} has no run of '${name}'. 'serf deployed' lists the names`);
+      throw new Error(
+        `${member} has no recorded run of '${name}'. Run 'serf deployed' to list the event names`,
+      );
     }
     const { output, takenBack } = reply;
     return { run: withoutReason(run), output, ...takenBack && { takenBack } };
@@ -102,7 +106,9 @@ export class Survey {
     const view = reply?.view ?? (lease && viewWithoutLeader(lease));
     if (view !== undefined) return view;
     throw new Error(
-      `Its leader ${leader} ${reply ? "has restarted" : "does not answer"}. 'serf deployed' shows the hosts`,
+      `The rollout's leader ${leader} ${
+        reply ? "has restarted" : "is not answering"
+      }. Run 'serf deployed' to check the hosts`,
     );
   }
 
@@ -180,7 +186,7 @@ export class Survey {
     };
   }
 
-  /** The running roll-outs, those with a lease first. Then the last ended one of each other name. */
+  /** The rollouts in progress, lease holders first, followed by the last finished rollout for every other name. */
   #rolloutsOf(replies: readonly [string, RunsReply][]): RolloutView[] {
     const answered = new Set(replies.map(([member]) => member));
     const away = this.#leases.running.filter(({ from }) => !answered.has(from)).map(viewWithoutLeader);

@@ -9,7 +9,7 @@ import type { HostState } from "../host/host_state.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { GrantedLeases } from "../leases/granted_leases.ts";
 import { SENDER_LENGTH_MAX } from "../model/entry.ts";
-import { failureOf } from "../model/failure.ts";
+import { failureOf, LEGACY_TEXTS } from "../model/failure.ts";
 import { requesterText, userOf } from "../model/labels.ts";
 import type { Revision } from "../model/revision.ts";
 import type { RunRequest } from "../model/run_request.ts";
@@ -189,7 +189,7 @@ export class SurveyAnswers {
     const runs = kill
       ? this.#state.runs.all.filter((run) => run.request.name === name && !isSpared(run.request))
       : [];
-    for (const run of runs) run.kill(failureOf(`killed ${requester}`, "killed"));
+    for (const run of runs) run.kill(failureOf(`${LEGACY_TEXTS.killed} ${requester}`, "killed"));
     this.#host.handlers.startAll();
     return { ...KNOWN, ...stopped, hasKilled: runs.length > 0, away: orphans.map((lease) => lease.from) };
   }

@@ -111,7 +111,7 @@ Deno.test("Where payloads are equal, messages have the ids of the files", async 
   waiting.stop();
   await fleet.pass(60_000);
   equal(bad.view().autoRollback.version, goodLabel);
-  equal(leader.log.filter((line) => line.includes(`roll-out of 'deploy ${badLabel}'`)).length, 2);
+  equal(leader.log.filter((line) => line.includes(`rollout of 'deploy ${badLabel}'`)).length, 2);
   const again = await planWith(fleet, leader, "v", "B");
-  match(again.plan.warnings.join(), new RegExp(`${badLabel}'? was taken back on h1`));
+  match(again.plan.warnings.join(), new RegExp(`${badLabel}'? was rolled back on h1`));
 });

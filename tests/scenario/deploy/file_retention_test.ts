@@ -21,7 +21,7 @@ Deno.test("files: old sets make room, but not the present, the retained or the l
   equal(await deploy(3, "v1", "A"), "h1 ok: A");
   equal(await deploy(3, "v2", "B"), "h1 ok: AB");
   equal(await deploy(3, "v3", "C", RETAIN), "h1 ok: BC");
-  match(host.log.join("\n"), /The old files \w{8} are deleted, because the disk is full/);
+  match(host.log.join("\n"), /Deleting old file set \w{8}, because the disk is full/);
   // Without B, the room would not be enough either.
   equal(await deploy(2, "v4", "D"), "h1 failed the files need: BC");
   equal(await deploy(3, "v4", "D"), "h1 ok: CD");
@@ -128,7 +128,7 @@ Deno.test("files: if only the handler is gone, they stay for seven days, also ov
   await fleet.pass(3_000);
   ok(
     a.log.some((line) =>
-      line.includes("No handler takes the files of 'deploy' any more. They are deleted in 7 days")
+      line.includes("No handler uses the files of 'deploy' any more. They will be deleted in 7 days")
     ),
   );
   deepEqual(await restartOnDay(6.9), ["AZ", "AZ"]);

@@ -19,7 +19,7 @@ Deno.test("files: all targets fetch before the first drain, others get the paylo
   );
   const rollout = await planWith(fleet, leader, "v1", "A", RETAIN);
   deepEqual(rollout.plan.warnings, [
-    "the payload goes without the files to h3, where no handler has 'files'",
+    "the files will not be sent with the payload to h3, where no handler sets 'files'",
   ]);
   rollout.start();
   await fleet.reach(() => !a.isInDns);
@@ -34,7 +34,7 @@ Deno.test("files: all targets fetch before the first drain, others get the paylo
   match(deployedLines(deployed).join("\n"), /^deploy +v1 +h1, h2, h3 .* Retained$/);
   const told = JSON.stringify([deployed, rollout.progress(0), leader.log, a.log, a.agent.reporter.report()]);
   ok(!/[0-9a-f]{32}/.test(told), "a client or the log has a hash");
-  await rejects(planWith(fleet, leader, "v2", "B", { filterNodes: ["h3"] }), /No target takes files/);
+  await rejects(planWith(fleet, leader, "v2", "B", { filterNodes: ["h3"] }), /No target accepts files/);
 });
 
 Deno.test("files: they are part of the version, for -skip-current, for deployed and for rollbacks", async () => {
@@ -48,7 +48,7 @@ Deno.test("files: they are part of the version, for -skip-current, for deployed 
   deepEqual([again.files, await fleet.finish(again)], [first.files, []]);
   await fleet.pass(10_000);
   const canary = await planWith(fleet, leader, "v1", "B", { filterNodes: ["h1"], skipCurrent: true });
-  match(canary.plan.warnings[0], /other files are still retained/);
+  match(canary.plan.warnings[0], /this payload is still retained with different files/);
   deepEqual(await fleet.finish(canary), ["h1 ok"]);
   const rows = deployedLines(await fleet.deployed(leader)).join("\n");
   match(
@@ -137,7 +137,7 @@ Deno.test("files: without -file, a run gets the newest set that was not taken ba
   );
   leader.agent.userEvent("deploy", bytesOf("v3"), true);
   await fleet.reach(() =>
-    b.log.some((line) => line.includes("The event 'deploy' has failed here: no live member"))
+    b.log.some((line) => line.includes("The event 'deploy' failed on this host: no live member"))
   );
   deepEqual([dns.least, ...lastOf(a, b)], [2, "v2 B", "v2 B"]);
   match(deployedLines(await fleet.deployed(leader))[0], /v3 .*FAILED.*no live member has the files/);
@@ -220,8 +220,8 @@ Deno.test("files: each handler has its own copy, and an agent warns of files wit
   host.reload(FILE_HANDLER, { ...FILE_HANDLER, command: "deploy again" });
   await send(fleet, leader, "v1", "A");
   deepEqual(seen.get(host), ["v1 A", "v1 A"]);
-  ok(host.log.some((line) => line.includes("A handler has 'files', but gossip needs no key")));
-  ok(!leader.log.some((line) => line.includes("needs no key")));
+  ok(host.log.some((line) => line.includes("A handler sets 'files', but gossip encryption is not enforced")));
+  ok(!leader.log.some((line) => line.includes("is not enforced")));
 });
 
 Deno.test("files: the advised roll-out of the same files repairs a host that has long waited for them", async () => {

@@ -24,7 +24,10 @@ Deno.test("A rollback that fails on one of two hosts leaves the other one, and s
     const beganMs = leader.clock.nowMs();
     const rollback = await fleet.planRollback(leader, FAST);
     await fleet.finish(rollback);
-    match(rollback.view().end.fault, /^h1 was not started, because all other hosts of web .* -min-healthy=0/);
+    match(
+      rollback.view().end.fault,
+      /^h1 was not started, because all other hosts that serve web .* -min-healthy=0/,
+    );
     ok(leader.clock.nowMs() - beganMs < 30_000);
   }
   deepEqual([dns.least, h1.payloads], [1, ["v1", "v2"]]);
@@ -73,7 +76,7 @@ Deno.test("only_if does not hide that a repeated roll-out has failed, until the 
   h1.behave = () => ({ ...WORKS, atEnd: () => h1.isBroken = true });
   await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
   const [again] = await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
-  match(again, /^h1 failed only_if skips it, but its last run has failed, and the check '.*' fails/);
+  match(again, /^h1 failed only_if skipped it, but its last run failed and the check '.*' fails/);
   deepEqual(leader.agent.deployments.retained.list(), []);
   h1.isBroken = false;
   deepEqual(await fleet.rollOut(leader, "v1", { ...FAST, retain: true }), []);
@@ -144,6 +147,6 @@ for (const [services, wasBroken] of [[undefined, true], [undefined, false], [["w
     await fleet.pass(10_000);
     const [result] = await fleet.rollOut(leader, "v1", FAST);
     match(result, /^h1 failed after 3s, the check/);
-    equal(result.endsWith("give the handler the key 'services'"), isAdvised);
+    equal(result.endsWith("set the handler's 'services' key"), isAdvised);
   });
 }

@@ -62,7 +62,7 @@ for (const [what, restart] of Object.entries(RESTARTS)) {
       const { version, end } = await lastRelease(fleet, h1);
       deepEqual([version, end], ["v2", "cut"]);
     }
-    equal(leader.log.filter((line) => line.includes("has cut the roll-out of 'deploy v2'")).length, 1);
+    equal(leader.log.filter((line) => line.includes("interrupted the rollout of 'deploy v2'")).length, 1);
   });
 }
 
@@ -81,5 +81,5 @@ Deno.test("A release that its leader resumes is not cut", async () => {
   await fleet.reach(() => h1.startedMs.length === 2);
   await fleet.pass(60_000);
   equal((await lastRelease(fleet, h2)).end, "ended");
-  deepEqual(h1.log.filter((line) => line.includes("has cut")), []);
+  deepEqual(h1.log.filter((line) => line.includes("interrupted")), []);
 });

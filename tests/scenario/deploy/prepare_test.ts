@@ -90,7 +90,10 @@ Deno.test("prepare runs before the handler of a plain event, and a catch-up repe
 Deno.test("A rollback after a failed prepare is refused, and runs nothing", async () => {
   const [fleet, leader, h1] = await startLed(1, withBuild());
   for (const version of ["v1", "v2", "bad"]) await fleet.rollOut(leader, version, FAST);
-  await rejects(fleet.planRollback(leader), /^Error: No host has begun the last release, bad.* deploy v1$/);
+  await rejects(
+    fleet.planRollback(leader),
+    /^Error: No host has started deploying the last release, bad.* deploy v1$/,
+  );
   deepEqual(h1.payloads, ["v1", "v2"]);
 });
 
@@ -109,7 +112,7 @@ for (const kill of [true, false]) {
     await fleet.reach(() => h1.builds.length === 1);
     await fleet.until((await leader.agent.deployments.survey()).stop("deploy", kill, "ann"));
     deepEqual(await fleet.rollOut(leader, "v2", FAST), ["h1 ok"]);
-    match((await fleet.finish(first))[0], kill ? /^h1 failed killed by ann/ : /^h1 failed a newer roll-out/);
+    match((await fleet.finish(first))[0], kill ? /^h1 failed killed by ann/ : /^h1 failed a newer rollout/);
     deepEqual([h1.builds[0].isAborted, h1.payloads], [kill, ["v2"]]);
     ok(kill || h1.builds[1].atMs >= h1.builds[0].atMs + 20_000);
   });

@@ -25,7 +25,10 @@ for (const other of [LOGGER, NOTIFIER]) {
       await fleet.reach(() => !h1.isInDns);
       if (cause === "a reload") h1.reload(other);
       else await fleet.until(h1.agent.setTags(new Map(), ["role"]));
-      match(`${await fleet.finish(rollout)}`, /^h1 failed .* has removed the handler$/);
+      match(
+        `${await fleet.finish(rollout)}`,
+        /^h1 failed the handler was removed by a reload or a tag change$/,
+      );
       deepEqual([
         h1.others,
         leader.agent.deployments.retained.list(),
@@ -120,7 +123,7 @@ for (const isDry of [true, false]) {
     fleet.network.faults.heal();
     await fleet.pass(60_000);
     const hasWarned = b.log.some((line) =>
-      line.includes("'v3' from h0 replaces 'v4' from h1, which was made later")
+      line.includes("'v3' from h0 replaces 'v4' from h1, which has a later timestamp")
     );
     deepEqual(
       [a.payloads.at(-1), b.payloads.at(-1), hasWarned],

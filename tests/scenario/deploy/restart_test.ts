@@ -52,7 +52,7 @@ Deno.test("If a rollout waits for its own failing leader, it suggests another ho
 Deno.test("A restart of the agent is no reboot, and the host serves again after the time limit", async () => {
   const [fleet, leader, h1] = await startRestarting("host", { causes: "agent" });
   deepEqual(await fleet.rollOut(leader, "v1", { restartTimeout: "1m" }), [
-    "h1 failed the host has not restarted within 1m0s",
+    "h1 failed the host did not restart within 1m0s",
   ]);
   ok(h1.isInDns);
 });
@@ -91,7 +91,7 @@ Deno.test("A crash during the handler is no success", async () => {
   await fleet.reach(() => h1.runs.length > 0);
   h1.cutPower();
   await h1.start(leader);
-  deepEqual(await fleet.finish(rollout), ["h1 unknown its agent has restarted before its handler had ended"]);
+  deepEqual(await fleet.finish(rollout), ["h1 unknown its agent restarted before its handler finished"]);
 });
 
 Deno.test("A host does not restart if it would not return, or could not remember the run", async () => {
@@ -100,12 +100,12 @@ Deno.test("A host does not restart if it would not return, or could not remember
   const fault = { kind: "configuration", text: "a.json is not valid" };
   h1.agent.inquiries.tryStart = () => Promise.resolve({ fault, toReload: [], toRestart: [], keys: [] });
   deepEqual([await fleet.rollOut(leader, "v1"), dns.least], [[
-    "h1 failed its agent would not start again: a.json is not valid",
+    "h1 failed its agent would fail to restart: a.json is not valid",
   ], 3]);
   h2.setDiskFull(true);
   match(
     `${await fleet.rollOut(leader, "v1", { filterNodes: ["h2"] })}`,
-    /^h2 failed its record would not survive.*no space/,
+    /^h2 failed its deployment record would be lost.*no space/,
   );
   deepEqual([h1.runs, h2.runs], [[], []]);
 });
@@ -136,7 +136,7 @@ Deno.test("A leader that returns too late retains nothing", async () => {
   await fleet.reach(() => h1.agent !== agent);
   const resumed = await h1.agent.deployments.rollout(rollout.plan.id);
   await fleet.finish(resumed);
-  match(JSON.stringify(resumed.view().end), /Not retained.*has not returned within 30s/);
+  match(JSON.stringify(resumed.view().end), /Not retained.*did not come back within 30s/);
 });
 
 Deno.test("A roll-out that waits does not forget the host that reboots meanwhile", async () => {

@@ -214,7 +214,7 @@ Deno.test("A host says that a value does not run because of a wrong clock, and i
   await fleet.finish(await fleet.plan(a, "v1", { filterNodes: ["h1"] }));
   await c.start(a).then(() => fleet.pass(5_000));
   await fleet.retain(c, "v2").then(() => fleet.pass(10_000));
-  ok(b.log.some((line) => line.includes("'deploy' from h2 does not run")));
+  ok(b.log.some((line) => line.includes("'deploy' from h2 was skipped")));
   b.agent.shutdown();
   await b.start(a).then(() => fleet.pass(15_000));
   await fleet.retain(b, "v3").then(() => fleet.pass(10_000));
@@ -227,5 +227,5 @@ Deno.test("A handler that a reload has added does not catch up without a snapsho
   await b.start(a).then(() => fleet.retain(a, "v1")).then(() => fleet.pass(10_000));
   b.agent.handlers.replace(a.agent.handlers.configured);
   await fleet.pass(20_000);
-  deepEqual([b.runs, b.log.some((line) => line.includes("Restart with a snapshot"))], [[], true]);
+  deepEqual([b.runs, b.log.some((line) => line.includes("Restart the agent with a snapshot"))], [[], true]);
 });

@@ -9,14 +9,20 @@ Deno.test("After a roll-out whose first host was never reached, a rollback leave
   for (const version of ["v0", "v1"]) await fleet.rollOut(leader, version, QUICK);
   const rollout = await fleet.plan(leader, "v2");
   h1.cutPower();
-  deepEqual(await fleet.finish(rollout), ["h1 failed it does not answer, and was not started"]);
-  await rejects(fleet.planRollback(leader), /No host has begun the last release, v2\. Now v1 runs on h2/);
+  deepEqual(await fleet.finish(rollout), ["h1 failed it did not answer, so its deployment was not started"]);
+  await rejects(
+    fleet.planRollback(leader),
+    /No host has started deploying the last release, v2\. Now v1 runs on h2/,
+  );
   deepEqual([h2.payloads, atob(leader.agent.deployments.retained.list()[0].payload)], [["v0", "v1"], "v1"]);
 });
 
 Deno.test("A rollback without a target is refused", async () => {
   const [fleet, leader] = await startLed(1);
-  await rejects(fleet.planRollback(leader, { filterNodes: ["h0"] }), /No selected member that answers/);
+  await rejects(
+    fleet.planRollback(leader, { filterNodes: ["h0"] }),
+    /None of the selected members that answered/,
+  );
 });
 
 Deno.test("A rollback does not take back the repair to which it has yielded", async () => {

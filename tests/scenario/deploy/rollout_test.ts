@@ -138,8 +138,8 @@ Deno.test("A host that restarts or fails during a run of an hour is unknown soon
   await fleet.pass(20_000);
   ok(rollout.progress(0).end);
   deepEqual(await fleet.finish(rollout), [
-    "h2 unknown its agent has restarted",
-    "h1 unknown its agent no longer answers",
+    "h2 unknown its agent restarted",
+    "h1 unknown its agent stopped answering",
   ]);
   deepEqual([h2.payloads, h3.runs, h2.agent.serf.localMember().copies![0]!.state], [["v1"], [], "failing"]);
 });
@@ -189,7 +189,10 @@ Deno.test("The plan selects like a query, and names the members that cannot take
     "h1",
   ]);
   await rejects(fleet.plan(leader, "", { filterNodes: ["h9"] }), /no member 'h9'/);
-  await rejects(fleet.plan(leader, "", { filterNodes: ["h1"], retain: true }), /cannot select members/);
+  await rejects(
+    fleet.plan(leader, "", { filterNodes: ["h1"], retain: true }),
+    /-retain cannot be used while unselected hosts/,
+  );
   await rejects(fleet.plan(leader, "x".repeat(600)), /exceeds configured limit/);
   for (const batch of ["0", "0%", "two", "101%"]) await rejects(fleet.plan(leader, "", { batch }), /batch/);
   h1.agent.shutdown();

@@ -32,7 +32,7 @@ Deno.test(
     const world = new World([{ name: "lb", copies: [], handlers: [] }, ...withFiles(withLateHosts(2, 1))]);
     const [lb, w1, w2, w3] = world.hosts;
     const fleet = new Fleet(await world.start(), lb, [w1, w2, w3]);
-    match((await fleet.attempt("v1", ...KEEP)).output, /no version whose files can be kept/);
+    match((await fleet.attempt("v1", ...KEEP)).output, /no version to keep files from/);
     const first = await fleet.rollOut("v1", ...KEEP, ...send(fleet, { app: "code1", env: "key1" }));
     match(first.output, /^No file is kept, because the targets have no version/m);
     const build = await fleet.rollOut("v2", ...KEEP, ...send(fleet, { app: "code2" }));
@@ -116,7 +116,7 @@ releaseScenario(
     const job = fleet.begin("v2", ...KEEP, "-observe=20s", ...send(fleet, { app: "code2" }));
     await untilPrinted(fleet.world, job, /: observing/);
     const secret = await fleet.attempt("v1", ...KEEP, ...send(fleet, { env: "key2" }));
-    match(secret.output, /gone from v1 to v2 while this roll-out waited/);
+    match(secret.output, /changed from v1 to v2 while this rollout was waiting/);
     ok(secret.exitCode === 1 && !secret.output.includes("Kept"), secret.output);
     await fleet.endsOn({ w1: "v2", w2: "v2" }, "v2");
     assertFiles([w1, w2], { app: "code2", env: "key1" });

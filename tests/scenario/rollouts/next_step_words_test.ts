@@ -16,7 +16,7 @@ async function play(sequence: string) {
 
 const JOB = "v2 R A K app=2";
 
-/** Each message, with the sequences that must end with it, and those that must not. */
+/** For each message, lists the sequences that must end with it and the sequences that must not. */
 const MESSAGES = [{
   pattern: /If v1 itself is broken, continuing breaks one more host\. .* run: serf rollback -max-failures=1 /,
   shown: [`join c; ${JOB}; full a; rb`, `join c; ${JOB}; full a; rb; rb`],
@@ -77,7 +77,7 @@ Deno.test("After a stray retained event, the CI job names a command that unblock
 
 Deno.test("When a version's files are gone, the history says so, and the refusal names the option", async () => {
   const { type, output } = await play(`${JOB}; v3 R K app=3; v4 R K app=4; rb v1`);
-  equal(output.match(/raise the agent option files_versions_kept/g).length, 1, output);
+  equal(output.match(/raise the agent's files_versions_kept option/g).length, 1, output);
   const gone = (await type("deployed -history deploy")).match(/^.*No live host has its files$/gm);
   match(gone.join("\n"), /^deploy +v1 .*$/);
 });

@@ -35,7 +35,7 @@ releaseScenario(
     const { output } = await fleet.rollBack();
     match(
       output,
-      /Now v2 runs on w1\. No earlier version is known to work\. Roll out one with 'serf rollout'$/,
+      /Now v2 runs on w1\. No earlier version is known to work\. Deploy a working version with 'serf rollout'$/,
     );
   },
 );
@@ -108,7 +108,7 @@ releaseScenario(
     await fleet.rollOut("v2");
     match(
       (await fleet.rollBack()).output,
-      /w1 would go back to bad, which was stopped before it had finished\. .* run: serf rollback deploy v1$/,
+      /w1 would go back to bad, which was stopped partway through its rollout\. .* run: serf rollback deploy v1$/,
     );
   },
 );

@@ -60,7 +60,7 @@ scenario(
     await world.finish(first);
     await world.pass(20_000);
     deepEqual([first.exitCode, first.isRetained, versionsOf(...hosts)], [1, false, ["v1", "v1", "v1"]]);
-    match(first.output, /turn|replaced|[Aa]nother/);
+    match(first.output, /lost its lease|replaced|[Aa]nother/);
   },
 );
 

@@ -37,7 +37,7 @@ function decide(given): string {
 }
 
 const THREE = { a: "v1@10:led v2@20:led v3@50:led" };
-const FAILED = "a would go back to v2, which has failed in its roll-out";
+const FAILED = "a would go back to v2, which failed during its rollout";
 const NOT_BEGUN = { hosts: { a: "v1@10:led v2@20:led" }, known: "v3@30:led" };
 
 // deno-fmt-ignore
@@ -50,16 +50,16 @@ const CASES = [
   ["a success before the failure", { hosts: THREE, outcomes: [ended("succeeded", "v2", 15), ended("failed", "v2", 20)] }, FAILED],
   ["a later release by an older leader", { hosts: { a: "v1@10:led v2@20:led v2@30 v3@50:led" }, outcomes: [ended("failed", "v2", 20)] }, "a v2"],
   ["a rollback in staging", { hosts: THREE, outcomes: [takenBack("v2", 20, 30, ["s"])] }, "a v2"],
-  ["a rollback that the host has missed", { hosts: THREE, outcomes: [takenBack("v2", 20, 30, ["a"])] }, "a would go back to v2, which was taken back"],
+  ["a rollback that the host has missed", { hosts: THREE, outcomes: [takenBack("v2", 20, 30, ["a"])] }, "a would go back to v2, which was rolled back earlier"],
   ["the unfinished rollback of an older leader", { hosts: { a: "v1@10 v2@20:marked v3@50:led" } }, "a v1"],
   ["the unfinished rollback of an earlier release", { hosts: { a: "v1@10:led v2@20:marked:led", b: "v1@10:led v3@50:led" }, outcomes: [takenBack("v2", 20, 30)] }, "b v1"],
   ["an unfinished rollback that has stopped two releases", { hosts: { a: "v1@10:led v2@20:marked:led" }, known: "v3@25:led", outcomes: [{ kind: "rollback", mark: { versions: ["v2", "v3"].map(identity), since: at(20), until: at(30) } }] }, "a v1"],
-  ["a release that no host has begun, while a host is away", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("not-begun", "v3", 30)] }, "No host has begun the last release, v3"],
-  ["a release that no host has begun, and a rollback in staging", { ...NOT_BEGUN, outcomes: [ended("not-begun", "v3", 30), takenBack("v3", 30, 40, ["s"])] }, "No host has begun the last release, v3"],
-  ["a rollback of so many hosts that each knows only of itself", { hosts: { a: [THREE.a, { outcomes: [takenBack("v2", 20, 30, ["a"])] }] }, outcomes: [takenBack("v2", 20, 30, [])] }, "a would go back to v2, which was taken back"],
+  ["a release that no host has begun, while a host is away", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("not-begun", "v3", 30)] }, "No host has started deploying the last release, v3"],
+  ["a release that no host has begun, and a rollback in staging", { ...NOT_BEGUN, outcomes: [ended("not-begun", "v3", 30), takenBack("v3", 30, 40, ["s"])] }, "No host has started deploying the last release, v3"],
+  ["a rollback of so many hosts that each knows only of itself", { hosts: { a: [THREE.a, { outcomes: [takenBack("v2", 20, 30, ["a"])] }] }, outcomes: [takenBack("v2", 20, 30, [])] }, "a would go back to v2, which was rolled back earlier"],
   ["a release that only an absent host has", { ...NOT_BEGUN, absent: ["b"], outcomes: [ended("failed", "v3", 30)] }, ""],
   ["a release that no host has any more", { ...NOT_BEGUN, outcomes: [ended("failed", "v3", 30)] }, "No host has the last release, v3"],
-  ["a host that does not answer", { hosts: { a: "v2@20:led" }, unanswered: ["b"] }, "No target that answers has had a good version before v2"],
+  ["a host that does not answer", { hosts: { a: "v2@20:led" }, unanswered: ["b"] }, "No target that answered had a good version before v2"],
 ];
 
 for (const [title, given, expected] of CASES) {

@@ -93,14 +93,14 @@ for (const [title, given, expected] of DECISIONS) {
 
 // deno-fmt-ignore
 const DOUBTS = [
-  ["no host has a way back", { hosts: { a: "v1@10" } }, /^No target has had a good version before v1/],
-  ["no release is known", { hosts: { a: "v1@10:catch-up" } }, /^No member knows a release of /],
-  ["a catch-up has no release", { hosts: { a: "v1@10 v2@20 v3@30:catch-up" } }, /^No member knows the release of v3/],
-  ["the value has no release", { hosts: { a: "v1@10 v2@20" }, value: "v3@30" }, /^No member knows the release of v3/],
+  ["no host has a way back", { hosts: { a: "v1@10" } }, /^No target had a good version before v1/],
+  ["no release is known", { hosts: { a: "v1@10:catch-up" } }, /^No member has a record of any release of /],
+  ["a catch-up has no release", { hosts: { a: "v1@10 v2@20 v3@30:catch-up" } }, /^No member has a record of the release of v3/],
+  ["the value has no release", { hosts: { a: "v1@10 v2@20" }, value: "v3@30" }, /^No member has a record of the release of v3/],
   ["one value cannot fit all hosts", { hosts: { a: THREE, b: "v1@10 v3@30" }, value: "v3@30" }, /: v2 on a; v1 on b$/],
-  ["older hosts contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^Older agents do not tell .*: v2 and v3$/],
+  ["older hosts contradict each other", { hosts: { a: "v1 v2", b: "v1 v3" } }, /^Older agents do not report .*: v2 and v3$/],
   ["the named version is the newest", { hosts: { a: THREE }, word: "v3" }, /^v3 is the newest version/],
-  ["the named payload last worked with different sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30", b: "v1+ab@10 v2@30" }, word: "v1" }, /different files: 'v1@cd' and 'v1@ab'/],
+  ["the named payload last worked with different sets", { hosts: { a: "v1+ab@10 v1+cd@20 v2@30", b: "v1+ab@10 v2@30" }, word: "v1" }, /more than one set of files: 'v1@cd' and 'v1@ab'/],
 ];
 
 for (const [title, given, expected] of DOUBTS) {

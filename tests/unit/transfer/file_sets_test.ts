@@ -97,7 +97,7 @@ Deno.test("files: a wrong piece is not kept, and comes from another member", asy
   await receive(host);
   ok(host.sets.counters.rejectedPieces > 0);
   equal(host.sets.counters.damagedPieces, 0);
-  match(host.log[0], /A piece of the files \w{8} from h1 is damaged/);
+  match(host.log[0], /A piece of file set \w{8} from h1 is damaged/);
 });
 
 Deno.test("files: a damaged kept copy is noticed by its own copy, or by a request, and is fetched again", async () => {
@@ -114,7 +114,7 @@ Deno.test("files: a damaged kept copy is noticed by its own copy, or by a reques
   await receive(host);
   equal(host.sets.counters.rejectedPieces, 0);
   await swarm.time.until(() => second.sets.hasWhole(set), MINUTE);
-  match(second.log[0], /The kept files \w{8} are damaged, and are fetched again/);
+  match(second.log[0], /Stored file set \w{8} is damaged and will be fetched again/);
   equal(first.sets.counters.damagedPieces, 0);
 });
 
@@ -145,7 +145,10 @@ Deno.test("files: the pieces of an earlier process are synced too, and a failed 
   await swarm.start(first, [set]);
   first.disk.syncFaults = first.disk.pieces.slice(0, 8);
   await receive(first);
-  match(first.log[0], /A power failure can damage the kept files: sync .*input\/output error/);
+  match(
+    first.log[0],
+    /Cannot sync the stored files, so a power failure could damage them: sync .*input\/output error/,
+  );
   first.disk.losePower();
   deepEqual(
     first.disk.pieces.filter((name) => first.disk.files.get(name).length === 0),
@@ -220,13 +223,13 @@ Deno.test("files: only a member with a key of the cluster and its label gets pie
 
 Deno.test("files: names are never paths, and limits refuse before any content", async () => {
   for (const name of ["", ".", "..", "../x", "/x", "a\\b", "c:x", "-rf", "a\n", "a".repeat(129)]) {
-    match(faultOfFiles([{ name, bytes: 1 }], 1), /cannot be the name of a file/);
+    match(faultOfFiles([{ name, bytes: 1 }], 1), /is not a valid file name/);
     throws(() => decodeFileList(encodeFileList({ pieceBytes: 1, files: [{ name, bytes: 0, pieces: [] }] })));
   }
   const { swarm, hosts: [first, host], set } = await begin(2);
   const named = (...names) => names.map((name) => ({ name, bytes: 0 }));
   await rejects(first.sets.upload().announce(named(..."abcdefghijklmnopq")), /at most 16 files/);
-  await rejects(first.sets.upload().announce(named("a", "A")), /two files have the name 'A'/);
+  await rejects(first.sets.upload().announce(named("a", "A")), /two files are named 'A'/);
   await rejects(first.sets.upload().announce([{ name: "a", bytes: 2 ** 31 + 1 }]), /files_size_limit/);
   await swarm.start(host, [], { setBytesMax: 1_000 });
   await rejects(host.sets.upload().append("a", new Uint8Array(1_001)), /more than 1000 bytes/);
@@ -235,7 +238,7 @@ Deno.test("files: names are never paths, and limits refuse before any content", 
   await swarm.start(host, [], { setBytesMax: 1_000 });
   await rejects(
     swarm.time.until(host.sets.claim(understated).copy(), MINUTE),
-    /other files than were announced/,
+    /does not match the announced files/,
   );
   deepEqual(host.disk.pieces, []);
 });

@@ -108,7 +108,10 @@ test("a directory with a foreign entry works, but loses nothing", async ({ sh, o
     const before = await listing();
     await deploy(await open());
     equal(await listing(), before, line);
-    match(log.splice(0).join("\n"), /^agent: .*\/files has entries that are not the agent's, such as '.*$/);
+    match(
+      log.splice(0).join("\n"),
+      /^agent: .*\/files contains entries that the agent did not create, such as '.*$/,
+    );
   }
 });
 
@@ -176,7 +179,7 @@ test("two agents that share a directory warn, and delete nothing until one has m
   await sh("ln -s data others");
   const [first, second] = [await open(), await open("others")];
   const [a, b] = [await keep(first, 1), await keep(second, 2)];
-  match(log.join("\n"), /^agent: \S+\/others is the same directory as \S+\/files of another agent, so old/);
+  match(log.join("\n"), /^agent: \S+\/others is the same directory as another agent's \S+\/files, so old/);
   const copy = await second.claim(b).copy();
   const before = await sh("ls -A data");
   first.close();
