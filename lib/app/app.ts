@@ -4,7 +4,7 @@
  */
 import { printableLine } from "../base/printable.ts";
 
-/** A fault that the user can correct. Its message is one line. */
+/** An error that the user can correct. Its message is one line. */
 export class AppError extends Error {
   override readonly name = "AppError";
 }
@@ -22,13 +22,13 @@ export interface Process {
 export interface App {
   readonly name: string;
   readonly processes: readonly Process[];
-  /** The header Host of its HTTP checks: "" for the default, and undefined for the present one. */
+  /** The `Host` header for its HTTP checks. "" selects the default, and undefined keeps the current value. */
   readonly host?: string | undefined;
   /** The absolute path of its signers file. "" turns signatures off, and undefined keeps the current setting. */
   readonly signers?: string | undefined;
 }
 
-/** What the agent asks of systemd. Each step has a socket, which starts it with other rights than the agent's. */
+/** What the agent asks of systemd. Each step has a socket, which starts it under a different user than the agent's. */
 export const STEPS = ["prepare", "switch", "logs"] as const;
 export type Step = typeof STEPS[number];
 
@@ -53,9 +53,9 @@ const PORT_MAX = 65_535;
 export function parseAppName(name: string): string {
   if (APP_NAME.test(name)) return name;
   throw new AppError(
-    `'${
+    `Invalid application name '${
       printableLine(name)
-    }' is no name for an application. Use up to 28 small letters, digits and inner hyphens, and begin with a letter`,
+    }': use up to 28 lowercase letters, digits and hyphens. Start with a letter, and don't end with a hyphen`,
   );
 }
 
@@ -63,20 +63,22 @@ export function parseAppName(name: string): string {
 export function parseApp(name: string, processes: readonly string[], host?: string): App {
   const app = { name: parseAppName(name), processes: processes.map(parseProcess), host };
   if (processes.length === 0) {
-    throw new AppError(`Name the processes that this host runs: serf app add ${name} web=8080/health worker`);
+    throw new AppError(
+      `List the processes to run on this host, as in: serf app add ${name} web=8080/health worker`,
+    );
   }
   app.processes.forEach(({ name, port }, index) => {
     const earlier = app.processes.slice(0, index);
     if (earlier.some((other) => other.name === name)) {
-      throw new AppError(`Name the process ${name} only once`);
+      throw new AppError(`The process ${name} is listed twice. Remove one`);
     }
     if (port !== undefined && earlier.some((other) => other.port === port)) {
-      throw new AppError(`Two processes have the port ${port}. Give each its own`);
+      throw new AppError(`Two processes use port ${port}. Give each its own port`);
     }
   });
   if (!HOST.test(host ?? "")) throw new AppError("-host takes one domain, such as shop.example.com");
   if (host && app.processes.every(({ path }) => path === undefined)) {
-    throw new AppError("-host needs a check by HTTP. Give a process a path, as in web=8080/health");
+    throw new AppError("-host requires an HTTP health check. Give a process a path, as in web=8080/health");
   }
   return app;
 }
@@ -87,20 +89,20 @@ function parseProcess(text: string): Process {
   // A name with these characters is a mistake in the form, such as `web:8080/health`.
   if (name === undefined || /[:/ ]/.test(name) || port !== undefined && (port < 1 || port > PORT_MAX)) {
     throw new AppError(
-      `'${
+      `Invalid process '${
         printableLine(text)
-      }' is no process. Write NAME, NAME=PORT or NAME=PORT/PATH, as in web=8080/health`,
+      }': use NAME, NAME=PORT or NAME=PORT/PATH, as in web=8080/health`,
     );
   }
   if (!PROCESS_NAME.test(name)) {
     throw new AppError(
-      `'${
+      `Invalid process name '${
         printableLine(name)
-      }' is no name for a process. Use up to 32 small letters, digits and '_', here and in the Procfile`,
+      }': use up to 32 lowercase letters, digits and '_', both here and in the Procfile`,
     );
   }
   if (ONE_OFF_COMMANDS.includes(name)) {
-    throw new AppError(`Leave out ${name}: each host runs that line of the Procfile by itself`);
+    throw new AppError(`Leave out ${name}: each host runs that Procfile line automatically`);
   }
   return { name, port, path, isLocal: loopback !== undefined };
 }

@@ -24,7 +24,7 @@ export async function provideUser(app: string, host: Host): Promise<string | und
     await outputOf(`useradd ${options} ${user}`, host);
     await adoptFiles(app, host).catch(() => {
       warning =
-        `could not make ${user} the owner of all files in ${root}. To list the others: find ${root} ! -user ${user}`;
+        `could not make ${user} the owner of all files in ${root}. To list the remaining files: find ${root} ! -user ${user}`;
     });
   }
   // Others can only see whether the link `current` exists.

@@ -23,7 +23,7 @@ import type { Version, Versions } from "./versions.ts";
 
 export interface StepContext {
   readonly caller: Caller;
-  /** Those of this host. */
+  /** The processes that this host runs. */
   readonly processes: readonly Process[];
   readonly versions: Versions;
   readonly platform: Pick<Platform, "runScript">;
@@ -41,7 +41,7 @@ const DISK_FULL = /no space left|quota exceeded|wrote only \d+ of/i;
 const TAR_SUMMARY =
   /Exiting with failure status|Error is not recoverable|Child (?:returned|died)|Skipping to next/;
 
-/** Unpacks, builds and releases a version, as far as that has not succeeded before. @throws {AppError} */
+/** Unpacks, builds and releases a version, skipping the steps that already succeeded. @throws {AppError} */
 export async function prepare(context: StepContext): Promise<void> {
   const { caller, versions } = context;
   const deployment = await caller.request(DEPLOYMENT);
@@ -65,7 +65,7 @@ export async function switchVersion(context: StepContext): Promise<void> {
   const { digest, label, trigger } = await caller.request(DEPLOYMENT);
   const version = versions.find(digest);
   if (version === undefined) {
-    throw new AppError("Another deployment has replaced this version on the disk. Roll it out again");
+    throw new AppError("Another deployment replaced this version on disk. Roll it out again");
   }
   for (const process of processes) await recordReach(process, trigger, context);
   const notes = notesOnSwitch(version, versions, processes);
@@ -73,7 +73,7 @@ export async function switchVersion(context: StepContext): Promise<void> {
   caller.say([`installed ${label}`, ...notes].join(". "));
 }
 
-/** The check `address` requires of a version what the one before has done. A rollback may return to any version. */
+/** The `address` check requires a process to stay public if it was in the previous version. Rollbacks are exempt. */
 async function recordReach({ name, port }: Process, trigger: string, context: StepContext): Promise<void> {
   if (port === undefined) return;
   if (trigger === "rollback") return await context.versions.setPublic(name, false);
@@ -84,7 +84,7 @@ async function recordReach({ name, port }: Process, trigger: string, context: St
 function checkSecrets({ hasEnv, trigger }: Deployment, versions: Versions): void {
   if (hasEnv || trigger === "rollback" || trigger === "catch-up" || !versions.running?.hasEnv) return;
   throw new AppError(
-    "This version has no .env, but the running one has. Add -keep-files to keep it, or -file=.env, which may be empty",
+    "This version has no .env, but the running version has one. Add -keep-files to keep it, or send a new one (even empty) with -file=.env",
   );
 }
 
@@ -92,7 +92,7 @@ function checkPorts(path: string, { processes }: StepContext): void {
   const missing = processes.find(({ name, port }) => port !== undefined && !hasLine(path, name));
   if (missing === undefined) return;
   throw new AppError(
-    `The Procfile has no ${missing.name}, which this host serves on port ${missing.port}. Add that line, or repeat 'serf app add' without it`,
+    `The Procfile has no ${missing.name}, which this host serves on port ${missing.port}. Add that line, or rerun 'serf app add' without it`,
   );
 }
 
@@ -139,20 +139,22 @@ async function unpack(path: string, work: Work): Promise<void> {
   await run("tar", `cd ${quote(path)} && mkdir app && ${tar} && rm archive`, work, (lines) => {
     if (lines.some((line) => DISK_FULL.test(line))) return diskFullText(path);
     const missing = /(\w+): Cannot exec/.exec(lines.join("\n"))?.[1];
-    if (missing !== undefined) return `This host lacks ${missing}. Install it, or compress with gzip`;
+    if (missing !== undefined) {
+      return `${missing} is not installed on this host. Install it, or compress with gzip`;
+    }
     return lines.findLast((line) => !TAR_SUMMARY.test(line));
   });
 }
 
 function diskFullText(path: string): string {
-  return `The disk of ${dirname(path)} is too full for this version. Make room there`;
+  return `Not enough disk space in ${dirname(path)} for this version. Free up some space`;
 }
 
 function readProcfile(path: string): Map<string, string> {
   const facts = attempt(() => Deno.statSync(path));
   if (facts?.isFile !== true) {
     throw new AppError(
-      "The archive has no Procfile at its top. Pack it with: tar -czf app.tar.gz -C DIRECTORY .",
+      "The archive has no Procfile at its top level. Create the archive with: tar -czf app.tar.gz -C DIRECTORY .",
     );
   }
   checkTextSize("Procfile", facts.size);
@@ -182,7 +184,9 @@ function shellCommand(): string {
 function notesOnArchive(path: string, hasEnv: boolean): string[] {
   if (!exists(`${path}/app/${ENV_FILE}`)) return [];
   return [
-    `The .env in the archive is ignored: ${hasEnv ? "only the one of -file counts" : "send it with -file"}`,
+    `The .env in the archive is ignored: ${
+      hasEnv ? "only the one sent with -file is used" : "send it with -file"
+    }`,
   ];
 }
 
@@ -224,7 +228,7 @@ async function run(
   if (tail !== "" && !tail.endsWith("\n")) caller.say("");
   if (failure === undefined) return;
   const cause = causeIn(tail.trim().split(/[\r\n]+/));
-  throw new AppError(`${what} has ended with ${failure}${cause ? `: ${cause}` : ""}`);
+  throw new AppError(`${what} failed with ${failure}${cause ? `: ${cause}` : ""}`);
 }
 
 /** Archives and builds can make read-only directories. A version stays while `serf app run` has a lock on it. */
@@ -232,7 +236,7 @@ async function removeTree(path: string, { caller, platform }: StepContext): Prom
   if (!exists(path)) return;
   const [mountPoint] = mountPointsIn(Deno.realPathSync(path), Deno.readTextFileSync(MOUNT_TABLE_PATH));
   if (mountPoint !== undefined) {
-    return caller.say(`${path} is not deleted, because ${mountPoint} is a mount point. Unmount it`);
+    return caller.say(`${path} was not deleted, because ${mountPoint} is a mount point. Unmount it`);
   }
   // A version that is half deleted must not count as built.
   const remove = 'rm -f "$0/record.json"; chmod -fR u+rwX "$0"; rm -rf "$0"';

@@ -30,7 +30,7 @@ export function parseEnvFile(bytes: Uint8Array): Map<string, string> {
   return new Map(entries.map(({ name, value }) => [name, value]));
 }
 
-/** What the file does in another way than its author may expect. No note quotes a value. @throws {AppError} */
+/** Notes about entries that may not work as their author expects. No note quotes a value. @throws {AppError} */
 export function notesOnEnvFile(bytes: Uint8Array): string[] {
   const text = decodeSavedText(ENV_FILE, bytes);
   const entries = entriesOf(text);
@@ -46,8 +46,8 @@ export function notesOnEnvFile(bytes: Uint8Array): string[] {
   };
   return [
     ...entries.some(({ name }) => name === "PORT") ? ["PORT in .env is ignored"] : [],
-    ...noteOn(entries.filter(hasReference), "$NAME stays as it is, so write its value"),
-    ...noteOn(entries.filter(({ name }) => name === "DATA_DIR"), "it replaces this host's DATA_DIR"),
+    ...noteOn(entries.filter(hasReference), "$NAME is not expanded, so write out its value"),
+    ...noteOn(entries.filter(({ name }) => name === "DATA_DIR"), "overrides this host's DATA_DIR"),
   ];
 }
 
@@ -62,7 +62,12 @@ function entriesOf(text: string): Entry[] {
     }
     const start = matchAt(NAME, text, index);
     if (start === undefined) {
-      throw lineError(ENV_FILE, text, index, "write NAME=VALUE. A name has letters, digits and '_'");
+      throw lineError(
+        ENV_FILE,
+        text,
+        index,
+        "expected NAME=VALUE. Names may contain letters, digits and '_'",
+      );
     }
     index += start[0].length;
     const written = valueAt(text, index);
@@ -82,13 +87,18 @@ function valueAt(text: string, index: number): string {
       ENV_FILE,
       text,
       index,
-      "close the quote at the end of the value. Inside, only other kinds of quotes are allowed",
+      "close the quote at the end of the value. Quotes inside the value must be of a different kind",
     );
   }
   const [plain] = matchAt(PLAIN_VALUE, text, index)!;
   const end = index + plain.length;
   if (text[end] !== "#" || /[ \t]/.test(text[end - 1]!)) return plain;
-  throw lineError(ENV_FILE, text, index, "put a value with '#' in quotes, or a space before a comment");
+  throw lineError(
+    ENV_FILE,
+    text,
+    index,
+    "quote a value that contains '#', or put a space before the comment",
+  );
 }
 
 function matchAt(pattern: RegExp, text: string, index: number): RegExpExecArray | undefined {

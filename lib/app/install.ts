@@ -124,7 +124,7 @@ export async function removeApp(app: string, host: Host): Promise<void> {
 /** @throws {AppError} if the host does not have the application. */
 export function agentUnitsOf(app: string, host: Host): string[] {
   const own = ownUnits(app, host);
-  if (own.length === 0) throw new AppError(`This host has no application ${app}`);
+  if (own.length === 0) throw new AppError(`This host has no application named ${app}`);
   return agentUnitsAmong(own);
 }
 
@@ -171,7 +171,7 @@ async function uninstall(
   await outputOf(`rm -rf ${scriptDirectory(app)} ${needrestartFile(app).path}`, host);
 }
 
-/** The command that has failed in a change can fail again while that change is undone. The others must still run. */
+/** A command that failed during a change can fail again while undoing it. The remaining commands must still run. */
 function ignoringFailures(host: Host): Host {
   return { ...host, runScript: (script, options) => host.runScript(`${script} || true`, options) };
 }
@@ -208,7 +208,7 @@ export function readFile(path: string, { files }: Host): HostFile | undefined {
 function readConfig(path: string, host: Host): JsonObject {
   const config = attempt(() => decodeFirstValue(readFile(path, host)?.text ?? "{}"));
   if (isObject(config)) return config;
-  throw new AppError(`${path} is no JSON object, so its settings would be lost. Correct it, or delete it`);
+  throw new AppError(`${path} is not a JSON object, so its settings would be lost. Fix or delete the file`);
 }
 
 /** Nothing that belongs to somebody else is taken over. */
@@ -218,7 +218,7 @@ async function checkNames(
   own: readonly PresentUnit[],
   host: Host,
 ): Promise<void> {
-  const taken = (what: string) => new AppError(`This host has ${what} already. Choose another name`);
+  const taken = (what: string) => new AppError(`This host already has ${what}. Choose another name`);
   const other = agentUnitsAmong(own).find((unit) => unit !== agent.unit);
   if (other !== undefined) {
     throw new AppError(
@@ -250,11 +250,11 @@ async function checkPorts(app: App, host: Host): Promise<void> {
     const owner = present.find((unit) => unit.port === port)?.app;
     if (owner === app.name || owner === undefined && !listening?.has(port)) continue;
     const user = owner === undefined ? "Another program" : `The application ${owner}`;
-    throw new AppError(`${user} has the port ${port}. Choose another one`);
+    throw new AppError(`${user} is already using port ${port}. Choose another port`);
   }
 }
 
-/** If the agent would refuse the file, the earlier state returns. */
+/** Restores the previous file if the agent would reject the new one. */
 async function writeConfig(config: HostFile, { unit, program }: AgentService, host: Host): Promise<void> {
   const earlier = readFile(config.path, host);
   await writeFile(config, host);

@@ -105,7 +105,7 @@ async function searchJournal(
   };
   const options = { env: {}, input: NO_BYTES, onOutput, abort: abort.signal };
   const { failure } = await runScript(`exec ${journalCommand(app, processes, "--reverse")}`, options);
-  if (failure !== undefined && !abort.signal.aborted) throw new AppError(`journalctl has failed: ${failure}`);
+  if (failure !== undefined && !abort.signal.aborted) throw new AppError(`journalctl failed: ${failure}`);
   return { lines: found.slice(0, wanted).reverse(), isCut: abort.signal.aborted && found.length < wanted };
 }
 
@@ -149,7 +149,7 @@ function answerWith(processes: readonly string[], lines: readonly LogLine[]): Lo
   return { processes, lines: lines.slice(lastCut + 1), isCut: lastCut >= 0 };
 }
 
-/** The lines of the newest run. If that has only just replaced a crashed run of the same version, those of the crashed one. */
+/** The lines of the latest run, or of the previous run if it had the same version and just crashed. */
 export function failedRun(lines: readonly LogLine[], nowUs: number): readonly LogLine[] {
   const [earlier, newest] = splitOffLastRun(lines);
   const [, previous] = splitOffLastRun(earlier);

@@ -8,7 +8,7 @@ export const NEEDRESTART_DIRECTORY = "/etc/needrestart/conf.d";
 /** Many programs leave scratch files behind, so it warns only if the user has named the directory. */
 const WARN_OF_LOST_FILES = `case "$*" in */tmp*)
   lost=$(grep -q '/systemd-private-[^ ]* /tmp ' /proc/self/mountinfo && find /tmp /var/tmp ! -type d 2>/dev/null | head -n 1)
-  test -z "$lost" || printf '%s %s\\n' "Warning: $lost is deleted now, because this command had its own /tmp and /var/tmp." \\
+  test -z "$lost" || printf '%s %s\\n' "Warning: $lost will be deleted, because this command had its own /tmp and /var/tmp." \\
     "Write to standard output or to $DATA_DIR instead" >&2
 esac`;
 
@@ -41,7 +41,7 @@ export function oneOffArguments(
 }
 
 /**
- * It runs as the application's user. It outlives the command, because systemd takes an end by SIGTERM for a success.
+ * It runs as the application's user. It outlives the command, because systemd treats an exit by SIGTERM as a success.
  * Its lock keeps the version on the disk.
  */
 function wrapper(app: string): string {

@@ -24,7 +24,7 @@ const RECENT_END_MS = 60_000;
 const OUT_OF_MEMORY_MS = 5_000;
 /** `serf app add` gives the agent the check first, and starts the process within this time. */
 const SETUP_MS = 10_000;
-/** A shell exits with this number plus that of the signal which has ended its command. */
+/** A shell exits with this number plus the number of the signal that killed its command. */
 const SIGNAL_BASE = 128;
 const SIGKILL = 9;
 const KILLED_FOR_MEMORY = "was killed for lack of memory";
@@ -43,7 +43,7 @@ export interface UnitRecords {
   readonly isDisabled: boolean;
 }
 
-/** An end of the process that nobody has asked for. */
+/** An unexpected exit of the process. */
 interface End {
   readonly atMs: number;
   readonly state: "exited" | "killed" | "out-of-memory";
@@ -86,14 +86,14 @@ export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts 
   }
   const isBeingAdded = nowMs - writtenAtMs < SETUP_MS && writtenAtMs <= nowMs;
   if (isBeingAdded && writtenAtMs > Math.max(startedAtMs ?? 0, stoppedAtMs ?? 0)) {
-    return since("running", writtenAtMs, `was set up at ${timeText(writtenAtMs)}, and starts`);
+    return since("running", writtenAtMs, `was set up at ${timeText(writtenAtMs)} and is starting`);
   }
   if (stoppedAtMs !== undefined && stoppedAtMs >= (startedAtMs ?? 0)) {
     return stopped(stoppedAtMs, `was stopped at ${timeText(stoppedAtMs)}`);
   }
   if (startedAtMs === undefined) return stopped(nowMs, "has not been started");
-  const earlier = history === undefined ? "" : `. The one before ${history}`;
-  return since("running", startedAtMs, `was started at ${timeText(startedAtMs)}, and runs${earlier}`);
+  const earlier = history === undefined ? "" : `. The previous process ${history}`;
+  return since("running", startedAtMs, `was started at ${timeText(startedAtMs)} and is running${earlier}`);
 }
 
 async function readRecords(service: string, platform: Pick<Platform, "runScript">): Promise<UnitRecords> {
@@ -104,7 +104,7 @@ async function readRecords(service: string, platform: Pick<Platform, "runScript"
   const options = `--quiet --boot --output=json --lines=${MESSAGES_MAX}`;
   const output = await outputOf(`journalctl ${options} ${matches}`, platform);
   return {
-    // Warnings of journalctl are no JSON.
+    // journalctl's warnings are not JSON.
     messages: output.split("\n").map((line) => attempt(() => JSON.parse(line) as Message) ?? {}),
     startedAtMs,
     writtenAtMs: modifiedAtMs(`${UNIT_DIRECTORY}/${service}.service`),
@@ -167,10 +167,13 @@ function endOf(kind: string | undefined, message: Message): Omit<End, "atMs"> | 
   if (signal === SIGKILL) return { state: "killed", text: "was killed by SIGKILL" };
   // The numbers of the standard signals end at 31.
   const isSignal = signal > 0 && signal <= 31;
-  return { state: "exited", text: isSignal ? `was ended by signal ${signal}` : `exited with code ${status}` };
+  return {
+    state: "exited",
+    text: isSignal ? `was killed by signal ${signal}` : `exited with code ${status}`,
+  };
 }
 
-/** @returns undefined if the message before it has told more. */
+/** @returns undefined if the previous message was more specific. */
 function failedUnitEnd(result: string): Omit<End, "atMs"> | undefined {
   if (result === "oom-kill") return { state: "out-of-memory", text: KILLED_FOR_MEMORY };
   if (["exit-code", "signal", "core-dump"].includes(result)) return undefined;
@@ -178,7 +181,7 @@ function failedUnitEnd(result: string): Omit<End, "atMs"> | undefined {
 }
 
 function restartsText(count: number): string {
-  if (count === 0) return "It had not ended before";
+  if (count === 0) return "This was its first exit";
   return `systemd has restarted it ${count === 1 ? "once" : `${count} times`}`;
 }
 

@@ -12,8 +12,10 @@ export function parseProcfile(bytes: Uint8Array): Map<string, string> {
     const line = whole.trim();
     if (line === "" || line.startsWith("#")) continue;
     const [, name, command] = ENTRY.exec(line) ?? [];
-    if (name === undefined) throw lineError(FILE, text, index, "write NAME: COMMAND, on one line");
-    if (commands.has(name)) throw lineError(FILE, text, index, `${name} has a line already. Remove one`);
+    if (name === undefined) throw lineError(FILE, text, index, "expected NAME: COMMAND on one line");
+    if (commands.has(name)) {
+      throw lineError(FILE, text, index, `${name} is defined twice. Remove one of the lines`);
+    }
     commands.set(name, command!);
   }
   return commands;

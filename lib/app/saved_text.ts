@@ -16,7 +16,7 @@ export function decodeSavedText(file: string, bytes: Uint8Array): string {
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
   const text = new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
   const faultAt = text.search(/[\0\ufffd]/);
-  if (faultAt >= 0) throw lineError(file, text, faultAt, "it is not text. Save the file as UTF-8");
+  if (faultAt >= 0) throw lineError(file, text, faultAt, "not valid text. Save the file as UTF-8");
   return text;
 }
 

@@ -1,6 +1,7 @@
 /** Generates an application's shell scripts, which are run by the agent and by the application's systemd units. */
 import { restartNotice } from "../base/restart_notice.ts";
 import { TAKEN_PORT_TEXT } from "../base/taken_port.ts";
+import { SHORT_UPTIME_TEXT, UPTIME_S_MIN } from "../base/worker_start.ts";
 import { type App, killedLink, publicLink, publicPortOf, RUNTIME_PARENT, stateDirectory } from "./app.ts";
 import { REACH_FUNCTION } from "./listeners.ts";
 import { processScripts } from "./process_scripts.ts";
@@ -10,8 +11,6 @@ export const LOCAL_FLAG = "-l";
 /** The user adds this to the `address` command if another program listens on behalf of the process. */
 export const PROXY_FLAG = "-proxy";
 
-/** A process without a port passes its check after this time. A process that crashes earlier never does. */
-const UPTIME_S_MIN = 5;
 /** The longest wait for a process to listen. Only a note depends on it. */
 const LISTEN_S_MAX = 30;
 
@@ -46,7 +45,7 @@ started=/run/${RUNTIME_PARENT}/${app}-$1/started
 is_started() { test -n "$(find -P "$started" -maxdepth 0 -type f "$@" 2>/dev/null)"; }
 is_started || { echo "the process does not run"; exit 1; }
 is_started '(' ! -newermt '${UPTIME_S_MIN} seconds ago' -o -newermt now ')' && exit
-echo "the process has run for less than ${UPTIME_S_MIN} s"
+echo "${SHORT_UPTIME_TEXT}"
 exit 1
 `;
 }
@@ -80,7 +79,7 @@ exit 1
 `;
 }
 
-/** Whether an installed `restart` script has no public port for the process. Those before version 1.7.0 don't say. */
+/** Whether an installed `restart` script has no public port for the process. Scripts from before version 1.7.0 don't say. */
 export function isLocalIn(restart: string, process: string): boolean {
   return restart.includes(`\nrestart ${process} "" `);
 }

@@ -52,29 +52,29 @@ function archiveAmong(names: readonly string[]): string {
   // The agent deletes this file after verifying it. If it is still here, this host was probably forgotten.
   if (names.includes(SIGNATURE_FILE)) {
     throw new AppError(
-      `This version has ${SIGNATURE_FILE}, but this host does not verify signatures. Repeat 'serf app add' here with -signers=PATH`,
+      `This version has ${SIGNATURE_FILE}, but this host does not verify signatures. Rerun 'serf app add' here with -signers=PATH`,
     );
   }
   const archives = names.filter((name) => ARCHIVE_NAME.test(name));
   const other = names.find((name) => name !== ENV_FILE && !archives.includes(name));
   if (other?.endsWith(".zip")) {
-    throw new AppError(`${other} is no tar archive. Pack it with: tar -czf app.tar.gz -C DIRECTORY .`);
+    throw new AppError(`${other} is not a tar archive. Create one with: tar -czf app.tar.gz -C DIRECTORY .`);
   }
   if (other !== undefined) {
     throw new AppError(
-      `An application takes a tar archive and .env, but not ${other}. To rename a file, write -file=.env=PATH or -file=app.tar.gz=PATH`,
+      `Unexpected file ${other}: an application accepts only a tar archive and .env. To rename a file, use -file=.env=PATH or -file=app.tar.gz=PATH`,
     );
   }
   if (archives.length === 0) {
     throw new AppError(
-      "This version has no archive. Add -file=app.tar.gz, or -keep-files to keep the present one",
+      "This version has no archive. Add -file=app.tar.gz, or -keep-files to keep the current one",
     );
   }
   if (archives.length > 1) {
     throw new AppError(
       `This version has several archives: ${
         archives.join(", ")
-      }. Send only one. With -keep-files, give it the name of the present one: -file=NAME=PATH`,
+      }. Send only one. With -keep-files, give it the name of the current archive: -file=NAME=PATH`,
     );
   }
   return archives[0]!;

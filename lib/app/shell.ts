@@ -3,7 +3,7 @@ import { concatBytes, NO_BYTES } from "../base/bytes.ts";
 import type { Platform } from "../platform/platform.ts";
 import { AppError } from "./app.ts";
 
-/** The word for any text without a zero byte. Unlike that of `shellWord`, it can have several lines. */
+/** Quotes any text that has no NUL byte. Unlike `shellWord`, this accepts line breaks. */
 export function quote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
@@ -15,5 +15,5 @@ export async function outputOf(command: string, platform: Pick<Platform, "runScr
   const { failure } = await platform.runScript(command, { env: {}, input: NO_BYTES, onOutput });
   const output = new TextDecoder().decode(concatBytes(chunks)).trim();
   if (failure === undefined) return output;
-  throw new AppError(`'${command}' has failed: ${output === "" ? failure : output}`);
+  throw new AppError(`'${command}' failed: ${output === "" ? failure : output}`);
 }

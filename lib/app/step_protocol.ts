@@ -129,7 +129,7 @@ export class Caller {
 }
 
 function endedError(): AppError {
-  return new AppError("The handler has ended");
+  return new AppError("The handler exited");
 }
 
 /** The connection that systemd has accepted for this process. */

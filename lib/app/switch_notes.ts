@@ -29,10 +29,12 @@ export function notesOnSwitch(version: Version, versions: Versions, processes: r
   ];
 }
 
-/** The line for the log of a deployment that has the names for which the note has no room. */
+/** Lists all dropped variables in the deployment log, if they don't fit in the note. */
 export function linesOnDroppedVariables(version: Version, versions: Versions): string[] {
   const dropped = droppedVariables(version, versions);
-  return dropped.length > LISTED_MAX ? [`This version drops from .env: ${dropped.join(", ")}`] : [];
+  return dropped.length > LISTED_MAX
+    ? [`This version drops these variables from .env: ${dropped.join(", ")}`]
+    : [];
 }
 
 function droppedVariables(version: Version, { running }: Versions): string[] {

@@ -69,6 +69,7 @@ export function readUnit(name: string, text: string): UnitFacts | undefined {
   return { app, agentUnit, port: port === undefined ? undefined : Number(port) };
 }
 
+/** {@linkcode readUnit} recognizes installed units by this header and their `Description`, so neither may be reworded. */
 function header(app: string): string {
   return `# 'serf app add ${app}' overwrites this file. Add your settings with 'systemctl edit'.\n`;
 }

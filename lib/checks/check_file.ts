@@ -54,7 +54,7 @@ export class CheckFile {
       ? {}
       : attempt(() => JSON.parse(new TextDecoder().decode(storage.read())));
     if (json === undefined) {
-      const text = `agent: ${path} is damaged, so the last results of the checks are lost, and so is a drain`;
+      const text = `agent: ${path} is damaged, so the saved health check results and any drains were lost`;
       this.#logger.log(LogLevel.warn, text);
     }
     const { savedAt, ...saved } = repair(SAVED, json);
@@ -101,7 +101,7 @@ export class CheckFile {
 
   #onWritten(error: Error | undefined): undefined {
     if (error !== undefined && this.#fault === undefined) {
-      const text = `The results of the checks and a drain do not survive a restart: ${errorText(error)}`;
+      const text = `Health check results and drains will not survive a restart: ${errorText(error)}`;
       this.#logger.log(LogLevel.warn, `agent: ${text}. ${stateFileAdvice(error)}`);
     }
     this.#fault = error;

@@ -5,7 +5,7 @@ import { BodyDiscarder } from "./body_discarder.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import { probe, type ProbePlatform } from "./probes.ts";
 
-/** The longest interval while a roll-out observes the service. */
+/** The longest interval while a rollout observes the service. */
 const SHORT_INTERVAL_MS = 1_000;
 
 /**

@@ -166,7 +166,7 @@ export const CHECK_KEYS: ObjectKeys<CheckSpec> = {
       for (const [name, text] of Object.entries(value)) {
         check(
           HEADER_NAME.test(name),
-          "an object with names of headers, other than Connection and those about a body",
+          "an object of valid header names, excluding Connection and headers that describe a body",
         );
         check(
           typeof text === "string" && !/\p{Cc}/u.test(text),
@@ -227,7 +227,7 @@ function parseCheck(object: JsonObject): CheckSpec {
   const given = Object.keys(object).filter((key) => object[key] !== null).map((key) => key.toLowerCase());
   if (spec.tags.size === 0) {
     throw new ConfigError(
-      `Invalid check: 'tags' is missing. Name the tags that it guards, such as {"web": "8080"}`,
+      `Invalid check: 'tags' is missing. List the tags to publish while the check passes, such as {"web": "8080"}`,
     );
   }
   if (KINDS.filter((kind) => given.includes(kind)).length !== 1) {
@@ -253,5 +253,5 @@ function withAuthorities(spec: CheckSpec, files: Pick<Files, "readText">): Check
   if (spec.caFile === "") return spec;
   const authorities = orExplain("Invalid check: 'tls_ca_file'", () => files.readText(spec.caFile));
   if (authorities.includes("-----BEGIN CERTIFICATE-----")) return { ...spec, authorities };
-  throw new ConfigError(`Invalid check: 'tls_ca_file': ${spec.caFile} has no certificate in the format PEM`);
+  throw new ConfigError(`Invalid check: 'tls_ca_file': ${spec.caFile} contains no PEM certificate`);
 }

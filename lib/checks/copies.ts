@@ -51,7 +51,7 @@ export function validateTags(specs: readonly CheckSpec[], own: Tags, protocol: n
       const other = first.get(key) ?? value;
       if (other !== value && [other, value].some((each) => portsOf(each).length !== 1)) {
         throw new ConfigError(
-          `Two checks have the tag '${key}' with different values. Give it one value, or a port in each check`,
+          `Two checks have the tag '${key}' with different values. Use the same value, or make each value a port`,
         );
       }
       first.set(key, other);
@@ -60,7 +60,7 @@ export function validateTags(specs: readonly CheckSpec[], own: Tags, protocol: n
   const { length } = encodeTags(new Map([...own, ...allTagsOf(specs)]), protocol & 0xff);
   if (specs.length === 0 || length <= META_BYTES_MAX) return;
   throw new ConfigError(
-    `With the tags of all checks, the tags have ${length} bytes, and the limit is ${META_BYTES_MAX}. Shorten or remove some`,
+    `The tags take ${length} bytes including the health check tags, but the limit is ${META_BYTES_MAX}. Shorten or remove some`,
   );
 }
 

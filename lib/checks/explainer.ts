@@ -35,7 +35,7 @@ export class Explainer {
   readonly #onResult: () => void;
   readonly #platform: ExplainerPlatform;
   readonly #due = new Timer(() => this.#beginIfDue());
-  readonly #timeout = new Timer(() => this.#end(`has not ended within ${formatGoDuration(TIMEOUT_MS)}`));
+  readonly #timeout = new Timer(() => this.#end(`timed out after ${formatGoDuration(TIMEOUT_MS)}`));
   /** The run that has no result yet. */
   #run: { readonly abort: AbortController; readonly output: OutputTail } | undefined = undefined;
   #beganMs = -Infinity;
@@ -112,7 +112,7 @@ export class Explainer {
       .then(({ failure }) => failure, errorText);
     this.#hasProcess = false;
     // `systemctl status` exits with 3 for a dead service, so a failure matters only without output.
-    const noOutputText = failure === undefined ? "has printed nothing" : `has failed: ${failure}`;
+    const noOutputText = failure === undefined ? "printed nothing" : `failed: ${failure}`;
     if (run === this.#run) this.#end(linesOf(run.output).length === 0 ? noOutputText : "");
     this.#beginIfDue();
   }
@@ -124,7 +124,7 @@ export class Explainer {
     clock.disarm(this.#timeout);
     if (this.#hasProcess) abort.abort();
     this.#run = undefined;
-    const lines = [...linesOf(output), ...remark === "" ? [] : [`(the command of 'explain' ${remark})`]];
+    const lines = [...linesOf(output), ...remark === "" ? [] : [`(the 'explain' command ${remark})`]];
     const process = decodeProcessLine(lines.at(-1) ?? "");
     const atMs = clock.wallMs();
     this.newest = process === undefined ? { atMs, lines: lines.slice(-LINES_MAX) } : {
@@ -137,7 +137,7 @@ export class Explainer {
   }
 }
 
-/** The lines keep their indentation, and the words of the command: those name the service, and so does its log. */
+/** Keeps indentation. Doesn't hide the command's arguments, because they name the service, which also appears in its log. */
 function linesOf(output: OutputTail): string[] {
   const bytes = output.bytes();
   const lines = readableOutput(bytes, []).toWellFormed().split("\n")

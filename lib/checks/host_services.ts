@@ -76,7 +76,7 @@ export class HostServices {
   async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
     if (isOn && (this.#checks?.specs.length ?? 0) === 0) {
       throw new Error(
-        "This agent has no checks, and a drain removes only their tags. Use 'serf tags -delete'",
+        "This agent has no health checks, so there is nothing to drain. To remove an ordinary tag, use 'serf tags -delete'",
       );
     }
     this.#context.requireAlive();

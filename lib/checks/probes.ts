@@ -20,6 +20,7 @@ const REASON_LENGTH_MAX = 200;
 
 /** Django, Rails and RFC 9110 refuse a request for an unknown domain with these. */
 const WRONG_HOST_STATUSES = [400, 403, 421];
+/** Changing this text changes the `cause` label of `serf_check_failure_info`. */
 const HOST_ADVICE = "If it needs its domain in the header Host, repeat 'serf app add' with -host=DOMAIN";
 
 /** Matches interim answers such as `103 Early Hints`, which come before the status. See RFC 9110, 15.2. */
@@ -112,8 +113,8 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
 
 function statusFailure(status: number, headers: CheckSpec["headers"]): string {
   const isRedirect = status >= 300 && status < 400;
-  const failure = `HTTP status ${status}${isRedirect ? ": a check follows no redirect" : ""}`;
-  // A check that acts as a proxy, as those of `serf app` do, may also have to name the domain.
+  const failure = `HTTP status ${status}${isRedirect ? ": health checks don't follow redirects" : ""}`;
+  // A check that imitates a proxy, like the `serf app` checks, may also have to name the domain.
   const names = Object.keys(headers).map((name) => name.toLowerCase());
   const lacksHost = names.includes("x-forwarded-proto") && !names.includes("host");
   return lacksHost && (isRedirect || WRONG_HOST_STATUSES.includes(status))

@@ -84,7 +84,7 @@ export class ServiceChecks {
     return this.#checks.map(({ spec }) => spec);
   }
 
-  /** The tags of all checks, also those that do not exist now. */
+  /** The tags of all checks, including tags that are not currently published. */
   get configuredTags(): Record<string, string> {
     return Object.fromEntries(allTagsOf(this.specs));
   }
@@ -120,14 +120,17 @@ export class ServiceChecks {
     this.#isRunning = true;
     for (const target of this.#drains.targets) {
       const text = target === ALL
-        ? "This agent is still drained. 'serf drain -off' gives the tags of its checks back"
-        : `The service ${target} is still drained. 'serf drain -off ${target}' ends that`;
+        ? "This agent is still drained. Run 'serf drain -off' to restore its health check tags"
+        : `The service ${target} is still drained. Run 'serf drain -off ${target}' to restore it`;
       this.#log(LogLevel.warn, text);
     }
     const present = allTagsOf(this.specs);
     const vanished = this.#file?.savedServices.filter((service) => !present.has(service)) ?? [];
     for (const service of vanished) {
-      this.#log(LogLevel.warn, `The service ${service} had a check before this start, and has none now`);
+      this.#log(
+        LogLevel.warn,
+        `The service ${service} had a health check before the agent restarted, but no longer has one`,
+      );
       this.#context.record("service-vanished", service, "");
     }
     if (this.#checks.length > 0 || vanished.length > 0) this.#file?.save();
@@ -151,7 +154,7 @@ export class ServiceChecks {
     }
   }
 
-  /** @throws {ConfigError} if the other tags of the agent leave no room for those of the checks. */
+  /** @throws {ConfigError} if the other tags of the agent leave no room for the health check tags. */
   validateTags(own: Tags, protocol: number, specs: readonly CheckSpec[] = this.specs): void {
     validateTags(specs, own, protocol);
   }
@@ -205,16 +208,19 @@ export class ServiceChecks {
       this.#save().catch(fail("a restart would undo that")),
     ]);
     if (isOn) {
-      return this.#file === undefined ? ["The agent has no snapshot, so a restart ends the drain"] : [];
+      return this.#file === undefined ? ["The agent has no snapshot, so a restart will end the drain"] : [];
     }
     const rest = this.#drains.targets.filter((target) => this.#checksOf([target], named).length > 0);
     return [
       ...this.#checksOf(named).some(({ spec }) => this.#isHeld(spec)) ? [HOLD_TEXT] : [],
+      // Version 1.4.0 of `serf drain` matches the first sentence.
       ...rest.map((target) =>
-        `The drain of ${target || "all services"} goes on. 'serf drain -off' ends all drains`
+        `The drain of ${target || "all services"} goes on. Run 'serf drain -off' to end all drains`
       ),
       ...this.#checksOf(named).filter(({ state, spec }) => state.status === "failing" && !spec.mayFail)
-        .map(({ spec, state }) => `The check '${spec.name}' fails, so its tags stay away: ${state.reason}`),
+        .map(({ spec, state }) =>
+          `The check '${spec.name}' is failing, so its tags are not published: ${state.reason}`
+        ),
     ];
   }
 
@@ -261,7 +267,7 @@ export class ServiceChecks {
     if (this.#isRunning) { for (const { runner } of this.#checksOf(targets)) runner.shortenInterval(forMs); }
   }
 
-  /** Runs the checks of these services at once, and lets their results count. @returns those that must pass. */
+  /** Runs the checks of these services at once, and lets their results count. @returns the results of the required checks. */
   async rerunChecks(targets: readonly string[]): Promise<CheckResult[]> {
     const results = await Promise.all(
       this.#checksOf(targets).map(async ({ spec, state, runner }) => {
@@ -269,7 +275,7 @@ export class ServiceChecks {
         state.reset();
         if (this.#isRunning) await runner.runNow();
         const failure = state.runs === runs
-          ? "a reload or the end of the agent has stopped it"
+          ? "it was interrupted by a reload or an agent shutdown"
           : state.reason;
         return this.#isRequiredFor(spec, targets)
           ? [{ name: spec.name, services: [...spec.tags.keys()], failure, threshold: spec.threshold }]
@@ -355,7 +361,7 @@ export class ServiceChecks {
     this.#pendingUndrains.delete(redrained);
     if (!this.#isRunning) throw new Error("The agent is shutting down, and stays drained");
     if (targets.some((target) => redrained.includes(target))) {
-      throw new Error("Another drain has begun meanwhile, so the agent stays drained");
+      throw new Error("Another drain started in the meantime, so the agent stays drained");
     }
     for (const target of targets.filter((target) => this.#drains.end(target))) {
       this.#log(LogLevel.info, `The drain ${target === ALL ? "" : `of ${target} `}has ended`);
@@ -378,7 +384,7 @@ export class ServiceChecks {
     { status, reason, delayMs }: CheckState,
     before: CheckState["status"],
   ): void {
-    // A service is expected to be down for a moment in a roll-out.
+    // A service is expected to be down for a moment during a rollout.
     const { name, mayFail } = spec;
     const record = this.#isHeld(spec) ? () => {} : this.#context.record;
     if (status === "failing") {

@@ -16,7 +16,7 @@ export interface Hold {
 
 /** What the deployments on this host mean for its services, beside the holds. */
 export interface DeploymentActivity {
-  /** The targets whose checks a roll-out or a catch-up that has begun will wait for. */
+  /** The targets whose checks a rollout or a catch-up that has begun will wait for. */
   readonly deploying: readonly string[];
   /** The retained names whose last run has failed. */
   readonly failed: readonly string[];

@@ -93,7 +93,7 @@ export class DnsServer {
     });
     if (!isLoopback(sockets.bound.ip) && parts.options().allowedNetworks.length === 0) {
       this.#warn(
-        `Every host that reaches ${sockets.bound} can look up members and tags. Set allowed_networks`,
+        `Any host that can reach ${sockets.bound} can look up members and tags. Set allowed_networks`,
       );
     }
     void this.#clients.run();
@@ -121,11 +121,11 @@ export class DnsServer {
     if (!isLimited || !reply.isTruncated) return;
     this.counters.rateLimited++;
     this.#warn(
-      `Replies to ${from.host} over UDP exceed the rate limit. They are truncated, so that it asks over TCP`,
+      `Replies to ${from.host} over UDP exceed the rate limit. Truncating them to make the client retry over TCP`,
     );
   }
 
-  /** @returns undefined if `request` is no query. */
+  /** @returns undefined if `request` is not a query. */
   #answer(request: Uint8Array, datagramBytesMax?: number): Reply | undefined {
     if (!isQuery(request)) return undefined;
     const options = this.#options();
@@ -134,7 +134,7 @@ export class DnsServer {
     this.regularNames.add(reply.name, reply.code === "NOERROR");
     const { leftOut } = this.#zone;
     if (leftOut > 0) {
-      this.#warn(`The members have too many tags: ${leftOut} members are missing in the answers`);
+      this.#warn(`The members have too many tags: ${leftOut} members are missing from DNS answers`);
     }
     return reply;
   }

@@ -48,7 +48,7 @@ export function checkAccess(
   // `Sec-Fetch-Site`.
   const isFromOwnSite = ["same-origin", "none", null].includes(headers.get("sec-fetch-site"));
   if (!isFromOwnPage || !isFromOwnSite && isPublic !== true) {
-    throw new HttpError(403, "Requests from pages of other sites are refused.");
+    throw new HttpError(403, "Cross-site requests are not allowed.");
   }
   const sent = sentToken(headers);
   const token = access.isOpen ? access.initial : access.find(sent);
@@ -60,7 +60,7 @@ export function checkAccess(
   if (isPublic === true) return token;
   if (token === undefined) {
     if (sent !== "") audit?.onWrongToken(remote);
-    throw new HttpError(401, "Send the header 'Authorization: Bearer TOKEN' with a token of the agent.");
+    throw new HttpError(401, "Send the header 'Authorization: Bearer TOKEN' with one of the agent's tokens.");
   }
   const needed = command === undefined ? "admin" : RPC_COMMANDS[command].role;
   if (!roleIncludes(token.role, needed)) {

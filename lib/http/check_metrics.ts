@@ -19,7 +19,7 @@ export function serviceMetrics(report: AgentReport): Metrics {
 
 function failedRunMetrics(failedRuns: readonly FailedRuns[]): Metrics {
   const values = failedRuns.map(({ name, members }) => [name.toWellFormed(), members.length] as const);
-  const about = "The number of live members on which the last run of a retained name has failed.";
+  const about = "The number of live members on which the last run of a retained event failed.";
   return values.length === 0 ? {} : { serf_retained_failed_members: [about, { by: "name", values }] };
 }
 
@@ -29,7 +29,7 @@ function copyMetrics(services: readonly Service[]): Metrics {
       return [[name.toWellFormed(), state], copies.filter((copy) => copy.state === state).length] as const;
     })
   );
-  const about = "The number of copies of a service in the cluster, by their state.";
+  const about = "The number of copies of a service in the cluster, by state.";
   return services.length === 0 ? {} : { serf_service_copies: [about, { by: ["service", "state"], values }] };
 }
 
@@ -38,7 +38,7 @@ export function deployedMetrics({ deployed = [] }: AgentReport): Metrics {
   const values = deployed.map(({ name, version = "", state }) =>
     [[name.toWellFormed(), version, state], 1] as const
   );
-  const about = "The version and the state of this host's last run of a name. The value is always 1.";
+  const about = "The version and state of each event's last deployment on this host. The value is always 1.";
   return values.length === 0
     ? {}
     : { serf_deployed_info: [about, { by: ["name", "version", "state"], values }] };
@@ -54,23 +54,26 @@ export function checkMetrics({ serviceChecks = [], drainedAtMs }: AgentReport): 
   const failing = serviceChecks.filter(({ status }) => status === "failing");
   return {
     serf_check_failing: [
-      "1 while a check fails, else 0.",
+      "1 while a health check is failing, else 0.",
       byCheck(({ status }) => Number(status === "failing")),
     ],
     serf_check_excused: [
-      "1 if a check may fail, because it has may_fail or is drained, else 0.",
+      "1 if a health check is allowed to fail (it has may_fail, is drained or is starting), else 0.",
       byCheck(({ isExcused = false }) => Number(isExcused)),
     ],
-    serf_check_failure_info: ["Why a check fails. The value is always 1.", {
+    serf_check_failure_info: ["Why a health check is failing. The value is always 1.", {
       by: ["check", "cause"],
       values: failing.map(({ name, reason }) => [[name.toWellFormed(), causeOf(reason)], 1]),
     }],
     serf_check_last_change_timestamp_seconds: [
-      "When a check last began to pass or to fail, since the Unix epoch.",
+      "When a health check last changed state, as a Unix timestamp.",
       byCheck(({ sinceMs }) => sinceMs / 1_000),
     ],
-    serf_check_runs_total: ["The number of runs of a check.", byCheck(({ runs }) => runs)],
-    serf_check_failures_total: ["The number of failed runs of a check.", byCheck(({ failures }) => failures)],
+    serf_check_runs_total: ["The number of health check runs.", byCheck(({ runs }) => runs)],
+    serf_check_failures_total: [
+      "The number of failed health check runs.",
+      byCheck(({ failures }) => failures),
+    ],
     serf_drained: ["1 from 'serf drain' until 'serf drain -off', else 0.", Number(drainedAtMs !== undefined)],
   };
 }

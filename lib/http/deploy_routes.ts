@@ -12,12 +12,12 @@ export const DEPLOY_ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/deployed",
     command: "deployed",
-    summary: "The version that each host runs, and the roll-outs. The agent asks all members.",
+    summary: "Lists rollouts and the version on each host. The agent queries all members.",
     parameters: {
       name: "Only the event with this name.",
-      history: "With a name, `true` adds the earlier runs.",
+      history: "Set to `true` to include earlier runs. Requires `name`.",
     },
-    statuses: { 501: "The agent that `serf ui` asks is too old." },
+    statuses: { 501: "The agent that `serf ui` is connected to is too old." },
     schema: DEPLOYED,
     answer: async ({ context, query }) =>
       jsonResponse(await context.source.deployed(query.get("name") ?? "", query.get("history") === "true")),
@@ -27,7 +27,7 @@ export const DEPLOY_ROUTES: readonly Route[] = [
     path: "/v1/retained",
     command: "retained",
     summary: "The retained values of the cluster.",
-    statuses: { 501: "The agent that `serf ui` asks is too old." },
+    statuses: { 501: "The agent that `serf ui` is connected to is too old." },
     schema: RETAINED,
     answer: async ({ context }) => jsonResponse({ values: await context.source.retained.list() }),
   },
@@ -48,14 +48,14 @@ export const DEPLOY_ROUTES: readonly Route[] = [
     method: "DELETE",
     path: "/v1/retained/{name}",
     command: "retained-delete",
-    summary: "Deletes a retained value in the whole cluster.",
+    summary: "Deletes a retained value from the whole cluster.",
     parameters: { name: "The name of the event." },
     statuses: { 204: "The value was deleted.", 404: "There is no such value." },
     async answer({ context, path }) {
       if (await orRefuse(context.source.retained.delete(path["name"]!))) {
         return new Response(null, { status: 204 });
       }
-      throw new HttpError(404, "No value of this name is retained.");
+      throw new HttpError(404, "No retained value has this name.");
     },
   },
 ];

@@ -17,15 +17,15 @@ export function lossMetrics(losses: Losses): Metrics {
   });
   return {
     serf_user_events_missed_total: ["User events that did not arrive in time.", totals["events-missed"]],
-    serf_user_events_late_total: ["Missed user events that have arrived afterwards.", totals.late],
-    serf_handler_dropped_runs_total: ["Runs of event handlers that were dropped.", totals["runs-dropped"]],
+    serf_user_events_late_total: ["Missed user events that arrived later.", totals.late],
+    serf_handler_dropped_runs_total: ["Event handler runs that were dropped.", totals["runs-dropped"]],
     serf_rpc_dropped_events_total: [
       "Events that were not sent to an RPC client, because it read too slowly.",
       totals["stream-dropped"],
     ],
     serf_recent_losses: [
-      "Missed or dropped events by their sender, until an hour after the last one of their kind. Late events do not count. " +
-      "The empty name stands for unknown senders, and for those after the first 16.",
+      "Missed or dropped events by sender, reported for an hour after the last loss of that kind. Late events do not count. " +
+      "An empty name covers unknown senders and any beyond the first 16.",
       { by: ["kind", "sender"], values: bySender },
     ],
   };

@@ -33,7 +33,9 @@ export function openApiDocument(routes: readonly Route[]): unknown {
     security: [{ token: [] }],
     paths,
     components: {
-      securitySchemes: { token: { type: "http", scheme: "bearer", description: "A token of the agent." } },
+      securitySchemes: {
+        token: { type: "http", scheme: "bearer", description: "One of the agent's tokens." },
+      },
     },
   };
 }

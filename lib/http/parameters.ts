@@ -11,7 +11,7 @@ const NAME_CHARS_MAX = 512;
 export function tagFilter(query: URLSearchParams): (tags: Readonly<Record<string, string>>) => boolean {
   const wanted = query.getAll("tag").map((text): [string, string] => {
     const end = text.indexOf("=");
-    if (end <= 0) throw new HttpError(400, "Write the parameter 'tag' as 'key=value'.");
+    if (end <= 0) throw new HttpError(400, "The 'tag' parameter must have the form 'key=value'.");
     return [text.slice(0, end), text.slice(end + 1)];
   });
   return (tags) => wanted.every(([key, value]) => Object.hasOwn(tags, key) && tags[key] === value);
@@ -22,7 +22,7 @@ export function portNumber(query: URLSearchParams): number {
   const text = single(query, "port") ?? "";
   const port = Number(text);
   if (/^\d+$/.test(text) && port >= 1 && port <= 65_535) return port;
-  throw new HttpError(400, "Write the parameter 'port' as a number from 1 to 65535.");
+  throw new HttpError(400, "The 'port' parameter must be a number from 1 to 65535.");
 }
 
 /** Reads the parameters `since`, `until` and `member`. The default is the last day. @throws {HttpError} 400. */
@@ -33,10 +33,12 @@ export function historyPeriod(query: URLSearchParams, nowMs: number): HistoryPer
   const { beginMs, endMs } = periodOf(since, until, nowMs);
   const beginAgeMs = age("since", since, nowMs - beginMs);
   const endAgeMs = age("until", until, nowMs - endMs);
-  if (beginAgeMs <= endAgeMs) throw new HttpError(400, "'since' must be earlier than 'until' and now.");
+  if (beginAgeMs <= endAgeMs) {
+    throw new HttpError(400, "'since' must be in the past and earlier than 'until'.");
+  }
   const member = single(query, "member") ?? "";
   if (member.length > NAME_CHARS_MAX) {
-    throw new HttpError(400, "The parameter 'member' is too long for a name.");
+    throw new HttpError(400, "The 'member' parameter is too long to be a member name.");
   }
   return { beginAgeMs, endAgeMs, member };
 }
@@ -47,18 +49,18 @@ export function historyPeriod(query: URLSearchParams, nowMs: number): HistoryPer
  */
 export function refuseOthers(query: URLSearchParams, names: readonly string[]): void {
   const other = query.keys().find((name) => !names.includes(name));
-  if (other !== undefined) throw new HttpError(400, `There is no parameter '${other.slice(0, 64)}' here.`);
+  if (other !== undefined) throw new HttpError(400, `Unknown parameter '${other.slice(0, 64)}'.`);
 }
 
 /** @returns the value of a parameter that cannot be repeated. @throws {HttpError} 400. */
 export function single(query: URLSearchParams, name: string): string | undefined {
   const [value, ...more] = query.getAll(name);
-  if (more.length > 0) throw new HttpError(400, `Write the parameter '${name}' only once.`);
+  if (more.length > 0) throw new HttpError(400, `The '${name}' parameter cannot be repeated.`);
   return value;
 }
 
 /**
- * Returns the age of one end of a period in milliseconds, or 0 for a time to come.
+ * Returns the age of one end of a period in milliseconds, or 0 for a future time.
  * @param readMs the age that {@linkcode periodOf} has read. If it is NaN, the text can still be a duration such as `0`.
  */
 function age(name: string, text: string | undefined, readMs: number): number {
@@ -71,6 +73,6 @@ function age(name: string, text: string | undefined, readMs: number): number {
   }
   throw new HttpError(
     400,
-    `Write the parameter '${name}' as an age, such as 90m or 24h, or as a time, such as 01:40.`,
+    `The '${name}' parameter must be an age, such as 90m or 24h, or a time, such as 01:40.`,
   );
 }

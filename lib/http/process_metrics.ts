@@ -44,14 +44,14 @@ export function processMetrics(agent: Agent, platform: Platform, dns?: DnsCounte
       ...dnsMetrics(dns),
       ...fileMetrics(await platform.openFiles()),
       process_cpu_seconds_total: [
-        "Processor time of the agent, user and system together.",
+        "Total user and system CPU time used by the agent.",
         platform.cpuTimeMs() / 1_000,
       ],
       process_resident_memory_bytes: [
         "The resident memory of the agent.",
         platform.memoryUsage().residentBytes,
       ],
-      process_start_time_seconds: ["When the agent was started, since the Unix epoch.", startedAtMs / 1_000],
+      process_start_time_seconds: ["When the agent started, as a Unix timestamp.", startedAtMs / 1_000],
     });
 }
 
@@ -73,7 +73,7 @@ function trafficMetrics({ serf, transport }: Agent): Metrics {
       "Accepted TCP connections that were refused because of a limit, or ended without a valid request.",
       sockets.streamsRefused + sockets.streamsFailed + counters.streamsFailed,
     ],
-    serf_refused_messages_total: ["Received packets and TCP requests that were dropped, by the reason.", {
+    serf_refused_messages_total: ["Received packets and TCP requests that were dropped, by reason.", {
       by: "reason",
       values: [
         ["wrong_key", counters.undecryptable],
@@ -97,12 +97,15 @@ function detectorMetrics({ serf: { memberlist: { counters } } }: Agent): Metrics
     serf_probes_total: ["Probes of other members.", counters.probes],
     serf_probe_failures_total: ["Probes without an answer.", counters.probesFailed],
     serf_refutations_total: [
-      "How often other members suspected this agent, and it refuted that.",
+      "How many times this agent refuted a suspicion that it had failed.",
       counters.refutes,
     ],
-    serf_push_pulls_total: ["Exchanges of the whole state with a member.", counters.pushPulls],
-    serf_push_pull_failures_total: ["Failed exchanges of the whole state.", counters.pushPullsFailed],
-    serf_name_conflicts_total: ["Messages about a known member with another address.", counters.conflicts],
+    serf_push_pulls_total: ["Full state syncs (push/pull) with other members.", counters.pushPulls],
+    serf_push_pull_failures_total: ["Failed full state syncs.", counters.pushPullsFailed],
+    serf_name_conflicts_total: [
+      "Messages that gave a different address for a known member.",
+      counters.conflicts,
+    ],
   };
 }
 
@@ -113,19 +116,19 @@ function findingMetrics({ config: { diagnosisIntervalMs }, lastDiagnosis }: Agen
   const groups = Map.groupBy(recent, ({ code, severity }) => `${code} ${severity}`);
   return {
     serf_findings: [
-      "The problems that the last diagnosis of this agent found. They are shown for 10 minutes, or until the next " +
-      "diagnosis of diagnosis_interval is due.",
+      "Problems found by this agent's last diagnosis. They are shown for 10 minutes, or until the next " +
+      "scheduled diagnosis (diagnosis_interval) is due.",
       {
         by: ["code", "severity"],
         values: groups.entries().map(([key, { length }]) => [key.split(" "), length]),
       },
     ],
     serf_last_diagnosis_timestamp_seconds: [
-      "When this agent last searched for problems, since the Unix epoch. 0 means never.",
+      "When this agent last ran a diagnosis, as a Unix timestamp. 0 means never.",
       writtenAtMs / 1_000,
     ],
     serf_diagnosis_interval_seconds: [
-      "The option diagnosis_interval. 0 means that the agent does not search for problems by itself.",
+      "The diagnosis_interval option. 0 means that automatic diagnosis is off.",
       diagnosisIntervalMs / 1_000,
     ],
   };
@@ -134,11 +137,11 @@ function findingMetrics({ config: { diagnosisIntervalMs }, lastDiagnosis }: Agen
 function runMetrics({ history, reporter }: Agent): Metrics {
   return {
     serf_pause_seconds: [
-      "Periods of half a second or more in which the process did not run: it was stopped, or had no processor time.",
+      "Periods of half a second or more in which the process did not run: it was stopped, or got no CPU time.",
       reporter.pauseMs,
     ],
     serf_restarts_last_hour: [
-      "How often the agent was started again in the last hour. Always 0 without the option history_path.",
+      "The number of agent restarts in the last hour. Always 0 unless history_path is set.",
       history.restartsIn(HOUR_MS),
     ],
   };
@@ -146,16 +149,16 @@ function runMetrics({ history, reporter }: Agent): Metrics {
 
 function dnsMetrics(dns: DnsCounters | undefined): Metrics {
   return dns === undefined ? {} : {
-    serf_dns_replies_total: ["Replies of the DNS server, by the response code.", {
+    serf_dns_replies_total: ["DNS replies, by response code.", {
       by: "code",
       values: dns.replies,
     }],
-    serf_dns_truncated_replies_total: ["DNS replies without room for all records.", dns.truncated],
+    serf_dns_truncated_replies_total: ["DNS replies truncated because not all records fit.", dns.truncated],
     serf_dns_rate_limited_replies_total: [
       "DNS replies that were truncated because of the rate limit.",
       dns.rateLimited,
     ],
-    serf_dns_dropped_total: ["Datagrams and connections that the DNS server dropped, by the reason.", {
+    serf_dns_dropped_total: ["Datagrams and connections that the DNS server dropped, by reason.", {
       by: "reason",
       values: Object.entries(dns.dropped),
     }],
@@ -164,7 +167,7 @@ function dnsMetrics(dns: DnsCounters | undefined): Metrics {
 
 function fileMetrics(files: OpenFiles | undefined): Metrics {
   return files === undefined ? {} : {
-    process_open_fds: ["Open files and sockets of the agent.", files.open],
+    process_open_fds: ["Files and sockets that the agent has open.", files.open],
     process_max_fds: ["How many files and sockets the agent can open.", files.max],
   };
 }

@@ -15,7 +15,7 @@ const STATUSES = ["alive", "leaving", "left", "failed"] as const;
 /**
  * Derives metrics from an agent's report.
  * @param isReady whether `GET /readyz` answers with `ok`.
- * @param commands the configured event handlers. A report has only those that have run. But Prometheus does not see the
+ * @param commands the configured event handlers. A report has only handlers that ran. But Prometheus does not see the
  *   first increase of a counter that did not exist before.
  * @returns text in the format of Prometheus.
  */
@@ -43,21 +43,21 @@ export function reportMetrics(
       values: [[version, 1]],
     }],
     serf_ready: [
-      "1 if the agent has joined its cluster and sees other members, else 0. /readyz tells the reason.",
+      "1 if the agent has joined its cluster and sees other members, else 0. /readyz gives the reason.",
       Number(isReady),
     ],
     serf_members: ["The number of members by status.", { by: "status", values: statuses }],
     serf_health_score: ["The health score of this agent (Lifeguard). 0 is healthy.", healthScore],
     serf_encryption: [
-      "1 for the state of this agent: none (no key), not_enforced (it accepts or sends unencrypted messages) or enforced.",
+      "1 for this agent's encryption state: none (no key), not_enforced (it accepts or sends unencrypted messages) or enforced.",
       encryptionStates(report),
     ],
-    serf_queue_messages: ["The number of messages that wait to be sent to other members.", {
+    serf_queue_messages: ["The number of messages waiting to be sent to other members.", {
       by: "queue",
       values: Object.entries(queues),
     }],
     serf_member_failures_total: [
-      `How often a member was declared failed. Of more than ${MEMBERS_MAX} members, only the most unstable ones are listed.`,
+      `How often a member was declared failed. Only the ${MEMBERS_MAX} least stable members are listed.`,
       byMember("failures"),
     ],
     serf_member_returns_total: ["How often a failed member became alive again.", byMember("returns")],
@@ -74,15 +74,15 @@ export function reportMetrics(
       byCommand(({ failures }) => failures),
     ],
     serf_handler_last_failure_timestamp_seconds: [
-      "When an event handler last failed, since the Unix epoch. 0 means never.",
+      "When an event handler last failed, as a Unix timestamp. 0 means never.",
       byCommand(({ failedAtMs }) => failedAtMs / 1_000),
     ],
     serf_handler_waiting_events: [
-      "The number of events that wait for an event handler.",
+      "The number of events waiting for an event handler.",
       byCommand(({ waiting }) => waiting),
     ],
     serf_handler_last_duration_seconds: [
-      "The duration of the last run of an event handler.",
+      "How long an event handler's last run took.",
       byCommand(({ lastMs }) => lastMs / 1_000),
     ],
     ...checkMetrics(report),

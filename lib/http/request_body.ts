@@ -34,7 +34,7 @@ async function readBytes(request: Request): Promise<Uint8Array> {
   let length = 0;
   for await (const chunk of request.body ?? []) {
     length += chunk.length;
-    if (length > BODY_BYTES_MAX) throw new HttpError(413, `The body has more than ${BODY_BYTES_MAX} bytes.`);
+    if (length > BODY_BYTES_MAX) throw new HttpError(413, `The body is larger than ${BODY_BYTES_MAX} bytes.`);
     chunks.push(chunk);
   }
   return concatBytes(chunks);

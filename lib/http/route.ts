@@ -56,7 +56,7 @@ export interface Route {
   readonly summary: string;
   /** True if the route needs no token. */
   readonly isPublic?: true;
-  /** True for a health check. It tells nothing secret, so the header `Host` may have any name, such as a load balancer's. */
+  /** True for a health check. It reveals no secrets, so the `Host` header may have any name, such as a load balancer's. */
   readonly isProbe?: true;
   /**
    * An RPC command with the same or a similar effect. A client needs a role that allows this command. If the field is
@@ -115,7 +115,7 @@ export function findRoute(routes: readonly Route[], method: string, path: string
   if (matches.length === 0) {
     throw new HttpError(
       404,
-      "There is no such path. The dashboard is at /ui/, a list of all paths at /v1/openapi.json.",
+      "Path not found. The dashboard is at /ui/, and /v1/openapi.json lists all paths.",
     );
   }
   throw new HttpError(405, `This path accepts ${matches.map(({ route }) => route.method).join(" and ")}.`);

@@ -34,7 +34,7 @@ export const ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "/healthz",
-    summary: "Tells whether the agent works.",
+    summary: "Reports whether the agent is running.",
     isPublic: true,
     isProbe: true,
     type: TEXT_TYPE,
@@ -43,7 +43,7 @@ export const ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "/readyz",
-    summary: "Tells whether the agent has joined its cluster and sees other members.",
+    summary: "Reports whether the agent has joined its cluster and sees other members.",
     isPublic: true,
     isProbe: true,
     type: TEXT_TYPE,
@@ -57,7 +57,7 @@ export const ROUTES: readonly Route[] = [
     method: "GET",
     path: "/metrics",
     command: "report",
-    summary: "The metrics in the text format of Prometheus.",
+    summary: "Metrics in the Prometheus text format.",
     type: METRICS_TYPE,
     answer: async ({ context }) => textResponse(await context.metrics(), 200, METRICS_TYPE),
   },
@@ -95,7 +95,7 @@ export const ROUTES: readonly Route[] = [
     schema: MEMBER,
     async answer({ context, path }) {
       const member = (await context.source.report()).members.find(({ name }) => name === path["name"]);
-      if (member === undefined) throw new HttpError(404, "There is no member of this name.");
+      if (member === undefined) throw new HttpError(404, "There is no member with this name.");
       return jsonResponse(member);
     },
   },
@@ -111,13 +111,13 @@ export const ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/services/{name}",
     command: "services",
-    summary: "One service. Up to 32 members are asked why their copies fail.",
+    summary: "One service. Up to 32 members are asked why their copies are failing.",
     parameters: { name: "The name of the service." },
     statuses: { 404: "No member has this service." },
     schema: SERVICES,
     async answer({ context, path }) {
       const found = await context.source.services(path["name"]!);
-      if (found.services.length === 0) throw new HttpError(404, "No member has a service of this name.");
+      if (found.services.length === 0) throw new HttpError(404, "No member has a service with this name.");
       return jsonResponse(found);
     },
   },
@@ -125,9 +125,9 @@ export const ROUTES: readonly Route[] = [
     method: "GET",
     path: "/v1/targets",
     command: "members",
-    summary: "The alive and the failed members as targets for Prometheus (HTTP service discovery).",
+    summary: "Alive and failed members as Prometheus targets (HTTP service discovery).",
     parameters: {
-      port: "The port from which Prometheus reads the metrics of each member. Required without 'service'.",
+      port: "The port that Prometheus scrapes on each member. Required without 'service'.",
       service: "Lists each copy of this service, healthy or not, with its own port unless 'port' is given.",
       tag: TAG,
     },
@@ -140,7 +140,7 @@ export const ROUTES: readonly Route[] = [
     path: "/v1/findings",
     command: "diagnose",
     summary:
-      "Finds out what is wrong with the cluster. Takes up to 10 s. A result that is less than 10 s old is reused.",
+      "Diagnoses problems in the cluster. Takes up to 10 s. A result that is less than 10 s old is reused.",
     parameters: { all: "'true' to check the links between all members." },
     schema: DIAGNOSIS,
     answer: async ({ context, query }) => jsonResponse(await context.diagnose(query.get("all") === "true")),
@@ -153,11 +153,11 @@ export const ROUTES: readonly Route[] = [
       "What happened in the cluster, as several members saw it. A result that is less than 10 s old may be reused.",
     parameters: {
       since:
-        "The start of the period: an age such as 90m, or a time such as 01:40 or yesterday on the agent's host. The default is 24h.",
-      until: "The end of the period, written in the same way. The default is 0s.",
-      member: "Only what happened to the member of this name.",
+        "The start of the period: an age such as 90m, or a time such as 01:40 or yesterday in the agent's time zone. The default is 24h.",
+      until: "The end of the period, in the same format. The default is 0s.",
+      member: "Only what happened to this member.",
     },
-    statuses: { 501: "The agent that `serf ui` asks keeps no history." },
+    statuses: { 501: "The agent that `serf ui` is connected to keeps no history." },
     schema: CLUSTER_HISTORY,
     answer: async ({ context, query }) => jsonResponse(await context.history(query)),
   },
@@ -209,7 +209,7 @@ export const ROUTES: readonly Route[] = [
     command: "query",
     summary:
       "Sends a query, and answers with Server-Sent Events: ack and response with the fields 'from' and " +
-      "'payload' (base64), and finally done. Its field 'lost' names the members whose responses were lost.",
+      "'payload' (base64), and finally done, whose 'lost' field lists the members whose responses were lost.",
     body: QUERY,
     type: EVENTS_TYPE,
     async answer({ context, fields, openStream }) {

@@ -77,7 +77,7 @@ export class RpcSource implements ClusterSource {
     if (capabilityOf({ deployed }) < Capability.records) {
       throw new HttpError(
         501,
-        "This agent is older than 1.4.0. Ask one that runs a newer version of this program.",
+        "This agent is older than 1.4.0. Upgrade it, or connect to a newer agent.",
       );
     }
     return await (await this.#client()).ask("deployed", { name, withHistory });
@@ -94,7 +94,7 @@ export class RpcSource implements ClusterSource {
     if (hasCopies((await this.report()).members)) return await this.#client();
     throw new HttpError(
       501,
-      "This agent is older than 1.3.0. Ask one that runs a newer version of this program.",
+      "This agent is older than 1.3.0. Upgrade it, or connect to a newer agent.",
     );
   }
 
@@ -111,7 +111,7 @@ export class RpcSource implements ClusterSource {
     return this.#ask("history", (client) => client.history(period), () => {
       throw new HttpError(
         501,
-        "This agent keeps no history. Ask one that runs a newer version of this program.",
+        "This agent keeps no history. Upgrade it, or connect to a newer agent.",
       );
     });
   }

@@ -21,7 +21,7 @@ export function targetsOf(members: readonly MemberReport[], query: URLSearchPara
   refuseOthers(query, ["port", "service", "tag"]);
   const service = single(query, "service");
   const hasTags = tagFilter(query);
-  if (service === "") throw new HttpError(400, "Write the name of a service as the parameter 'service'.");
+  if (service === "") throw new HttpError(400, "The 'service' parameter cannot be empty.");
   const port = service !== undefined && !query.has("port") ? undefined : portNumber(query);
   const isWanted = ({ status, tags }: MemberReport) => ["alive", "failed"].includes(status) && hasTags(tags);
   return members.filter(isWanted).flatMap((member) => {
@@ -44,7 +44,7 @@ export function targetsOf(members: readonly MemberReport[], query: URLSearchPara
 
 /**
  * Prometheus drops labels that begin with `__meta_` after its relabelling. So a member cannot choose labels such as
- * `job` or `__scheme__` with its tags, and a changed tag begins no new time series.
+ * `job` or `__scheme__` with its tags, and a changed tag doesn't start a new time series.
  */
 function labelsOf({ name, status, tags }: MemberReport): Record<string, string> {
   const ofTags = Object.entries(tags).map(([key, value]) => {

@@ -7,14 +7,20 @@ export function transferMetrics(sets: FileSets | undefined): Metrics {
   if (sets === undefined) return {};
   const { sentBytes, receivedBytes, rejectedPieces, damagedPieces, refusedRequests } = sets.counters;
   return {
-    serf_files_sent_bytes_total: ["Bytes of files that the agent has sent to other members.", sentBytes],
-    serf_files_received_bytes_total: ["Verified bytes of files from other members.", receivedBytes],
-    serf_files_rejected_pieces_total: ["Pieces from other members that had a wrong hash.", rejectedPieces],
-    serf_files_damaged_pieces_total: ["Kept pieces that were missing or changed on the disk.", damagedPieces],
+    serf_files_sent_bytes_total: ["Bytes of file data sent to other members.", sentBytes],
+    serf_files_received_bytes_total: [
+      "Verified bytes of file data received from other members.",
+      receivedBytes,
+    ],
+    serf_files_rejected_pieces_total: ["File pieces received with the wrong hash.", rejectedPieces],
+    serf_files_damaged_pieces_total: [
+      "Stored file pieces that were missing or modified on disk.",
+      damagedPieces,
+    ],
     serf_files_refused_requests_total: [
-      "Requests for pieces that were invalid, or too many.",
+      "File piece requests refused as invalid or over the limit.",
       refusedRequests,
     ],
-    serf_files_kept_bytes: ["The size of the sets of files that the agent keeps.", sets.keptBytes],
+    serf_files_kept_bytes: ["The total size of the file sets that the agent stores.", sets.keptBytes],
   };
 }

@@ -11,12 +11,12 @@ const FAILED_RUN = objectOf({
   failure: FAILURE,
   repeat: described(
     TEXT,
-    "The command that runs the retained payload on this host again. Missing if none can carry it, or if it would install other files.",
+    "The command that reruns the retained payload on this host. Omitted if the payload cannot be passed on a command line, or if the command would install different files.",
   ),
-  isRepeated: described(FLAG, "True if the host will try again. Otherwise missing."),
+  isRepeated: described(FLAG, "True if the host will try again. Omitted otherwise."),
   isKeptOut: described(
     FLAG,
-    "True if the host stays out of DNS, because it has never served. Otherwise missing.",
+    "True if the host stays out of DNS, because it has never served. Omitted otherwise.",
   ),
 }, ["repeat", "isRepeated", "isKeptOut"]);
 export type FailedRun = Of<typeof FAILED_RUN>;
@@ -35,50 +35,50 @@ export type UndeployedService = Of<typeof UNDEPLOYED_SERVICE>;
 export const DEPLOYMENT_FIELDS = {
   awaitedFiles: described(
     listOf(AWAITED),
-    "The retained events whose files this host does not get. Missing for none.",
+    "The retained events whose files this host cannot fetch. Omitted if empty.",
   ),
   failedRuns: described(
     listOf(FAILED_RUN),
-    "The retained events that have failed at their last run. Missing for none.",
+    "The retained events whose last run failed. Omitted if empty.",
   ),
   deployed: described(
     listOf(DEPLOYED_VERSION),
-    "The last run of up to 16 names. Missing before version 1.4.0.",
+    "The last run of each event, for up to 16 events. Omitted before version 1.4.0.",
   ),
   installations: described(
     listOf(INSTALLATION),
-    "Up to 16 names that have run here. Missing for none, and before version 1.6.0.",
+    "Up to 16 events that have run here. Omitted if empty, and before version 1.6.0.",
   ),
   /** This field and the next three exist only for some seconds after a diagnosis has asked for them. */
-  keptSets: described(listOf(KEPT_SET), "The files of the retained versions, and of the way back."),
+  keptSets: described(listOf(KEPT_SET), "The files of the retained versions and rollback targets."),
   unremovedCopies: described(
     listOf(objectOf({ path: TEXT, failure: FAILURE })),
-    "The directories of handlers' files that the agent cannot delete. Missing for none.",
+    "The directories of handlers' files that the agent cannot delete. Omitted if empty.",
   ),
-  freeBytes: described(NUMBER, "The room on the disk of the snapshot."),
-  diskBytes: described(NUMBER, "The size of that disk."),
+  freeBytes: described(NUMBER, "Free space on the disk that holds the snapshot."),
+  diskBytes: described(NUMBER, "The size of the disk that holds the snapshot."),
   unhandled: described(
     listOf(TEXT),
-    "The retained names that this host has run, but has no handler for any more. Missing for none.",
+    "Retained events that this host has run but no longer has a handler for. Omitted if empty.",
   ),
   undeployed: described(
     listOf(TEXT),
-    "The names that its handlers would deploy, but that are not retained and have never run here. Missing for none.",
+    "Events that this host's handlers would deploy, but that are not retained and have never run here. Omitted if empty.",
   ),
   undeployedServices: described(
     listOf(UNDEPLOYED_SERVICE),
-    "The services of its retained handlers for these names, if they have never passed here. Missing for none.",
+    "Services whose retained handler has never run, and whose checks have never passed here. Omitted if empty.",
   ),
   restarting: described(
     listOf(objectOf({ member: TEXT, name: TEXT })),
-    "The members that restart for a roll-out, with its name. Missing for none.",
+    "Members that are restarting for a rollout, with the rollout's name. Omitted if empty.",
   ),
 };
 export type DeploymentReport = {
   readonly [Key in keyof typeof DEPLOYMENT_FIELDS]?: Of<typeof DEPLOYMENT_FIELDS[Key]>;
 };
 
-/** The command that all advice names for going back. @param flags as they are typed, such as those of a selection. */
+/** The rollback command that all advice suggests. @param flags as they are typed, such as `-node` and `-tag`. */
 export function rollbackCommand(name: string, flags: readonly string[] = []): string {
   return shellCommand(["serf rollback", ...flags].join(" "), { name });
 }

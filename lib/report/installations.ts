@@ -11,16 +11,16 @@ const RUN_FAILURE = objectOf({
   failedAtMs: NUMBER,
   failure: FAILURE,
   isRollout: described(FLAG, "False for a catch-up or an event."),
-  hasNotBegun: described(FLAG, "True if no handler has started, so that the host has kept its version."),
+  hasNotBegun: described(FLAG, "True if no handler started, so the host kept its version."),
   isRefused: described(
     FLAG,
-    "True if a command 'prepare' has failed. Otherwise, and before version 1.7.0, missing.",
+    "True if a 'prepare' command failed. Omitted otherwise, and before version 1.7.0.",
   ),
-  followsFailure: described(FLAG, "True if the last run that began before it has failed too."),
+  followsFailure: described(FLAG, "True if the previous run that started also failed."),
   hasSucceededBefore: described(FLAG, "True if an earlier run of this version has succeeded here."),
   passedAtMs: described(
     NUMBER,
-    "Only if its checks have not passed in time, but pass now: since when they do.",
+    "When its checks started passing. Present only if they missed the deadline but are passing now.",
   ),
 }, ["isRefused", "passedAtMs"]);
 export type RunFailure = Of<typeof RUN_FAILURE>;
@@ -30,11 +30,11 @@ export const INSTALLATION = objectOf({
   name: TEXT,
   services: described(listOf(TEXT), "The services that its handlers deploy."),
   takesFiles: FLAG,
-  hasWayBack: described(FLAG, "True if another version has succeeded here, and was not taken back."),
-  failure: described(RUN_FAILURE, "Missing unless its last run has failed."),
+  hasWayBack: described(FLAG, "True if another version has succeeded here, and was not rolled back."),
+  failure: described(RUN_FAILURE, "Omitted unless its last run failed."),
   succeededAtMs: described(
     NUMBER,
-    "When its version was installed. Missing if that run has failed, or lasts.",
+    "When its version was installed. Omitted if that run failed or is still in progress.",
   ),
 }, ["failure", "succeededAtMs"]);
 export type Installation = Of<typeof INSTALLATION>;
@@ -43,8 +43,8 @@ export type Installation = Of<typeof INSTALLATION>;
 export const KEPT_SET = objectOf({
   name: TEXT,
   version: TEXT,
-  files: described(TEXT, "The id of the set."),
-  isRetained: described(FLAG, "False for the set that a rollback would go to."),
+  files: described(TEXT, "The ID of the file set."),
+  isRetained: described(FLAG, "False for the rollback target."),
   isPresent: FLAG,
 });
 export type KeptSet = Of<typeof KEPT_SET>;

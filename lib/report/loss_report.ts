@@ -16,11 +16,11 @@ export const LOSS = objectOf({
   reason: described(TEXT, "Why the last run of a handler was dropped; '' for the other kinds."),
   senders: described(
     listOf(objectOf({
-      name: described(TEXT, "'' stands for unknown senders, and for those after the first 16."),
-      count: described(NUMBER, "The lost events of this sender, without the late ones."),
-      late: described(NUMBER, "The events that were reported as missed, and have arrived afterwards."),
+      name: described(TEXT, "'' covers unknown senders and any beyond the first 16."),
+      count: described(NUMBER, "Lost events from this sender, excluding late ones."),
+      late: described(NUMBER, "The events that were reported as missed but arrived later."),
     })),
-    "The members that have sent the events.",
+    "The members that sent the events.",
   ),
 });
 export type LossReport = Of<typeof LOSS>;

@@ -10,12 +10,12 @@ const START_FAULT = objectOf({
 });
 
 export const NEXT_START = objectOf({
-  fault: described(START_FAULT, "Why the agent would not return to its cluster. Missing if it would."),
-  toReload: described(listOf(TEXT), "The options that were edited, and wait for a reload."),
-  toRestart: described(listOf(TEXT), "The options that were edited, and wait for a restart."),
+  fault: described(START_FAULT, "Why the agent would not return to its cluster. Omitted if it would."),
+  toReload: described(listOf(TEXT), "Edited options that need a reload."),
+  toRestart: described(listOf(TEXT), "Edited options that need a restart."),
   missingServers: described(
     listOf(TEXT),
-    "Those of them that a reload has read, and that name a server that does not run. Missing for none.",
+    "Options in 'toRestart' that a reload has read, but whose server is not running. Omitted if empty.",
   ),
   keys: described(listOf(TEXT), "Fingerprints of the keys that the agent would have."),
 }, ["fault", "missingServers"]);

@@ -41,27 +41,27 @@ export const MEMBER = objectOf({
   statusAtMs: TIME,
   reason: described(
     TEXT,
-    "What this agent saw when the status changed, for people. Missing if the member has announced its status itself.",
+    "What this agent saw when the status changed, as human-readable text. Omitted if the member announced its status itself.",
   ),
   tags: mapOf(TEXT),
-  copies: described(listOf(SERVICE_COPY), "The copies of its services. Missing if it cannot report them."),
+  copies: described(listOf(SERVICE_COPY), "The copies of its services. Omitted if it cannot report them."),
   copiesAtLeave: described(
     mapOf(NUMBER),
     "For each of its services, how many copies the cluster had just before it left. Only for a member that has left.",
   ),
   failedRuns: described(
     listOf(TEXT),
-    "Lists a retained name if its last run has failed on this member. If the names do not fit into a gossip message, the list contains one empty string. The field is missing if no run has failed.",
+    "The retained events whose last run failed on this member. If the names do not fit into a gossip message, the list contains one empty string. Omitted if no run has failed.",
   ),
   /** The version of the Serf protocol that the member uses. */
   protocol: NUMBER,
-  version: described(TEXT, "The version of its program; '' while unknown, as for HashiCorp's agents."),
+  version: described(TEXT, "Its Serf version; '' while unknown, as for HashiCorp's agents."),
   failures: described(NUMBER, "How often it was declared failed."),
   returns: described(NUMBER, "How often it became alive again."),
   refutations: described(NUMBER, "How often it refuted a suspicion."),
   returnedAtMs: described(
     listOf(TIME),
-    "The last 16 times at which it became alive again, the newest first.",
+    "The times of its last 16 recoveries, newest first.",
   ),
   /** The last members that suspected this member, the newest first. At most 4. */
   accusers: listOf(ACCUSER),
@@ -82,12 +82,12 @@ export const LINK_TEST = objectOf({
   /** The address to which the pings went. */
   address: ADDRESS,
   atMs: TIME,
-  udpMs: described(NUMBER, "The round-trip time over UDP. Missing when no ping was answered."),
+  udpMs: described(NUMBER, "The round-trip time over UDP. Omitted when no ping was answered."),
   udpBytes: described(NUMBER, "The largest UDP payload that was answered."),
   udpBytesMax: described(NUMBER, "The largest UDP payload that was sent."),
   tcpMs: described(
     NUMBER,
-    "The time of a ping over TCP, including the time to connect. Missing when no ping was answered.",
+    "The time of a ping over TCP, including the time to connect. Omitted when no ping was answered.",
   ),
   /** Why the last ping over TCP failed; "" when one was answered. */
   tcpError: TEXT,
@@ -140,8 +140,8 @@ const HANDLER = objectOf({
   /** How often the handler's command has ended, and how often it failed. */
   runs: NUMBER,
   failures: NUMBER,
-  runningSinceMs: described(NUMBER, "The start of the oldest current run; 0 if the handler does not run."),
-  waiting: described(NUMBER, "How many events wait for it."),
+  runningSinceMs: described(NUMBER, "The start of the oldest current run; 0 if the handler is not running."),
+  waiting: described(NUMBER, "How many events are waiting for it."),
   /** When the handler last ended. */
   endedAtMs: TIME,
   /** The duration of the handler's last run, and of its longest run. */
@@ -152,11 +152,11 @@ const HANDLER = objectOf({
   failedAtMs: TIME,
   /** Undefined if no run failed, or if it printed nothing. At most 200 characters, without the handler's arguments. */
   lastLine: described(OUTPUT, "The last line that the last failed run printed."),
-  isDeployment: described(FLAG, "True if the oldest current run belongs to a roll-out or a catch-up."),
-  wasDeployment: described(FLAG, "The same for the run that has ended last."),
+  isDeployment: described(FLAG, "True if the oldest current run belongs to a rollout or a catch-up."),
+  wasDeployment: described(FLAG, "True if the last completed run belonged to a rollout or a catch-up."),
   event: described(
     TEXT,
-    "The event of the oldest current run, or else of the last run, such as 'user:deploy'. Missing before version 1.6.0.",
+    "The event of the oldest current run, or else of the last run, such as 'user:deploy'. Omitted before version 1.6.0.",
   ),
   failedEvent: described(TEXT, "The event of the last failed run."),
   unresolved: described(
@@ -190,13 +190,16 @@ const REJOIN_FAULT = objectOf({
 
 const JOIN = objectOf({ addresses: listOf(TEXT), atMs: TIME });
 
-const RELOAD = objectOf({ atMs: TIME, keys: described(listOf(TEXT), "The options that it has changed.") });
+const RELOAD = objectOf({
+  atMs: TIME,
+  keys: described(listOf(TEXT), "The options that the reload changed."),
+});
 
 export const REPORT = objectOf({
   name: TEXT,
   /** The address that the agent advertises to other members. */
   address: ADDRESS,
-  cluster: described(TEXT, "The name of its cluster on its host. Missing for the plain service."),
+  cluster: described(TEXT, "The name of its cluster on its host. Omitted for the default cluster."),
   /** The version of the agent, such as `1.0.0`. */
   version: TEXT,
   startedAtMs: TIME,
@@ -204,13 +207,13 @@ export const REPORT = objectOf({
   /** The newest first, at most 16. Only an agent that keeps its history in a file knows them. */
   restartedAtMs: described(
     listOf(TIME),
-    "The times in the last hour at which it started after an unexpected end.",
+    "When it restarted after an unexpected exit, within the last hour.",
   ),
   /** From 0 to 7. */
   healthScore: described(NUMBER, "0 is healthy."),
   /** 0 if it is unknown. */
   probeTimeoutMs: described(NUMBER, "The probe timeout. A round trip should be shorter."),
-  timings: described(TIMINGS, "The other timings. Missing in the reports of versions before 1.4.0."),
+  timings: described(TIMINGS, "The other timings. Omitted in the reports of versions before 1.4.0."),
   aliveCount: described(NUMBER, "The number of members that it considers alive, itself included."),
   /** Empty without encryption. */
   keys: described(listOf(TEXT), "Fingerprints of the encryption keys, the primary key first."),
@@ -222,32 +225,35 @@ export const REPORT = objectOf({
   nameConflicts: described(listOf(NAME_CONFLICT), "Names that two hosts use at once."),
   refusals: described(
     listOf(REFUSAL),
-    "The last 16 senders and members that it has refused. Missing for none.",
+    "The last 16 senders and members that it has refused. Omitted if empty.",
   ),
-  queues: described(mapOf(NUMBER), "The number of messages that wait to be sent, by queue."),
+  queues: described(mapOf(NUMBER), "The number of messages waiting to be sent, by queue."),
   /** Undefined if there is none. */
-  storms: described(listOf(STORM), "The kinds of messages of which 1000 or more have just arrived."),
+  storms: described(listOf(STORM), "Message kinds that recently arrived 1000 or more times."),
   /** Undefined if there are none. */
   losses: described(
     listOf(LOSS),
-    "Missed or dropped events, until an hour after the last one of their kind.",
+    "Missed or dropped events, reported for an hour after the last loss of that kind.",
   ),
   /** The event handlers that have run at least once. */
   handlers: listOf(HANDLER),
   ...DEPLOYMENT_FIELDS,
-  /** Undefined if the agent never had any. A report for another agent has only those that fail or flap. */
-  serviceChecks: described(listOf(SERVICE_CHECK), "The checks of the option 'checks'."),
+  /** Undefined if the agent never had any. A report for another agent has only failing or flapping checks. */
+  serviceChecks: described(listOf(SERVICE_CHECK), "The health checks from the 'checks' option."),
   drainedAtMs: described(
     NUMBER,
-    "When 'serf drain' removed the tags of the checks. Missing without a drain.",
+    "When 'serf drain' removed the health check tags. Omitted unless drained.",
   ),
-  drains: described(listOf(DRAIN), "The drains of single services and copies. Missing if there are none."),
-  isHeld: described(FLAG, "True while a roll-out or a catch-up has drained services. Otherwise missing."),
+  drains: described(
+    listOf(DRAIN),
+    "The drains of individual services and copies. Omitted if there are none.",
+  ),
+  isHeld: described(FLAG, "True while a rollout or a catch-up has drained services. Omitted otherwise."),
   /** Undefined if the agent has no snapshot file. */
   snapshot: SNAPSHOT,
   /** Undefined if there was none. */
-  slowWrites: described(listOf(SLOW_WRITE), "For each file, the last write that has taken 3 s or more."),
-  failedWrites: described(listOf(FAILED_WRITE), "The files whose last write has failed. Missing for none."),
+  slowWrites: described(listOf(SLOW_WRITE), "For each file, the last write that took 3 s or more."),
+  failedWrites: described(listOf(FAILED_WRITE), "The files whose last write failed. Omitted if empty."),
   /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
   nextStart: described(NEXT_START, "What a restart would do."),
   closedCopies: described(
@@ -257,14 +263,14 @@ export const REPORT = objectOf({
   ...SETUP_FIELDS,
   isKeyReadable: described(
     FLAG,
-    "True if every user of the host can get the key from the agent. Otherwise missing.",
+    "True if every user of the host can get the key from the agent. Omitted otherwise.",
   ),
-  bootedAtMs: described(NUMBER, "When the host has booted. Only while a check fails."),
-  lastReload: described(RELOAD, "The last reload that has changed something. Missing if there was none."),
+  bootedAtMs: described(NUMBER, "When the host booted. Present only while a check is failing."),
+  lastReload: described(RELOAD, "The last reload that changed something. Omitted if there was none."),
   /** The reason is not reported, because it can quote a secret from the configuration. */
   reloadFailedAtMs: described(
     NUMBER,
-    "When the last reload failed. Missing if it succeeded, or if there was none.",
+    "When the last reload failed. Omitted if it succeeded, or if there was none.",
   ),
   /** Also defined while a join is running, until a member joins. */
   joinFault: described(

@@ -7,9 +7,9 @@ import { FAILURE, OUTPUT_LINES } from "../base/guest_view.ts";
 
 /** What the command `explain` of a check has printed. */
 export const EXPLANATION = objectOf({
-  atMs: described(NUMBER, "When the command has ended, in milliseconds since the Unix epoch."),
+  atMs: described(NUMBER, "When the command exited, in milliseconds since the Unix epoch."),
   lines: described(OUTPUT_LINES, "The last 20 lines of its output."),
-  process: described(oneOf(...PROCESS_STATES), "The state of an application's process. Otherwise missing."),
+  process: described(oneOf(...PROCESS_STATES), "The state of an application's process. Omitted otherwise."),
 }, ["process"]);
 export type Explanation = Of<typeof EXPLANATION>;
 
@@ -20,27 +20,30 @@ export const SERVICE_CHECK = objectOf({
   status: described(oneOf("passing", "failing", "unknown"), "It is 'unknown' before the first result."),
   sinceMs: described(NUMBER, "When the status last changed, in milliseconds since the Unix epoch."),
   /** Without the path of the URL and the arguments of the command, which can contain secrets. */
-  reason: described(FAILURE, "Why its last failed run has failed; '' unless the status is 'failing'."),
+  reason: described(FAILURE, "The reason for its last failure; '' unless the status is 'failing'."),
   delayMs: described(NUMBER, "If it flaps: how long it must pass before its tags return. Otherwise 0."),
   runs: NUMBER,
   failures: described(NUMBER, "How many runs have failed."),
   isExcused: described(
     FLAG,
-    "True if it may fail: it has 'may_fail', its tags are drained, or its process starts. Otherwise missing.",
+    "True if it may fail: it has 'may_fail', its tags are drained, or its process is starting. Omitted otherwise.",
   ),
   falls: described(
     NUMBER,
-    "If it flaps: how often it has begun to fail within ten minutes. Otherwise missing.",
+    "If it flaps: how many times it started failing within ten minutes. Omitted otherwise.",
   ),
   hasNotPassed: described(
     FLAG,
-    "True if no run has passed since the agent has read this check. Otherwise missing.",
+    "True if no run has passed since the agent loaded this check. Omitted otherwise.",
   ),
-  isStarting: described(FLAG, "True if it fails because its process is starting. Otherwise missing."),
-  explanation: described(EXPLANATION, "The output of its command 'explain'. Only while it fails or flaps."),
+  isStarting: described(FLAG, "True if it fails because its process is starting. Omitted otherwise."),
+  explanation: described(
+    EXPLANATION,
+    "The output of its 'explain' command. Present only while it is failing or flapping.",
+  ),
 }, ["isExcused", "hasNotPassed", "isStarting", "falls", "explanation"]);
 
-/** A copy that accepts the connections of its check, but not those of its clients. */
+/** A copy that accepts connections from its health check, but not from clients. */
 export const CLOSED_COPY = objectOf({
   service: TEXT,
   address: described(TEXT, "The address of the member, with the port of the copy."),
@@ -55,7 +58,7 @@ export const DRAIN = objectOf({ target: TEXT, sinceMs: NUMBER });
 
 export const AT_WORK = described(
   FLAG,
-  "True if it does not pass because a roll-out or a catch-up is at work on it. Otherwise missing.",
+  "True if it is not passing because a rollout or a catch-up is deploying it. Omitted otherwise.",
 );
 
 export const SERVICE_COPY = objectOf({
@@ -92,11 +95,11 @@ export function hasJustPassed({ status, failures, sinceMs }: ServiceCheck, nowMs
 
 /** @param delayMs that of a check that flaps. */
 export function flapText(delayMs: number): string {
-  return `It flaps, so it must pass for ${durationText(delayMs)} before its tags return`;
+  return `It is flapping, so it must pass for ${durationText(delayMs)} before its tags return`;
 }
 
 export const HOLD_TEXT =
-  "A roll-out or a catch-up has drained services here. They return when its handlers have ended";
+  "A rollout or a catch-up has drained services here. They will return when its handlers finish";
 
 interface Drained {
   readonly name: string;
@@ -112,13 +115,13 @@ export function drainTexts({ name, writtenAtMs, drainedAtMs, drains = [] }: Drai
   const whole = (sinceMs: number) =>
     `${name} ${
       since(sinceMs)
-    }, so it lacks the tags of its checks. 'serf drain -off' on that host gives them back.`;
+    }, so its health check tags are not published. Run 'serf drain -off' on that host to restore them.`;
   return [
     ...drainedAtMs === undefined ? [] : [whole(drainedAtMs)],
     ...drains.map(({ target, sinceMs }) =>
       `The service ${target} on ${name} ${
         since(sinceMs)
-      }. 'serf drain -off ${target}' on that host ends that.`
+      }. Run 'serf drain -off ${target}' on that host to restore it.`
     ),
   ];
 }

@@ -12,14 +12,17 @@ const COPY = objectOf({
   member: TEXT,
   address: described(TEXT, "The IP address of the member."),
   value: described(TEXT, "The value of the tag for this copy."),
-  port: described(NUMBER, "Missing if the value is no port."),
+  port: described(NUMBER, "Omitted if the value is not a port."),
   state: described(oneOf(...COPY_STATES, "down"), "It is 'down' if the member has failed."),
   weight: NUMBER,
   isAtWork: AT_WORK,
-  reason: described(FAILURE, "Why it fails. Only if one service was asked for, and the member has answered."),
+  reason: described(
+    FAILURE,
+    "Why it is failing. Present only if a single service was requested and the member responded.",
+  ),
   explanation: described(
     OUTPUT_LINES,
-    "What the command 'explain' of its check has printed. Only with 'reason'.",
+    "The output of its check's 'explain' command. Present only with 'reason'.",
   ),
 }, ["port", "isAtWork", "reason", "explanation"]);
 
@@ -28,19 +31,19 @@ const SERVICE = objectOf({ name: TEXT, passing: NUMBER, total: NUMBER, copies: l
 const ABSENT_MEMBER = objectOf({
   member: TEXT,
   services: listOf(TEXT),
-  isRestarting: described(FLAG, "True if a roll-out waits for its return. False if it has left."),
+  isRestarting: described(FLAG, "True if a rollout is waiting for it to return. False if it has left."),
 });
 
 export const SERVICES = objectOf({
   services: listOf(SERVICE),
-  unreported: described(listOf(TEXT), "The live members of which only the passing copies are known."),
+  unreported: described(listOf(TEXT), "The live members for which only the passing copies are known."),
   absent: described(
     listOf(ABSENT_MEMBER),
-    "The members with services that restart, or have left in the last ten minutes. Missing for none.",
+    "Members that had services and are restarting, or that left in the last ten minutes. Omitted if empty.",
   ),
   failedRuns: described(
     listOf(objectOf({ name: TEXT, members: listOf(TEXT) })),
-    "The retained names whose last run has failed on live members; '' if unknown. Missing for none.",
+    "Retained events whose last run failed on live members; '' if unknown. Omitted if empty.",
   ),
 }, ["absent", "failedRuns"]);
 

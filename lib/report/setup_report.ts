@@ -40,22 +40,22 @@ export type SilentName = Of<typeof SILENT_NAME>;
 export const SETUP_FIELDS = {
   advertisedBridge: described(
     TEXT,
-    "The bridge for containers whose address an agent advertises while it is alone.",
+    "The container bridge whose address an agent advertises while it is alone.",
   ),
   vanishedServices: described(
     listOf(VANISHED_SERVICE),
-    "The services that have lost their checks at a restart of the agent in the last hour.",
+    "The services that lost their checks in an agent restart within the last hour.",
   ),
   removedServices: described(
     listOf(VANISHED_SERVICE),
-    "The services that have lost their checks by a reload in the last hour.",
+    "The services that lost their checks in a reload within the last hour.",
   ),
   unknownNames: described(
     listOf(UNKNOWN_NAME),
     "DNS names that do not exist, and that clients keep asking for.",
   ),
-  silentNames: described(listOf(SILENT_NAME), "DNS names whose regular queries have ended in the last hour."),
+  silentNames: described(listOf(SILENT_NAME), "DNS names whose regular queries stopped in the last hour."),
   /** This field and the next one exist only for some seconds after a diagnosis has asked for them. */
-  configWarnings: described(listOf(CONFIG_WARNING), "What 'serf validate' warns of."),
-  unboundCopies: described(listOf(UNBOUND_COPY), "Passing copies whose port no socket of the host has."),
+  configWarnings: described(listOf(CONFIG_WARNING), "Warnings from 'serf validate'."),
+  unboundCopies: described(listOf(UNBOUND_COPY), "Passing copies with nothing listening on their port."),
 };

@@ -9,7 +9,7 @@ export const STANDARD_OUTPUT = "standard output";
 export const SLOW_WRITE = objectOf({
   path: described(TEXT, `The file, or '${STANDARD_OUTPUT}' for the log.`),
   lengthMs: described(NUMBER, "How long the write has taken, in milliseconds."),
-  endedAtMs: described(NUMBER, "Milliseconds since the Unix epoch. 0 while the write waits."),
+  endedAtMs: described(NUMBER, "Milliseconds since the Unix epoch. 0 while the write is pending."),
 });
 export type SlowWrite = Of<typeof SLOW_WRITE>;
 
@@ -17,6 +17,6 @@ export const FAILED_WRITE = objectOf({
   path: TEXT,
   error: described(TEXT, "Such as 'no space left on device'."),
   atMs: described(NUMBER, "Milliseconds since the Unix epoch."),
-  isUnused: described(FLAG, "True if the file could not be opened, so that the agent runs without it."),
+  isUnused: described(FLAG, "True if the file could not be opened, so the agent is running without it."),
 });
 export type FailedWrite = Of<typeof FAILED_WRITE>;

@@ -10,7 +10,7 @@ import { described, listOf, NUMBER, objectOf, type Of, oneOf, TEXT } from "../ba
 const WINDOW_MS = 60_000;
 /** Fewer messages than this in both windows are no storm, and are not reported. */
 const STORM_COUNT_MIN = 1_000;
-/** The maximum number of senders in a window. Messages of further senders count only towards the total. */
+/** The maximum number of senders in a window. Messages from other senders count only towards the total. */
 const SENDERS_MAX = 256;
 const REPORTED_SENDERS_MAX = 3;
 const NAME_CHARS_MAX = 100;
@@ -20,14 +20,14 @@ const SENDER = objectOf({
   count: NUMBER,
   example: described(
     TEXT,
-    "The name of one of its messages. If most of them have the same name, it is that one.",
+    "The name of one of its messages: the majority name, if there is one.",
   ),
 });
 
 export const STORM = objectOf({
   kind: oneOf("events", "queries"),
   count: described(NUMBER, "How many have arrived in the last one to two minutes."),
-  senders: described(listOf(SENDER), "The three members that have sent the most, in that order."),
+  senders: described(listOf(SENDER), "The top three senders, busiest first."),
 });
 export type Storm = Of<typeof STORM>;
 

@@ -107,13 +107,13 @@ export class ClusterFeed {
     while (!signal.aborted) {
       try {
         await this.#followOnce(signal);
-        this.#onLost("the agent has closed the connection");
+        this.#onLost("the agent closed the connection");
       } catch (error) {
         if (signal.aborted) return;
         if (error instanceof RequestError && error.status === 401) {
-          return this.#set({ link: "locked", linkError: hasToken() ? "The token is wrong." : "" });
+          return this.#set({ link: "locked", linkError: hasToken() ? "Invalid token." : "" });
         }
-        const reason = error instanceof RequestError ? error.message : "the agent does not answer";
+        const reason = error instanceof RequestError ? error.message : "the agent is not responding";
         this.#onLost(reason);
       }
       clearTimeout(this.#refreshTimer);
@@ -173,7 +173,9 @@ export class ClusterFeed {
       const isOutdated = diagnosis.writtenAtMs < this.#changedAtMs + SETTLE_MS;
       if (isOutdated) this.#refreshAfter(FINDINGS_MS);
     } catch (error) {
-      this.#set({ checkError: error instanceof RequestError ? error.message : "the agent does not answer" });
+      this.#set({
+        checkError: error instanceof RequestError ? error.message : "the agent is not responding",
+      });
     } finally {
       this.#set({ isChecking: false });
     }

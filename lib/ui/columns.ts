@@ -31,7 +31,7 @@ const SPARE: readonly Column["key"][] = ["version", "roundTrip", "failures"];
 export function columnsFor(members: readonly MemberReport[], versions: HostVersions): Column[] {
   const widthOf = (texts: readonly string[], charsMin: number, charsMax = CHARS_MAX) =>
     CHAR_PX * Math.min(charsMax, texts.reduce((most, { length }) => Math.max(most, length), charsMin));
-  // The width must not change with the states, which change every few seconds in a roll-out.
+  // The width must not change with the states, which change every few seconds in a rollout.
   const deployed = Array.from(
     versions.values(),
     (own) => versionsText(own.map((each) => ({ ...each, state: "ok" }))),

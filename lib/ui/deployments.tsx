@@ -18,7 +18,7 @@ const NAMES_MAX = 3;
 
 interface DeploymentsProps extends OnMember {
   readonly survey: Survey;
-  /** An error that one of them has is not repeated here. */
+  /** Errors that these findings already show are not repeated here. */
   readonly findings: readonly Finding[];
   readonly nowMs: number;
 }
@@ -82,7 +82,7 @@ export function Deployments(
   );
 }
 
-/** The last roll-outs of their names that have failed. */
+/** The latest rollout of each event, if it failed. */
 export function failedRollouts(deployed: Deployed | undefined): RolloutView[] {
   return deployed?.rollouts.filter(({ end }) => end?.exitCode === 1) ?? [];
 }
@@ -91,7 +91,7 @@ function hasBegun({ name, version }: RolloutView, { deployments }: Deployed): bo
   return deployments.some((each) => each.name === name && each.runs.some((run) => run.version === version));
 }
 
-/** The failed run of a roll-out that was taken back automatically. */
+/** The failed run of a rollout that was rolled back automatically. */
 function failedRunOf(
   { name, version, autoRollback }: RolloutView,
   { deployments }: Deployed,
@@ -102,7 +102,7 @@ function failedRunOf(
 
 /** The members whose versions are missing. */
 function Absent({ deployed: { down, silent, older, cut }, onMember }: { deployed: Deployed } & OnMember) {
-  const lists = { "Down": down, "No answer": silent, "Too old": older, "More names than shown": cut };
+  const lists = { "Down": down, "No answer": silent, "Too old": older, "Incomplete list": cut };
   return (
     <div class="absent quiet">
       {Object.entries(lists).map(([title, names]) =>
@@ -118,7 +118,7 @@ function Absent({ deployed: { down, silent, older, cut }, onMember }: { deployed
 
 interface VersionsProps extends IsNew, OnMember {
   readonly deployment: Deployment;
-  /** False if a roll-out on the page shows it. */
+  /** False if a rollout on the page shows it. */
   readonly showsFailedRun: boolean;
 }
 
@@ -145,7 +145,7 @@ function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps
         {withoutRun.length > 0 && (
           <li>
             <Icon name="left" />
-            <span class="quiet">no run so far</span>
+            <span class="quiet">not deployed yet</span>
             <p>
               <MemberLinks names={withoutRun} onMember={onMember} />
             </p>
@@ -156,7 +156,7 @@ function Versions({ deployment, showsFailedRun, isNew, onMember }: VersionsProps
   );
 }
 
-/** Tells why the last release was taken back, if one of its runs has failed. */
+/** Tells why the last release was rolled back, if one of its runs has failed. */
 function TakenBack({ release }: { release: LastRelease }) {
   const { failedRun } = release;
   if (failedRun === undefined) return null;

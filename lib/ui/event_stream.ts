@@ -29,7 +29,7 @@ export async function* readEvents(
       text += decoder.decode(chunk.value, { stream: true });
       const blocks = text.split("\n\n");
       text = blocks.pop()!;
-      if (text.length > EVENT_CHARS_MAX) throw new Error("an event of the agent is too long");
+      if (text.length > EVENT_CHARS_MAX) throw new Error("an event from the agent is too long");
       for (const block of blocks) {
         const event = parseEvent(block);
         if (event.data !== "") yield event;

@@ -12,7 +12,7 @@ export function Login({ error, onToken }: { error: string; onToken: (token: stri
         }}
       >
         <h1>serf</h1>
-        <label for="token">An RPC token of the agent</label>
+        <label for="token">Agent RPC token</label>
         <input
           id="token"
           type="password"

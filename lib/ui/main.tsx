@@ -31,7 +31,7 @@ import { escapeAllText } from "./visible_text.tsx";
 const TICK_MS = 10_000;
 /** A member must be selected for this time before the page requests the member's history. */
 const SELECTION_MS = 150;
-/** After this time, a failed roll-out counts as a problem only through what it has left broken. */
+/** After this time, a failed rollout counts as a problem only through what it has left broken. */
 const FAILURE_MS = 600_000;
 /** The lower parts of the page. A narrow screen shows one at a time. */
 const PANES = ["Members", "Timeline", "Map"] as const;
@@ -145,9 +145,7 @@ function useServices(cluster: ClusterFeed, { self, members }: ClusterState, surv
   );
   const failed = failedRollouts(survey.deployed).filter(({ ageMs }) => ageMs < FAILURE_MS).map((
     { name, autoRollback },
-  ) =>
-    `The roll-out of ${name} has failed${autoRollback?.end?.exitCode === 0 ? ", and was taken back" : ""}.`
-  );
+  ) => `The rollout of ${name} failed${autoRollback?.end?.exitCode === 0 ? " and was rolled back" : ""}.`);
   const troubles = [...problems, ...failed];
   useEffect(() => {
     if (survey.atMs > 0 && (services.length > 0 || hasDeployments(survey, self))) void cluster.reloadReport();

@@ -123,7 +123,7 @@ function History({ member, activities, nowMs }: HistoryProps) {
   return (
     <div>
       <h3>History</h3>
-      {entries.length === 0 && <p class="quiet">This agent knows of no changes.</p>}
+      {entries.length === 0 && <p class="quiet">This agent has seen no changes.</p>}
       <ol class="log">
         {entries.map(({ atMs, kind, text }) => (
           <LogEntry key={`${atMs} ${text}`} atMs={atMs} nowMs={nowMs} icon={kind}>{text}</LogEntry>

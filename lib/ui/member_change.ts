@@ -26,7 +26,7 @@ export function changeText(
   const changes: readonly (readonly [verb: string, objects: readonly string[]])[] = [
     ["moved to", before.address === after.address ? [] : [after.address]],
     ["stopped serving", lost.filter(isService)],
-    ["began to serve", begun],
+    ["started serving", begun],
     ["removed the tag", lost.filter((key) => !isService(key))],
     ["set", set.filter((key) => !begun.includes(key)).map((key) => `${key}=${now.get(key)}`)],
   ];

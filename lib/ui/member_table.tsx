@@ -119,7 +119,7 @@ export function MemberTable(props: TableProps) {
             );
           })}
         </div>
-        {rows.length === 0 && search + props.status !== "" && <p class="empty">No member matches.</p>}
+        {rows.length === 0 && search + props.status !== "" && <p class="empty">No matching members.</p>}
       </div>
     </div>
   );

@@ -23,7 +23,7 @@ interface HostRow extends Partial<RunningHost> {
 }
 
 export interface IsNew {
-  /** False for an error that another part of the page tells. */
+  /** False for an error that another part of the page shows. */
   readonly isNew: (failure: string) => boolean;
 }
 
@@ -40,7 +40,7 @@ export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutP
   const sending = view.sending?.isOver === false ? view.sending : undefined;
   const reason = end?.fault ??
     (sending ? `Sending ${filesText(sending)} to ${countText(sending.hosts, "host")}` : waiting);
-  // Without its leader, neither the size nor the age of a roll-out is known.
+  // Without its leader, neither the size nor the age of a rollout is known.
   const isKnown = total > 0 || end !== undefined;
   const rows = rowsOf(view).map((row) => {
     if (row.member === failedRun?.member) return { ...row, ...failedRun, lastLine: "" };
@@ -65,8 +65,8 @@ export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutP
           </p>
         )
         : sending
-        ? <progress max={1} value={sending.share} aria-label="Files that have arrived" />
-        : isKnown && <progress max={total} value={done} aria-label="Hosts that are done" />}
+        ? <progress max={1} value={sending.share} aria-label="Files transferred" />
+        : isKnown && <progress max={total} value={done} aria-label="Hosts completed" />}
       {reason !== "" && (
         <p class="reason">
           <Sentence text={reason} />
@@ -85,7 +85,7 @@ export function Rollout({ view, hasBegun, failedRun, isNew, onMember }: RolloutP
 
 function titleOf({ rollback, end }: RolloutView): string {
   if (rollback !== undefined) return end ? "Failed rollback of" : "Rolling back";
-  return end ? "Failed roll-out of" : "Rolling out";
+  return end ? "Failed rollout of" : "Rolling out";
 }
 
 function AutoRollback({ view: { autoRollback } }: Pick<RolloutProps, "view">) {
@@ -105,7 +105,7 @@ function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
   const { name, end, rollback, autoRollback } = view;
   const command = <code>{rollbackCommand(name)}</code>;
   if ((rollback === undefined ? autoRollback?.end : end)?.isSignatureRejected) {
-    return <p class="advice">To go back, sign the earlier version and roll it out</p>;
+    return <p class="advice">To roll back, sign the earlier version and roll it out</p>;
   }
   if (autoRollback !== undefined) {
     if (autoRollback.end?.exitCode !== 1) return null;
@@ -116,7 +116,7 @@ function Advice({ view, hasBegun }: Pick<RolloutProps, "view" | "hasBegun">) {
   if (rollback !== undefined) {
     return <p class="advice">To finish, repair the hosts and repeat the rollback</p>;
   }
-  return <p class="advice">To go back, run {command}</p>;
+  return <p class="advice">To roll back, run {command}</p>;
 }
 
 /** The agent cuts its lists, and leaves out skipped hosts. So there can be fewer rows than `total`. */
@@ -162,7 +162,7 @@ function Host({ row, onMember }: { row: HostRow } & OnMember) {
   );
 }
 
-/** Failed hosts come first. Until the end, those at work follow, the newest successes, and the next hosts. */
+/** Failed hosts come first. A running rollout then lists active hosts, the latest successes, and the next hosts. */
 function rowsOf({ results, running, pending, sending, end }: RolloutView): HostRow[] {
   const fetching = sending?.isOver === false ? sending.lacking : [];
   const idle = pending.filter((name) => !fetching.some(({ member }) => member === name));

@@ -4,7 +4,7 @@
  */
 import { SERVICE_TERM, termsOf } from "../report/member_filter.ts";
 import type { MemberReport } from "../report/report.ts";
-import { type Level, levelOf, LEVELS, type ServiceState } from "../report/service_state.ts";
+import { type Level, levelOf, LEVELS, type Part, type ServiceState } from "../report/service_state.ts";
 import { toggleTag } from "./filter.ts";
 import { numberText } from "./format.ts";
 import { Icon, type IconName } from "./icons.tsx";
@@ -24,10 +24,10 @@ const ICONS: Readonly<Record<Level, IconName>> = {
 };
 
 const COPY_TEXT = {
-  failing: "fails",
+  failing: "failing",
   drained: "drained",
   unknown: "no result",
-  standby: "stands by",
+  standby: "standby",
 } as const;
 
 interface ServicesProps {
@@ -74,17 +74,19 @@ function iconOf({ level, parts }: ServiceState): IconName {
 }
 
 function troubleOf({ level, trouble }: ServiceState): string {
-  return level === "down" ? `No copy passes: ${trouble}` : trouble || "All copies pass";
+  return level === "down" ? `No healthy copies: ${trouble}` : trouble || "All copies are healthy";
 }
 
-/** The text beside it says the same. */
-function Bar({ service: { parts } }: { service: ServiceState }) {
-  const kinds = parts.map((part) =>
-    part.condition === "passing" ? "passing" : levelOf(part) === "failing" ? "failing" : "away"
+/** Draws exactly the copies that the count beside it includes, so members that have left get no piece. */
+function Bar({ service: { copies, parts } }: { service: ServiceState }) {
+  const keyOf = ({ member, value }: Pick<Part, "member" | "value">) => `${value} ${member}`;
+  const failing = new Set(parts.filter((part) => levelOf(part) === "failing").map(keyOf));
+  const kinds = copies.map((copy) =>
+    copy.state === "passing" ? "passing" : failing.has(keyOf(copy)) ? "failing" : "away"
   );
   const pieces = ["passing", "away", "failing"].flatMap((kind) => {
     const { length } = kinds.filter((each) => each === kind);
-    if (parts.length <= PIECES_MAX) return Array.from({ length }, () => ({ kind, size: 1 }));
+    if (copies.length <= PIECES_MAX) return Array.from({ length }, () => ({ kind, size: 1 }));
     return length === 0 ? [] : [{ kind, size: length }];
   });
   return (
@@ -109,7 +111,7 @@ export function MissingCopies({ member: { copies = [], status } }: { member: Mem
         state !== "passing" && (
           <span class={`tag is-${isAtWork ? "drained" : state}`} key={`${service}=${value}`}>
             <bdi>{counts.get(service)!.length > 1 ? `${service}=${value}` : service}</bdi>{" "}
-            {isAtWork ? "deploys" : COPY_TEXT[state]}
+            {isAtWork ? "deploying" : COPY_TEXT[state]}
           </span>
         )
       )}

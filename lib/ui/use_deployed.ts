@@ -8,11 +8,11 @@ import type { Deployed } from "../deploy/model/inventory.ts";
 import type { AgentReport } from "../report/report.ts";
 import { get, RequestError } from "./api.ts";
 
-/** The shortest pause between two requests during a roll-out. */
+/** The shortest pause between two requests during a rollout. */
 const PAUSE_MS = 1000;
 /** With this, a page causes at most 100 calls a second. */
 const PAUSE_MS_PER_MEMBER = 10;
-/** Without a roll-out, the pause is so many times as long. */
+/** Without a rollout, the pause is longer by this factor. */
 const REST_FACTOR = 5;
 /** The agent needs at most 7 s, also if members are silent. */
 const ANSWER_MS = 10_000;
@@ -29,7 +29,7 @@ export interface Survey {
 
 const NO_SURVEY: Survey = { deployed: undefined, atMs: 0, fault: "" };
 
-/** @param isLive each new connection starts anew, because the agent may have been upgraded. */
+/** @param isLive each new connection starts over, because the agent may have been upgraded. */
 export function useDeployed(isLive: boolean, memberCount: number): Survey {
   const [survey, setSurvey] = useState(NO_SURVEY);
   const size = useRef(0);
@@ -85,7 +85,7 @@ async function ask(signal: AbortSignal): Promise<Partial<Survey> | undefined> {
     );
     return { deployed, atMs: Date.now(), fault: "" };
   } catch (error) {
-    if (!(error instanceof RequestError)) return { fault: "the agent does not answer" };
+    if (!(error instanceof RequestError)) return { fault: "the agent is not responding" };
     return error.status === AGENT_TOO_OLD ? undefined : { fault: error.message };
   }
 }

@@ -26,7 +26,7 @@ Deno.test({
           await test.step("the column of versions takes the free room", () => showWholeVersions(page));
           await test.step("the age of the diagnosis is not that of the failure", async () => {
             await page.locator(".findings header .quiet").waitFor();
-            match(await textOf(page, ".findings header"), /was taken back\. checked \d+ \w+ ago/);
+            match(await textOf(page, ".findings header"), /was rolled back\. checked \d+ \w+ ago/);
           });
           await test.step("the failure outlasts the leader's memory", async () => {
             await showRollouts([]);
@@ -43,7 +43,7 @@ Deno.test({
               isSignatureRejected: true,
             };
             await showRollouts([{ ...view, autoRollback: { ...view.autoRollback, end } }]);
-            match(await textOf(page, ".rollout"), /To go back, sign the earlier version/);
+            match(await textOf(page, ".rollout"), /To roll back, sign the earlier version/);
           });
           await test.step("a failed rollback is to be finished", async () => {
             const end = { summary: "Failed: 0 ok, 1 failed", fault: "", exitCode: 1 };
@@ -65,7 +65,7 @@ async function tellFailure(page: Page): Promise<void> {
   const text = await textOf(page, ".deployments");
   match(
     text,
-    /Failed roll-out of shop .* 5 min ago.* Automatic rollback to 2026.* migrating the database .*KeyError/,
+    /Failed rollout of shop .* 5 min ago.* Automatic rollback to 2026.* migrating the database .*KeyError/,
   );
   deepEqual([text.match(/KeyError/g).length, text.includes("serf rollback")], [1, false]);
 }

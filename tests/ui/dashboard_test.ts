@@ -64,7 +64,7 @@ testDashboard("asks for the token, and connects again when the agent was restart
       const field = page.getByLabel("RPC token");
       await field.fill("wrong");
       await page.getByRole("button", { name: "Open" }).click();
-      await page.getByText("The token is wrong").waitFor();
+      await page.getByText("Invalid token").waitFor();
       await field.fill("sekret");
       await page.getByRole("button", { name: "Open" }).click();
       await page.getByText("Live", { exact: true }).waitFor();

@@ -67,7 +67,7 @@ async function followRollout(page: Page, deployed: Deployed): Promise<void> {
   await page.clock.runFor(1_000);
   await shows(
     page,
-    /Failed roll-out .* 1 failed Its command has ended db failed 3 s exit status 3: full To go back, run serf rollback deploy Versions of/,
+    /Failed rollout .* 1 failed Its command has ended db failed 3 s exit status 3: full To roll back, run serf rollback deploy Versions of/,
   );
   for (const reason of ["isRepair", "isFirst"]) {
     await change({ running: [], results: [failed], end: { ...END, [reason]: true } });

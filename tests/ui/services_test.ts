@@ -30,12 +30,36 @@ Deno.test({
     }),
 });
 
+Deno.test({
+  name: "dashboard: a service's bar agrees with its count after a member leaves",
+  ignore: !HAS_BROWSER,
+  fn: () =>
+    withExamplePage(12, ({ url, source }) => {
+      const shop = shopAfterFailure(smallCluster(source.example));
+      const { members, writtenAtMs } = shop.report;
+      Object.assign(members[1]!, { status: "left", statusAtMs: writtenAtMs });
+      showShop(source, shop);
+      return withBrowser((browser) =>
+        withPage(browser, url, {}, async (page) => {
+          equal((await textOf(page, ".service")).trim(), "web 1 of 2 web3 fails, web1 has left");
+          deepEqual(
+            await page.locator(".service .bar i").evaluateAll((pieces) =>
+              pieces.map(({ className }) => className)
+            ),
+            ["is-passing", "is-failing"],
+          );
+        })
+      );
+    }),
+});
+
 const textOf = async (page: Page, selector: string) =>
   (await page.locator(selector).innerText()).replace(/\s+/g, " ");
 
 async function showRollout(page: Page): Promise<void> {
   for (const part of [".findings.calm", ".rollout"]) await page.locator(part).waitFor();
   equal((await textOf(page, ".service")).trim(), "web 2 of 3 web3 deploys");
+  equal(await page.locator(".service .bar .is-away").count(), 1);
   deepEqual(await page.locator(".row .name").allInnerTexts(), ["web1", "web2", "web3", "lb"]);
   deepEqual(
     await page.locator(".row .deployed").evaluateAll((cells) => cells.map(({ title }) => title)),
@@ -62,7 +86,7 @@ async function failRollout(page: Page, source: ExampleSource, failed: Shop): Pro
   equal(await textOf(page, ".row.has-warning .name"), "web3");
   match(
     await textOf(page, ".rollout"),
-    /connection refused .*KeyError.* To go back, run serf rollback deploy/,
+    /connection refused .*KeyError.* To roll back, run serf rollback deploy/,
   );
   await asked;
 }

@@ -45,7 +45,7 @@ type Context = CommandContext<Platform>;
 
 const ACTION = "add and remove an application";
 const ROLLOUT_POLL_MS = 2_000;
-/** A port below that of HTTP is more likely meant as a number of copies, as on Heroku. */
+/** A number below the HTTP port is more likely meant as a number of copies, as on Heroku. */
 const LIKELY_PORT_MIN = 80;
 
 export async function add(context: Context, name: string, named: readonly string[]): Promise<number> {
@@ -67,7 +67,7 @@ export async function add(context: Context, name: string, named: readonly string
   }
   requireRootAndSystemd(platform, ACTION);
   return await withClient(context, async (client) => {
-    const report = await orFail("Error asking the agent", client.report());
+    const report = await orFail("Error querying agent", client.report());
     refuseOpenAgent(report);
     const agent = await findAgentService(agentUnit(report.cluster), platform);
     await orFail(`Error adding ${name}`, setUp(client, app, agent, report, platform));
@@ -84,7 +84,7 @@ export async function add(context: Context, name: string, named: readonly string
 function notesOnPorts({ processes }: App): string[] {
   return processes.filter(({ port = Infinity, path }) => port < LIKELY_PORT_MIN && path === undefined)
     .map(({ name, port }) =>
-      `Note: in ${name}=${port}, ${port} is a port. For two copies, give the Procfile the lines ${name} and ${name}2, and name both here`
+      `Note: in ${name}=${port}, ${port} is a port. To run two copies, define ${name} and ${name}2 in the Procfile, and list both here`
     );
 }
 
@@ -164,7 +164,9 @@ async function awaitDeployments(
       runs.some(({ state }) => state !== "ok" && state !== "failed");
   };
   if (!await isDeploying()) return;
-  ui.err(`Waiting for a deployment of ${name} to end. 'serf rollout -stop -kill ${name}' ends it at once\n`);
+  ui.err(
+    `Waiting for a deployment of ${name} to finish. To stop it now, run 'serf rollout -stop -kill ${name}'\n`,
+  );
   do await sleep(clock, ROLLOUT_POLL_MS); while (await isDeploying());
 }
 
@@ -175,9 +177,7 @@ function addedText(
 ): string {
   const services = listNames(processes.map((process) => serviceOf(name, process.name)));
   return [
-    ...stopped.length === 0
-      ? []
-      : [`Stopped and removed ${listNames(stopped)}, which this command does not name.`],
+    ...stopped.length === 0 ? [] : [`Stopped and removed ${listNames(stopped)}, which you did not list.`],
     ...enabled.map((service) =>
       `Enabled and started ${service}, which was disabled. To remove it, leave it out of this command.`
     ),
@@ -205,11 +205,11 @@ export async function remove(context: Context, name: string): Promise<number> {
   for (const unit of agentUnits) {
     await tellOfRemoval(context, unit, name).catch((error) => {
       const effect = `so 'serf deployed' still lists this host until the next 'serf app add ${name}'`;
-      platform.ui.err(`Warning: the agent was not told, ${effect}: ${errorText(error)}\n`);
+      platform.ui.err(`Warning: could not notify the agent, ${effect}: ${errorText(error)}\n`);
     });
   }
   platform.ui.out(
-    `Removed ${name} from this host. Its data stays in ${root}/data, beside its versions with their secrets.\n` +
+    `Removed ${name} from this host. Its data remains in ${root}/data. Its versions and their secrets were also kept.\n` +
       `To delete all that: rm -r ${root} && userdel ${userOf(name)}\n` +
       "The agent deletes its own copies of the versions, with their .env, within 7 days.\n",
   );
@@ -233,12 +233,12 @@ function agentUnit(cluster: string = DEFAULT_CLUSTER): string {
   return unitOf(cluster);
 }
 
-/** On such an agent, a hole in one application would let an intruder deploy to all hosts. */
+/** If the key is missing or readable, a vulnerability in one application would let an intruder deploy to all hosts. */
 function refuseOpenAgent({ keys, isKeyReadable, cluster }: AgentReport): void {
   if (keys.length > 0 && isKeyReadable !== true) return;
   const fault = keys.length === 0
-    ? "The agent has no key, so every host in the network could deploy"
-    : "Every user of this host can get the cluster's key, and so could the application";
+    ? "The agent has no encryption key, so any host on the network could deploy"
+    : "Any user on this host can read the cluster's key, and so could the application";
   const init = cluster === undefined ? "serf init" : `serf init -cluster=${cluster}`;
   throw new CommandFailure(
     `${fault}. Run '${init} -access=group' and 'systemctl restart ${agentUnit(cluster)}'`,

@@ -22,7 +22,7 @@ export async function env({ platform }: CommandContext<Platform>, name: string):
     if (bytes.length === 0) ui.err("Note: the running version has no environment variables\n");
     else if (!isAsSent) {
       ui.err(
-        "Note: an earlier Serf installed this version. The file has the same variables, but not the comments\n",
+        "Note: an older Serf release installed this version, so the output has the original variables but no comments\n",
       );
     }
     if (ui.isTerminal) ui.out(printableText(new TextDecoder().decode(bytes).replaceAll("\r\n", "\n")));

@@ -68,8 +68,8 @@ class Answers {
       ...Array.from(this.#failures, ([name, why]) => `No log from ${name}: ${why}`),
       ...[...this.byMember].filter(([, { isCut }]) => isCut).map(([name, { lines }]) =>
         this.#search === undefined
-          ? `Only the last ${lines.length} lines of ${name} fit into its response. Use journalctl there`
-          : `Older lines of ${name} may be missing, because it has sent only a part of its log. Use journalctl there`
+          ? `Only the last ${lines.length} lines from ${name} fit in its response. Use journalctl on that host`
+          : `Older lines from ${name} may be missing, because it sent only part of its log. Use journalctl on that host`
       ),
     ];
   }
@@ -87,7 +87,7 @@ export async function logs(
   const nodes = flags.list("node") ?? [];
   const exclude = flags.list("exclude") ?? [];
   if (exclude.includes("")) {
-    throw new CommandFailure("-exclude needs a text. An empty one would hide every line");
+    throw new CommandFailure("-exclude cannot be empty, because that would hide every line");
   }
   const request = exclude.length === 0
     ? { process, count }
@@ -97,10 +97,10 @@ export async function logs(
     ui.out(mergedText(answers.byMember, count));
     for (const warning of answers.warnings) ui.err(`${printableLine(warning)}\n`);
     const processes = new Set([...answers.byMember.values()].flatMap(({ processes }) => processes));
-    if (processes.size === 0) throw new CommandFailure(`No host with the application ${app} has answered`);
+    if (processes.size === 0) throw new CommandFailure(`No host with the application ${app} responded`);
     if (process !== "" && !processes.has(process)) {
       throw new CommandFailure(
-        `No host that has answered runs ${process}. They run ${listNames([...processes])}`,
+        `None of the hosts that responded runs ${process}. They run ${listNames([...processes])}`,
       );
     }
   });
@@ -127,7 +127,7 @@ async function ask(
     answers.onRecord(record);
     if (record.type === "done") resolve();
   };
-  await orFail("Error asking for the logs", client.query(query, TIMEOUT_NS, onRecord));
+  await orFail("Error requesting the logs", client.query(query, TIMEOUT_NS, onRecord));
   await Promise.race([done, client.closed]);
   return answers;
 }

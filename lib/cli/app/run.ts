@@ -12,7 +12,7 @@ import { hasTerminal, startUnit } from "./run_streams.ts";
 
 /** The signals that end the command, with their numbers. */
 const SIGNALS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
-/** After a signal, a shell exits with this number plus that of the signal. */
+/** After a signal, a shell exits with this number plus the signal number. */
 const SIGNAL_CODE_BASE = 128;
 const LAST_OUTPUT_MS = 2_000;
 
@@ -22,10 +22,10 @@ export async function run(
   command: readonly string[],
 ): Promise<number> {
   const app = parseAppName(name);
-  requireRootAndSystemd(platform, "run a command of an application");
+  requireRootAndSystemd(platform, "run a command in an application's environment");
   agentUnitsOf(app, platform);
   if (platform.files.stat("/run/dbus/system_bus_socket") === undefined) {
-    throw new CommandFailure("'serf app run' needs D-Bus. Install the package dbus, and start it");
+    throw new CommandFailure("'serf app run' needs D-Bus. Install the dbus package and start its service");
   }
   const unit = oneOffUnitName(app, crypto.randomUUID().slice(0, 8));
   const { child, finish } = startUnit(oneOffArguments(app, unit, command, hasTerminal()), command);

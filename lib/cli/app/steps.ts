@@ -27,7 +27,7 @@ export async function call({ platform }: Context, app: string, args: readonly st
   const [request, archive] = step === "logs"
     ? [await logsRequest(args[1], platform), []]
     : await deploymentRequest(platform);
-  const connection = await orFail(`Repeat 'serf app add ${app}' on this host`, platform.dialUnix(path));
+  const connection = await orFail(`Rerun 'serf app add ${app}' on this host`, platform.dialUnix(path));
   const callWith = (print: (text: string) => void) => callStep(connection, request, archive, print);
   const isOk = step === "switch"
     ? await callSwitch(callWith, platform.ui)

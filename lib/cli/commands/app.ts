@@ -15,10 +15,10 @@ import { printable } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
 interface Action {
-  /** @param args those after the name of the application. */
+  /** @param args the arguments after the application name. */
   readonly run: (context: CommandContext<Platform>, app: string, args: readonly string[]) => Promise<number>;
   readonly argsMax: number;
-  /** Those of {@linkcode OWN_FLAGS} that it takes. */
+  /** The {@linkcode OWN_FLAGS} that the action accepts. */
   readonly flags?: readonly string[];
 }
 
@@ -136,7 +136,7 @@ export default defineCommand<Platform>({
   const stray = OWN_FLAGS.find((each) =>
     context.flags.get(each.name) !== undefined && !action.flags?.includes(each.name)
   );
-  if (stray !== undefined) throw new CommandFailure(`-${stray.name} does not go with ${name}. Remove it`);
+  if (stray !== undefined) throw new CommandFailure(`-${stray.name} cannot be used with 'serf app ${name}'`);
   try {
     return await action.run(context, app ?? "", args);
   } catch (error) {

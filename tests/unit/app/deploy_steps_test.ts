@@ -154,16 +154,16 @@ testHost("a failed build leaves nothing, and a failed release is repeated withou
   const broken = await host.pack("v2", { procfile: "web: x\nbuild: printf 'no compiler\\6'; exit 3" });
   equal(
     await host.refusal(broken),
-    "Running build\nno compiler\nbuild has ended with exit status 3: no compiler\n",
+    "Running build\nno compiler\nbuild failed with exit status 3: no compiler\n",
   );
   deepEqual(await host.unpacked(), ["v1"]);
-  match((await host.call(switchVersion, broken)).output, /^Another deployment has replaced this version/);
+  match((await host.call(switchVersion, broken)).output, /^Another deployment replaced this version/);
   await host.takeLog();
 
   const v3 = await host.pack("v3", {
     procfile: RECORDED.replace("release: ", "release: test -e ../../../db && "),
   });
-  match(await host.refusal(v3), /release has ended with exit status 1\n$/);
+  match(await host.refusal(v3), /release failed with exit status 1\n$/);
   equal(await host.runWeb(), "v1");
   await host.sh("touch db");
   await host.deploy(v3);
@@ -220,7 +220,10 @@ testHost("a roll-out must not lose .env, but a rollback and a catch-up may", asy
   const [secret, bare] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2")];
   for (const trigger of ["rollback", "catch-up"]) {
     await host.deploy(secret);
-    match(await host.refusal(bare), /^This version has no \.env, but the running one has\. Add -keep-files/);
+    match(
+      await host.refusal(bare),
+      /^This version has no \.env, but the running version has one\. Add -keep-files/,
+    );
     await host.deploy(bare, trigger);
   }
   await host.deploy(secret);
@@ -255,7 +258,7 @@ testHost("an archive that is cut, or has no usable Procfile, is refused", async 
   const cut = await host.pack("v1", { edit: "head -c 900000 /dev/urandom >data" });
   await host.deploy(cut);
   await host.sh(`truncate -s -10 ${cut.directory}/app.tar.gz`);
-  match(await host.refusal(cut), /^tar has ended with exit status 2: /m);
+  match(await host.refusal(cut), /^tar failed with exit status 2: /m);
   deepEqual(await host.unpacked(), ["v1"]);
 });
 
@@ -263,8 +266,8 @@ testHost("a version is one archive, and perhaps .env", async (host) => {
   const faults = [
     ["touch .env", /has no archive\. Add -file=app\.tar\.gz, or -keep-files/],
     ["touch a.tgz b.tar.xz", /several archives: a\.tgz, b\.tar\.xz\. .* With -keep-files, give it the name/],
-    ["touch app.zip", /app\.zip is no tar archive\. Pack it with: tar /],
-    ["touch a.tar prod.env", /but not prod\.env\. To rename a file, write -file=\.env=PATH/],
+    ["touch app.zip", /app\.zip is not a tar archive\. Create one with: tar /],
+    ["touch a.tar prod.env", /Unexpected file prod\.env: .* To rename a file, use -file=\.env=PATH/],
     ["touch a.tar; truncate -s 129K .env", /\.env is longer than 128 KiB/],
   ];
   for (const [command, fault] of faults) {
@@ -282,7 +285,10 @@ testHost("the failure of tar names its cause", async (host) => {
   await replace("{ printf '\\050\\265\\057\\375'; yes | head -c 20000; }");
   await host.sh("for name in tar mkdir rm chmod flock sh; do ln -s $(command -v $name) .; done");
   host.path = host.root;
-  match(await host.refusal(version), /status 2: This host lacks zstd\. Install it, or compress with gzip\n$/);
+  match(
+    await host.refusal(version),
+    /status 2: zstd is not installed on this host\. Install it, or compress with gzip\n$/,
+  );
 });
 
 testHost("an archive can have the files of a read-only directory at its end, as on macOS", async (host) => {
@@ -305,7 +311,7 @@ testHost("an archive can have the files of a read-only directory at its end, as 
 
 testHost("the lines of a Procfile run with bash, and keep the echo of /bin/sh", async (host) => {
   const hidden = await host.pack("v1", { procfile: "web: x\nrelease: false &>/dev/null" });
-  match(await host.refusal(hidden), /release has ended with exit status 1\n$/);
+  match(await host.refusal(hidden), /release failed with exit status 1\n$/);
   await host.deploy(
     await host.pack("v2", { procfile: "web: source vars; echo $A 'b\\tc'", edit: "echo A=a >vars" }),
   );
@@ -320,13 +326,13 @@ testHost("a note names the lines of .env whose text may be meant as a variable",
   equal(await notesOn("A='$B'\nB=pa$$word\nC=\"$HOME\" # $A\n#D=$A"), "\n");
   equal(
     await notesOn('SITE="a\nb"\nSENDER="${SITE}"\nPATH=bin:$PATH\nDB=$DATA_DIR/db'),
-    ". .env, lines 3, 4, 5: $NAME stays as it is, so write its value\n",
+    ". .env, lines 3, 4, 5: $NAME is not expanded, so write out its value\n",
   );
   match(await notesOn("A=$A\n".repeat(99)), /lines 1, 2, 3, 4, 5 and more: /);
-  equal(await notesOn("\nDATA_DIR=/srv"), ". .env, line 2: it replaces this host's DATA_DIR\n");
+  equal(await notesOn("\nDATA_DIR=/srv"), ". .env, line 2: overrides this host's DATA_DIR\n");
   equal(
     await notesOn("A=1", "touch .env"),
-    ". The .env in the archive is ignored: only the one of -file counts\n",
+    ". The .env in the archive is ignored: only the one sent with -file is used\n",
   );
 });
 
@@ -365,6 +371,9 @@ testHost("a deployment names the variables that it drops, but not their values",
 
   await host.deploy(await host.pack("v3", { env: [..."ABCDEFG"].map((name) => `${name}=1\n`).join("") }));
   const v4 = await host.pack("v4", { env: "" });
-  match((await host.call(prepare, v4)).output, /^This version drops from \.env: A, B, C, D, E, F, G$/m);
+  match(
+    (await host.call(prepare, v4)).output,
+    /^This version drops these variables from \.env: A, B, C, D, E, F, G$/m,
+  );
   equal(await host.deploy(v4), "installed v4. Dropped from .env: A, B, C, D, E and 2 more\n");
 });

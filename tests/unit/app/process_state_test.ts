@@ -22,10 +22,10 @@ function told(entries, records = {}, nowS = 101): string {
 }
 
 Deno.test("the state of a process tells how it has ended, and how often it has restarted", () => {
-  const first = `${AT}. It had not ended before`;
+  const first = `${AT}. This was its first exit`;
   equal(told([STARTED, exited("3"), failed("exit-code")]), `exited: exited with code 3 ${first}`);
   equal(told([STARTED, SUCCEEDED]), `exited: exited with code 0 ${first}`);
-  equal(told([STARTED, exited("139"), failed("exit-code")]), `exited: was ended by signal 11 ${first}`);
+  equal(told([STARTED, exited("139"), failed("exit-code")]), `exited: was killed by signal 11 ${first}`);
   equal(told([exited("137"), exited("1", "exited", "ExecStop")]), `killed: was killed by SIGKILL ${first}`);
   equal(told([exited("9", "killed"), failed("signal")]), `killed: was killed by SIGKILL ${first}`);
   const kill = [exited("137"), failed("oom-kill")];
@@ -36,7 +36,7 @@ Deno.test("the state of a process tells how it has ended, and how often it has r
     equal(told(loop, { startedAtMs: 100_000 }), `out-of-memory: ${end}`);
     equal(
       told(loop, { startedAtMs: 100_000 }, 200),
-      `running: was started ${AT}, and runs. The one before ${end}`,
+      `running: was started ${AT} and is running. The previous process ${end}`,
     );
   }
 });
@@ -56,7 +56,7 @@ Deno.test("a unit that survives kills for lack of memory names one only if it ha
     "exited: exited with code 3",
   );
   equal(stateAfter(exited("3"), restarted("1"), STARTED, killed), "exited: exited with code 3");
-  equal(told([STARTED, killed], { startedAtMs: 100_000 }), `running: was started ${AT}, and runs`);
+  equal(told([STARTED, killed], { startedAtMs: 100_000 }), `running: was started ${AT} and is running`);
   const messages = [{ ...killed, __REALTIME_TIMESTAMP: "1000000" }, {
     ...exited("137"),
     __REALTIME_TIMESTAMP: "90000000",
@@ -68,12 +68,15 @@ Deno.test("a stop or a start by somebody outdates the earlier ends of a process"
   const crash = [exited("1"), failed("exit-code"), restarted("1"), STARTED];
   equal(told([...crash, STOPPING, exited("143"), SUCCEEDED, STOPPED]), `stopped: was stopped ${AT}`);
   equal(told([...crash, STOPPING], { startedAtMs: 50_000 }), `stopped: was stopped ${AT}`);
-  equal(told([...crash, STOPPED, STARTED], { startedAtMs: 100_000 }), `running: was started ${AT}, and runs`);
+  equal(
+    told([...crash, STOPPED, STARTED], { startedAtMs: 100_000 }),
+    `running: was started ${AT} and is running`,
+  );
 });
 
 Deno.test("a process without messages runs, is about to start, or was never started", () => {
-  equal(told([], { startedAtMs: 100_000 }, 9_000), `running: was started ${AT}, and runs`);
-  equal(told([], { writtenAtMs: 100_000 }), `running: was set up ${AT}, and starts`);
+  equal(told([], { startedAtMs: 100_000 }, 9_000), `running: was started ${AT} and is running`);
+  equal(told([], { writtenAtMs: 100_000 }), `running: was set up ${AT} and is starting`);
   equal(told([], { writtenAtMs: 100_000 }, 120), "stopped: has not been started");
   equal(told([], { isDisabled: true }), "disabled: has not been started, and its unit is disabled");
   equal(told([STOPPED], { writtenAtMs: 99_000 }), `stopped: was stopped ${AT}`);

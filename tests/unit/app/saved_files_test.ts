@@ -54,16 +54,16 @@ Deno.test(".env can have CRLF, a byte order mark, or the UTF-16 of PowerShell", 
 
 Deno.test("a fault in .env names its line, and nothing that the line contains", () => {
   const faults = [
-    ["hunter2", /write NAME=VALUE/],
-    ["a.b=hunter2", /write NAME=VALUE/],
-    ["$(hunter2)=x", /write NAME=VALUE/],
-    ["A: hunter2", /write NAME=VALUE/],
+    ["hunter2", /expected NAME=VALUE/],
+    ["a.b=hunter2", /expected NAME=VALUE/],
+    ["$(hunter2)=x", /expected NAME=VALUE/],
+    ["A: hunter2", /expected NAME=VALUE/],
     ['A="hunter2', /close the quote/],
     ["A='hunter2'x", /close the quote/],
     ['A="hunter\\"2"', /close the quote/],
-    ["A=hunter2#3", /put a value with '#' in quotes/],
-    ["A=#hunter2", /put a value with '#' in quotes/],
-    ["A=hunter2\0", /it is not text/],
+    ["A=hunter2#3", /quote a value that contains '#'/],
+    ["A=#hunter2", /quote a value that contains '#'/],
+    ["A=hunter2\0", /not valid text/],
   ];
   for (const [line, advice] of faults) {
     throws(() => variables(`KEY="a\nb"\n\n${line}\nB="c"\n`), ({ message }) => {
@@ -74,7 +74,7 @@ Deno.test("a fault in .env names its line, and nothing that the line contains", 
       return true;
     }, line);
   }
-  throws(() => parseEnvFile(Uint8Array.of(...bytes("A=1\nB=caf"), 0xe9)), /line 2: it is not text/);
+  throws(() => parseEnvFile(Uint8Array.of(...bytes("A=1\nB=caf"), 0xe9)), /line 2: not valid text/);
 });
 
 Deno.test("any text in single quotes arrives as it is", () => {
@@ -98,8 +98,8 @@ Deno.test("a Procfile can have CRLF, a byte order mark and comments, and its com
 Deno.test("a fault in a Procfile names its line", () => {
   for (const line of ["run it", "worker:", "../../x: run", ".env: run", "a b: run"]) {
     throws(() => commands(`web: a\n\n${line}\n`), {
-      message: "Procfile, line 3: write NAME: COMMAND, on one line",
+      message: "Procfile, line 3: expected NAME: COMMAND on one line",
     });
   }
-  throws(() => commands("web: a\nweb: b"), /line 2: web has a line already/);
+  throws(() => commands("web: a\nweb: b"), /line 2: web is defined twice/);
 });

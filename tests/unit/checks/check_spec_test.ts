@@ -36,11 +36,11 @@ Deno.test("serf validate says what is wrong with a check", async () => {
     ],
     [
       { tags, http: "http://a/", headers: { "A: b": "c" } },
-      /'headers' must be an object with names of headers/,
+      /'headers' must be an object of valid header names/,
     ],
     [{ tags, http: "http://a/", tls_server_name: "a" }, /need a URL that begins with https/],
     [{ tags, http: "https://a/", tls_ca_file: "/ca.pem" }, /'tls_ca_file': .*ca.pem.*no such file/],
-    [{ tags, http: "https://a/", tls_ca_file: "/c.json" }, /has no certificate in the format PEM/],
+    [{ tags, http: "https://a/", tls_ca_file: "/c.json" }, /contains no PEM certificate/],
     [{ tags, http: "http:///health" }, /warning: checks\[0\]: the URL has no host/],
     ...["8080 ", ":8080", "8080/tcp", "127.0.0.1:8080", "08080", "8080,8081"].map((web) =>
       [{ ...WEB, tags: { web } }, /warning: .* is no port, so it gets no SRV record. Write '8080'$/] as const
@@ -58,7 +58,7 @@ Deno.test("serf validate adds up the tags of all checks, and names a clash", asy
   const long = (key: string) => ({ ...WEB, tags: { [key]: "x".repeat(200) } });
   match(
     await validate({ tags: long("a").tags, checks: [long("b"), long("c")] }),
-    /^\/c.json:13: checks\[1\]: With the tags of all checks, the tags have 617 bytes, and the limit is 512/,
+    /^\/c.json:13: checks\[1\]: The tags take 617 bytes including the health check tags, but the limit is 512/,
   );
   const clash = /checks\[0\]: The tag 'web' belongs to the check 'web', but is also in/;
   match(await validate({ tags: WEB.tags, checks: [WEB] }), clash);

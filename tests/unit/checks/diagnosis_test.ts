@@ -86,7 +86,7 @@ Deno.test("A check that flaps says so, and has one sentence in the history", asy
   }
   match(
     status(host, Infinity),
-    /exit status 1\. It flaps, so it must pass for 5\.0 s before its tags return/,
+    /exit status 1\. It is flapping, so it must pass for 5\.0 s before its tags return/,
   );
   deepEqual(await story(host), ["The check `web` failed on a 3 times until TIME: exit status 1."]);
 });

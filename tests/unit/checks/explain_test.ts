@@ -99,10 +99,10 @@ Deno.test("explain is ended after 5 s, and says so, as it does if it prints noth
   const host = await failingHost();
   host.scripts[0]!.print("so far");
   await host.after(5_000);
-  deepEqual(linesOf(host), ["so far", "(the command of 'explain' has not ended within 5s)"]);
+  deepEqual(linesOf(host), ["so far", "(the 'explain' command timed out after 5s)"]);
   equal(host.scripts.length, 0);
   host.agent.hostServices.explain(["web"]);
-  deepEqual(await print(host, "", "exit status 1"), ["(the command of 'explain' has failed: exit status 1)"]);
+  deepEqual(await print(host, "", "exit status 1"), ["(the 'explain' command failed: exit status 1)"]);
 });
 
 Deno.test("explain keeps the last 20 lines, each shortened, and no token", async () => {

@@ -112,7 +112,10 @@ Deno.test("serf tags keeps the tags of checks, refuses a clash by name, and leav
   await rejects(agent.setTags(new Map([["db", "1"]]), []), /The tag 'db' belongs to the check 'db'/);
   await rejects(agent.setTags(NONE, ["role", "web"]), /The tag 'web' belongs to the check 'web'/);
   // This tag would fit beside the present ones.
-  await rejects(agent.setTags(new Map([["x", "x".repeat(485)]]), []), /have 516 bytes, and the limit is 512/);
+  await rejects(
+    agent.setTags(new Map([["x", "x".repeat(485)]]), []),
+    /take 516 bytes including the health check tags, but the limit is 512/,
+  );
   deepEqual(host.tags, { role: "x", web: "8080" });
   deepEqual(JSON.parse(host.files.readText("/tags")), { role: "x" });
   await ended(host, agent.tags.reload(NONE, [WEB]));
@@ -198,7 +201,7 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
   // No regular run has seen this failure yet.
   host.failing.add("db");
   deepEqual(await ended(host, host.agent.hostServices.drain(false)), [
-    "The check 'db' fails, so its tags stay away: exit status 1",
+    "The check 'db' is failing, so its tags are not published: exit status 1",
   ]);
   equal(await host.after(0), "role web");
   host.agent.shutdown();
@@ -209,18 +212,18 @@ Deno.test("A drain removes the tags of checks, survives a reload and a restart, 
 Deno.test("A drain says when it cannot last, and a later drain wins over its end", async () => {
   const host = new Host();
   const { tags, hostServices } = await host.start({});
-  await rejects(hostServices.drain(true), /This agent has no checks/);
+  await rejects(hostServices.drain(true), /This agent has no health checks/);
   deepEqual(await ended(host, hostServices.drain(false)), []);
   await ended(host, tags.reload(NONE, [WEB]));
   deepEqual(await ended(host, hostServices.drain(true)), [
-    "The agent has no snapshot, so a restart ends the drain",
+    "The agent has no snapshot, so a restart will end the drain",
   ]);
   host.hanging.add("web");
   const end = hostServices.drain(false);
   await host.after(0);
   await ended(host, hostServices.drain(true));
   host.scripts[0]!.end();
-  await rejects(end, /Another drain has begun meanwhile/);
+  await rejects(end, /Another drain started in the meantime/);
   equal(await host.after(0), "");
 });
 
@@ -238,7 +241,7 @@ Deno.test("A drain that cannot be saved says so, and is saved when the disk has 
   equal(await host.after(0), "");
   disk.capacityBytes = Infinity;
   await host.after(31_000);
-  equal(host.log.filter((line) => line.includes("do not survive a restart")).length, 1);
+  equal(host.log.filter((line) => line.includes("will not survive a restart")).length, 1);
   match(new TextDecoder().decode(disk.open().read()), /"drainedAtMs"/);
 });
 

@@ -116,7 +116,7 @@ Deno.test("A drain of a service or a copy leaves the others, survives a restart,
   deepEqual(a.tags, { web: "5001;5002;5003" });
   await drain(a, true);
   deepEqual(await drain(a, false, "db"), [
-    "The drain of all services goes on. 'serf drain -off' ends all drains",
+    "The drain of all services goes on. Run 'serf drain -off' to end all drains",
   ]);
   await drain(a, true, "db");
   deepEqual([await drain(a, false), await a.after(0)], [[], "db web"]);

@@ -19,25 +19,25 @@ async function dryRun(...args: string[]): Promise<Record<string, string>> {
 
 Deno.test("serf app add names the fault of its arguments in one line", async () => {
   const faults = [
-    [["shop"], /^Name the processes/],
-    [["../shop", "web"], /is no name for an application/],
-    [["Shop", "web"], /is no name for an application/],
-    [["a".repeat(29), "web"], /is no name for an application/],
-    [["shop", "web=http"], /is no process\. Write NAME, NAME=PORT/],
-    [["shop", "web:8080/health"], /is no process\. Write .*NAME=PORT\/PATH/],
-    [["shop", "web/health"], /is no process\. Write .*NAME=PORT\/PATH/],
-    [["shop", "web=0"], /is no process/],
-    [["shop", "web=65536"], /is no process/],
-    [["shop", "web=80/a\nb"], /is no process/],
-    [["shop", "web=10.0.0.1:80"], /is no process/],
+    [["shop"], /^List the processes/],
+    [["../shop", "web"], /^Invalid application name/],
+    [["Shop", "web"], /^Invalid application name/],
+    [["a".repeat(29), "web"], /^Invalid application name/],
+    [["shop", "web=http"], /^Invalid process '.*': use NAME, NAME=PORT/],
+    [["shop", "web:8080/health"], /^Invalid process '.*': use .*NAME=PORT\/PATH/],
+    [["shop", "web/health"], /^Invalid process '.*': use .*NAME=PORT\/PATH/],
+    [["shop", "web=0"], /^Invalid process '/],
+    [["shop", "web=65536"], /^Invalid process '/],
+    [["shop", "web=80/a\nb"], /^Invalid process '/],
+    [["shop", "web=10.0.0.1:80"], /^Invalid process '/],
     [["shop", "web=80/", "-host=https://shop.example.com"], /^-host takes one domain/],
-    [["shop", "web=80", "-host=shop.example.com"], /^-host needs a check by HTTP/],
-    [["shop", "api-web"], /is no name for a process/],
+    [["shop", "web=80", "-host=shop.example.com"], /^-host requires an HTTP health check/],
+    [["shop", "api-web"], /^Invalid process name/],
     [["shop", "web", "-signers="], /^-signers is empty/],
     [["shop", "web", "release"], /^Leave out release/],
-    [["shop", "web", "web=80"], /^Name the process web only once/],
-    [["shop", "a=80", "b=80"], /^Two processes have the port 80/],
-    [["shop", "web", "-n=1"], /^-n does not go with add/],
+    [["shop", "web", "web=80"], /^The process web is listed twice/],
+    [["shop", "a=80", "b=80"], /^Two processes use port 80/],
+    [["shop", "web", "-n=1"], /^-n cannot be used with 'serf app add'/],
     [["shop", "web", "-cluster=../x"], /^The name of a cluster/],
   ];
   for (const [args, fault] of faults) {
@@ -49,7 +49,10 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
   for (const args of [[], ["restart"], ["logs"], ["remove", "shop", "web"]]) {
     match((await run(new FakeAgent(), ...args)).out, /^Usage: serf app/);
   }
-  match((await run(new FakeAgent(), "remove", "shop", "-dry-run")).out, /^-dry-run does not go with remove/);
+  match(
+    (await run(new FakeAgent(), "remove", "shop", "-dry-run")).out,
+    /^-dry-run cannot be used with 'serf app remove'/,
+  );
 });
 
 Deno.test("an unknown subcommand or flag gets one line with the nearest one", async () => {
@@ -89,7 +92,7 @@ Deno.test("a number that looks like a count of copies gets a note", async () => 
   const noteOn = async (process) => (await run(new FakeAgent(), "add", "-dry-run", "shop", process)).err;
   match(
     await noteOn("worker=2"),
-    /^Note: in worker=2, 2 is a port\. For two copies, .* worker and worker2.*\n$/,
+    /^Note: in worker=2, 2 is a port\. To run two copies, .* worker and worker2.*\n$/,
   );
   for (const process of ["web=80", "web=8080", "web=2/health", "worker"]) equal(await noteOn(process), "");
 });
@@ -144,7 +147,7 @@ Deno.test("serf app logs merges the lines of all hosts by time, and names the ga
   deepEqual(err.split("\n"), [
     "No response from web3",
     "No log from web4: its response is not a log",
-    "Only the last 1 lines of web2 fit into its response. Use journalctl there",
+    "Only the last 1 lines from web2 fit in its response. Use journalctl on that host",
     "",
   ]);
 });
@@ -152,11 +155,11 @@ Deno.test("serf app logs merges the lines of all hosts by time, and names the ga
 Deno.test("serf app logs passes on -node and the process, and fails if nobody has them", async () => {
   const agent = answering(response("web1", []));
   const { code, out } = await run(agent, "logs", "-node=web1", "shop", "wroker");
-  deepEqual([code, out], [1, "No host that has answered runs wroker. They run web and worker\n"]);
+  deepEqual([code, out], [1, "None of the hosts that responded runs wroker. They run web and worker\n"]);
   const { Name, FilterNodes, Payload } = agent.bodyOf("query");
   deepEqual([Name, FilterNodes], ["shop-logs", ["web1"]]);
   deepEqual(JSON.parse(new TextDecoder().decode(Payload)), { process: "wroker", count: 50 });
-  equal((await run(answering(), "logs", "shop")).out, "No host with the application shop has answered\n");
+  equal((await run(answering(), "logs", "shop")).out, "No host with the application shop responded\n");
   equal((await run(answering(), "logs", "shop", "-n=1001")).out, "-n must be from 1 to 1000\n");
 });
 
@@ -171,13 +174,13 @@ Deno.test("serf app logs -exclude also filters the answers of hosts that ignore 
   );
   const { out, err } = await run(agent, "logs", "-n=2", "-exclude=/health", "-exclude=ping", "shop");
   deepEqual(out.match(/\w+$/gm), ["kept", "last"]);
-  match(err, /^Older lines of web2 may be missing.*\n$/);
+  match(err, /^Older lines from web2 may be missing.*\n$/);
   deepEqual(JSON.parse(new TextDecoder().decode(agent.bodyOf("query").Payload)), {
     process: "",
     count: 1_000,
     search: { exclude: ["/health", "ping"], count: 2 },
   });
-  match((await run(answering(), "logs", "-exclude=", "shop")).out, /^-exclude needs a text/);
+  match((await run(answering(), "logs", "-exclude=", "shop")).out, /^-exclude cannot be empty/);
 });
 
 Deno.test("a restore is refused if the agent is too old to keep the history", () => {

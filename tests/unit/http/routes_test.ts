@@ -47,7 +47,7 @@ Deno.test("HTTP API: members are selected by status, name and all tags", async (
     equal(await names("?tag=constructor="), "");
     deepEqual(await get(`${url}/v1/members?tag=role`), {
       status: 400,
-      body: { error: "Write the parameter 'tag' as 'key=value'." },
+      body: { error: "The 'tag' parameter must have the form 'key=value'." },
     });
   });
 });
@@ -78,15 +78,15 @@ Deno.test("HTTP API: members are targets for Prometheus until they leave, with t
     const found = (query: string) => get(`${url}/v1/targets?${query}`);
     deepEqual(await found("port=9100&tag=role=web"), { status: 200, body: [a, b] });
     deepEqual((await found("port=9100&tag=role=web&tag=data-center=east")).body, [a]);
-    const port = "Write the parameter 'port' as a number from 1 to 65535.";
+    const port = "The 'port' parameter must be a number from 1 to 65535.";
     const faults = {
       "": port,
       "port=0": port,
       "port=65536": port,
       "port=9e3": port,
-      "port=1&port=2": "Write the parameter 'port' only once.",
-      "port=9100&tag=web": "Write the parameter 'tag' as 'key=value'.",
-      "port=9100&tags=role=web": "There is no parameter 'tags' here.",
+      "port=1&port=2": "The 'port' parameter cannot be repeated.",
+      "port=9100&tag=web": "The 'tag' parameter must have the form 'key=value'.",
+      "port=9100&tags=role=web": "Unknown parameter 'tags'.",
     };
     for (const [query, error] of Object.entries(faults)) {
       deepEqual(await found(query), { status: 400, body: { error } });
@@ -131,13 +131,12 @@ Deno.test("HTTP API: the history of a period is found, and a wrong period is ref
       { beginAgeMs: 86_400_000, endAgeMs: 0, member: "" },
     ]);
     const faults = {
-      "since=tomorrow":
-        "Write the parameter 'since' as an age, such as 90m or 24h, or as a time, such as 01:40.",
-      "until=-1h": "Write the parameter 'until' as an age, such as 90m or 24h, or as a time, such as 01:40.",
-      "since=1h&until=2h": "'since' must be earlier than 'until' and now.",
-      "member=a&member=b": "Write the parameter 'member' only once.",
-      "name=web3": "There is no parameter 'name' here.",
-      [`member=${"x".repeat(513)}`]: "The parameter 'member' is too long for a name.",
+      "since=tomorrow": "The 'since' parameter must be an age, such as 90m or 24h, or a time, such as 01:40.",
+      "until=-1h": "The 'until' parameter must be an age, such as 90m or 24h, or a time, such as 01:40.",
+      "since=1h&until=2h": "'since' must be in the past and earlier than 'until'.",
+      "member=a&member=b": "The 'member' parameter cannot be repeated.",
+      "name=web3": "Unknown parameter 'name'.",
+      [`member=${"x".repeat(513)}`]: "The 'member' parameter is too long to be a member name.",
     };
     for (const [query, error] of Object.entries(faults)) {
       deepEqual(await get(`${url}/v1/history?${query}`), { status: 400, body: { error } });

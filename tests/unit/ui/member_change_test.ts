@@ -7,7 +7,7 @@ const at = (tags: Record<string, string>, address = "10.0.0.1:7946") => ({ addre
 Deno.test("an update says which service, tag or address has changed", () => {
   const cases = [
     [at({ web: "80" }), at({}), "stopped serving web"],
-    [at({}), at({ web: "80" }), "began to serve web"],
+    [at({}), at({ web: "80" }), "started serving web"],
     [at({ web: "80;81" }), at({ web: "80" }), "set web=80"],
     [
       at({ a: "1", b: "2" }),
