@@ -14,7 +14,9 @@ export function advise(parts: TemplateStringsArray, ...values: readonly (string 
 
 /** Says how to remove a failed member. @param subject how the sentence refers to the member, such as "it". */
 export function removalAdvice(name: string, subject = name): string {
-  return advise`If ${subject} will not return, remove it: \`${shellCommand("serf force-leave", { name })}\`.`;
+  return advise`If ${subject} is gone for good, remove it: \`${
+    shellCommand("serf force-leave", { name })
+  }\`.`;
 }
 
 /** Says how to remove members whose hosts no longer exist. They stay in the list for a day by default. */
@@ -22,6 +24,6 @@ export function terminationAdvice(names: readonly string[]): string {
   const command = shellCommand("serf force-leave -prune", { name: names[0]! });
   return (names.length === 1
     ? advise`If the host was terminated, remove it: \`${command}\`.`
-    : advise`If these hosts were terminated, remove each of them, as in \`${command}\`.`) +
-    " A shorter `reconnect_timeout` removes failed members by itself.";
+    : advise`If these hosts were terminated, remove each one, for example with \`${command}\`.`) +
+    " To have failed members expire sooner, lower `reconnect_timeout`.";
 }

@@ -95,10 +95,10 @@ const FINDING = objectOf({
   evidence: listOf(TEXT),
   /** What to do, in one sentence or two. */
   advice: TEXT,
-  /** The names of the members that have the problem. For a host that is no member, its address. */
+  /** The names of the members that have the problem. For a host that is not a member, its address. */
   members: listOf(TEXT),
-  explanation: described(OUTPUT_LINES, "What the command 'explain' of a failing check has printed."),
-  deployment: described(TEXT, "The name whose run has failed, or whose release is at fault."),
+  explanation: described(OUTPUT_LINES, "The output of the failing check's 'explain' command."),
+  deployment: described(TEXT, "The name of the deployment whose run failed or whose release is at fault."),
 }, ["explanation", "deployment"]);
 export type Finding = Of<typeof FINDING>;
 
@@ -126,11 +126,11 @@ export const REMARK_CODES = [
   "way-back-lost",
 ] as const;
 
-/** Something that an operator should know, but that is no fault. It changes no exit code and no metric. */
+/** Something that an operator should know, but not a problem. It does not affect exit codes or metrics. */
 const REMARK = objectOf({
   code: described(
     oneOf(...REMARK_CODES),
-    "Later versions can add codes.",
+    "Later versions may add codes.",
   ),
   text: TEXT,
   members: listOf(TEXT),
@@ -162,24 +162,24 @@ export const DIAGNOSIS = objectOf({
   /** The errors first. Empty for a healthy cluster. */
   findings: listOf(FINDING),
   /** `serf doctor -all` shows them as a table. */
-  links: described(mapOf(listOf(LINK_TEST)), "The checked links, by the name of the checking agent."),
+  links: described(mapOf(listOf(LINK_TEST)), "The link test results, keyed by the agent that ran the tests."),
   /** Undefined if everything was checked. */
   unchecked: described(TEXT, "What could not be checked, and why."),
   /** Undefined if there are none. A note blames nobody, and does not change the exit code of `serf doctor`. */
-  notes: described(listOf(TEXT), "What the agents have seen, but is not yet enough for a finding."),
+  notes: described(listOf(TEXT), "Observations that do not yet amount to a finding."),
   /** Undefined if there are none. */
-  drained: described(listOf(TEXT), "The members that were asked and are drained. Each has one of the notes."),
+  drained: described(listOf(TEXT), "The queried members that are drained. Each has an entry in 'notes'."),
   /** Remarks have their own list, because version 1.3.0 takes every note for a sign of a problem. */
   remarks: described(
     listOf(REMARK),
-    "What is worth knowing, but is no problem. Missing if there is nothing.",
+    "Informational messages that do not indicate a problem. Omitted if empty.",
   ),
-  services: described(listOf(TEXT), "Up to 16 services that are published with a port. Missing for none."),
+  services: described(listOf(TEXT), "Up to 16 services that are published with a port. Omitted if empty."),
   isIncomplete: described(
     FLAG,
-    "True if the time ran out before the links were judged, or before an agent that was asked had reported.",
+    "True if the diagnosis timed out before the links were evaluated or all queried agents had reported.",
   ),
   /** Undefined if an older version has made the diagnosis. */
-  version: described(TEXT, "The version of the program that has made the diagnosis."),
+  version: described(TEXT, "The version of the program that ran the diagnosis."),
 }, ["unchecked", "notes", "drained", "remarks", "services", "isIncomplete", "version"]);
 export type Diagnosis = Of<typeof DIAGNOSIS>;

@@ -16,13 +16,13 @@ const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly unkno
   [snapshots, "cannot write its snapshot"],
   [failedWrites, "cannot write a file"],
   [reloads, "could not reload its configuration"],
-  [slowDisks, "has waited for its disk"],
+  [slowDisks, "has a slow disk"],
   [(facts) => pauses(facts).findings, "was paused"],
   [unexcusedChecks, "has a failing check"],
   [flappingChecks, "has a flapping check"],
   [troubledHandlers, "has a failing or slow event handler"],
   [lostEvents, "has lost events"],
-  [queues, "has a long queue of messages"],
+  [queues, "has a long message queue"],
 ];
 
 /**
@@ -38,19 +38,19 @@ export function ownStateOf(report: AgentReport, isServiceBroken = false): string
     ...solitudeOf(report),
     ...PROBLEMS.filter(([rule]) => rule(facts).length > 0).map(([, words]) => words),
   ];
-  const score = healthScore === 0 ? [] : [`has the health score ${healthScore} (0 is healthy)`];
+  const score = healthScore === 0 ? [] : [`has a health score of ${healthScore} (0 is healthy)`];
   if (problems.length > 0) return `${name} ${listNames([...problems, ...score])}: run 'serf doctor'.`;
   if (isServiceBroken) return "Run 'serf doctor'.";
   // An agent that does not report its start, such as HashiCorp's, does not report a failed join either.
   const isUnclear = report.startedAtMs === 0 && report.members.length === 1;
   const state = report.drainedAtMs === undefined ? "is healthy" : "is drained";
-  return `${name} ${score[0] ?? (isUnclear ? "knows no other member" : state)}.`;
+  return `${name} ${score[0] ?? (isUnclear ? "knows of no other members" : state)}.`;
 }
 
 /** Says why an agent has no other alive member, unless it was meant to be alone, or the others have left. */
 function solitudeOf({ name, members, joinFault, rejoinFault }: AgentReport): string[] {
   if (members.some((member) => member.name !== name && member.status === "alive")) return [];
-  if (members.some(({ status }) => status === "failed")) return ["reaches no other member"];
+  if (members.some(({ status }) => status === "failed")) return ["cannot reach any other member"];
   if (joinFault !== undefined) return ["has not been able to join its cluster"];
-  return rejoinFault === undefined ? [] : ["cannot reach its earlier members"];
+  return rejoinFault === undefined ? [] : ["cannot reach any previously known member"];
 }

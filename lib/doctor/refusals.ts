@@ -66,7 +66,7 @@ function reportedBy(
     ...refusals.filter(isRecent).map(({ reason, host, member, count, atMs }) => {
       const link = ends(joinHostPort(host, 0), member || undefined);
       const what = `${amount(count, "message")} ${member === "" ? "sent by" : "about"} ${link.from}`;
-      return { ...link, reason, evidence: `${by} has refused ${what}, ${when(atMs)}` };
+      return { ...link, reason, evidence: `${by} refused ${what}, ${when(atMs)}` };
     }),
   ];
 }
@@ -81,7 +81,7 @@ function errorReplies(facts: ReportIndex): RefusedLink[] {
     address: facts.addressOf(from),
     isStranger: false,
     reason: tcpError.includes("is not encrypted") ? "plain" : "key",
-    evidence: `${to} replied to a ping of ${from}: ${tcpError}.`,
+    evidence: `${to} replied to a ping from ${from}: ${tcpError}.`,
   }));
 }
 

@@ -61,7 +61,9 @@ export function uncheckedAgents(
       listNames(older.sort())
     } may be missing, because older versions report less.`,
     untried.length > 0 &&
-    `It was not tried whether ${listNames(untried.sort())} would start again: older versions cannot do that.`,
+    `Could not test whether ${
+      listNames(untried.sort())
+    } would start again: older versions do not support this test.`,
     uncheckedEncryption(others),
   ].filter(Boolean).join(" ");
 }
@@ -79,7 +81,7 @@ export function publishedServices(report: AgentReport, others: readonly AgentRep
 /** Only a connection from another host finds a firewall in front of a service. @returns "" if nothing is untested. */
 export function untestedServices({ services = [], remarks = [] }: Diagnosis): string {
   if (services.length === 0 || remarks.some(({ code }) => code === "service-tried")) return "";
-  // Another member has chosen the name, so only a plain one goes into a command.
+  // The name comes from another member, so it is included only if it has no special characters.
   const name = services.length === 1 && /^\w[\w.-]*$/.test(services[0]!) ? services[0] : "NAME";
   return `Connections to ${
     listNames(services)

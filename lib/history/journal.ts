@@ -141,8 +141,8 @@ function takeOver(other: string, entries: readonly Entry[], file: JournalFile, l
     throw new Error(`it belongs to the node ${name}. ${advice}, or remove the file if this node was renamed`);
   }
   const text =
-    `agent: The history in ${file.storage.path} was written by the node ${name}. This agent takes ` +
-    `the file over, without the entries about that agent itself. ${advice}, unless this node was renamed`;
+    `agent: The history in ${file.storage.path} was written by the node ${name}. This agent is taking ` +
+    `over the file and discarding that node's entries about itself. ${advice}, unless this node was renamed`;
   logger.log(LogLevel.warn, text);
   return entries.filter((entry) => isEvent(entry) || !isOwn(entry.kind) && entry.about !== file.node);
 }

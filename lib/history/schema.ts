@@ -8,24 +8,24 @@ import { LOSS_KINDS } from "../report/loss_report.ts";
 /** Something that happened, with all agents that report it. */
 const INCIDENT = objectOf({
   atMs: described(NUMBER, "When the first witness saw it, in milliseconds since the Unix epoch."),
-  kind: described(oneOf(...ENTRY_KINDS), "Later versions can add kinds."),
+  kind: described(oneOf(...ENTRY_KINDS), "Later versions may add kinds."),
   about: described(
     TEXT,
-    "The member, the user event, the check, the command of the handler, the code of the problem, or the sender of lost events. It is '' for an agent itself.",
+    "The subject: a member, user event, check, handler command, finding code, or sender of lost events. Empty for the agent itself.",
   ),
-  detail: described(TEXT, "A further fact, such as the new address of a member that moved. It is often ''."),
-  reason: described(TEXT, "Why the first witness took the member for failed or left, for people."),
+  detail: described(TEXT, "Extra information, such as the new address of a member that moved. Often empty."),
+  reason: described(TEXT, "Why the first witness marked the member as failed or left, as readable text."),
   seenBy: described(
     listOf(TEXT),
-    "The agents that report it. If it happened to an agent itself, this is that agent.",
+    "The agents that reported it. An agent's own incidents list only that agent.",
   ),
   witnesses: described(
     NUMBER,
-    "The number of agents that ran at this time and remember it, without the member itself.",
+    "The number of agents that were running and whose history covers this time, excluding the member itself.",
   ),
   count: described(NUMBER, "How often it happened from atMs to lastMs, if repeats were counted."),
-  lastMs: described(NUMBER, "When it happened last, if repeats were counted."),
-  longestMs: described(NUMBER, "The length of the longest of the counted pauses."),
+  lastMs: described(NUMBER, "When it last happened, if repeats were counted."),
+  longestMs: described(NUMBER, "The duration of the longest pause."),
   isFromSplit: described(FLAG, "True if the member only seemed to fail or return, because of a split."),
 }, ["reason", "count", "lastMs", "longestMs", "isFromSplit"]);
 
@@ -50,8 +50,8 @@ const VIEWED_INCIDENT = withGuestView(
 );
 
 const SPLIT = objectOf({
-  atMs: described(NUMBER, "When the sides began to take each other for failed."),
-  endMs: described(NUMBER, "When they found each other again. It is missing if they had not yet."),
+  atMs: described(NUMBER, "When the sides started marking each other as failed."),
+  endMs: described(NUMBER, "When the sides reconnected. Omitted if they were still split."),
   sides: described(
     listOf(listOf(TEXT)),
     "The members that are known to have been on each side, the largest side first.",
@@ -63,11 +63,11 @@ export const CLUSTER_HISTORY = objectOf({
   witnesses: described(
     listOf(objectOf({
       name: TEXT,
-      beginMs: described(TIME, "The time from which this agent knows what happened, by its own clock."),
-      isCut: described(FLAG, "True if it knows more about the period, but too much for one answer."),
-      clockAheadMs: described(NUMBER, "How far its clock is ahead of the clock of the answering agent."),
+      beginMs: described(TIME, "When this agent's history begins, by its own clock."),
+      isCut: described(FLAG, "True if its history for the period was truncated to fit in one response."),
+      clockAheadMs: described(NUMBER, "How far its clock is ahead of the responding agent's clock."),
     }, ["isCut"])),
-    "The agents that have answered.",
+    "The agents that responded.",
   ),
   silent: described(
     listOf(TEXT),
@@ -80,9 +80,9 @@ export const CLUSTER_HISTORY = objectOf({
   isUnknownMember: described(FLAG, "True if neither the member list nor a history has the requested member."),
   incidents: described(
     listOf(VIEWED_INCIDENT),
-    "The oldest comes first, by the clock of the answering agent.",
+    "Oldest first, by the responding agent's clock.",
   ),
-  splits: described(listOf(SPLIT), "The times in which running members could not reach each other."),
+  splits: described(listOf(SPLIT), "The periods during which running members could not reach each other."),
 }, ["unasked", "isUnknownMember", "splits"]);
 
 export type Incident = Of<typeof INCIDENT>;

@@ -53,7 +53,7 @@ function tellRollout(incident: Incident): Sentence {
 function tellExpected(incidents: readonly Incident[]): Sentence {
   const names = incidents.map(({ about }) => about);
   const verb = new Set(names).size === 1 ? "was" : "were";
-  const text = `${namesText(names)} ${verb} expected to restart for the roll-out of \`${
+  const text = `${namesText(names)} ${verb} expected to restart for the rollout of \`${
     incidents[0]!.detail
   }\`.`;
   return sentenceOf(incidents, text, false);

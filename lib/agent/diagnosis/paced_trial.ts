@@ -52,7 +52,7 @@ export class PacedTrial<Result> {
     if (this.#waiting !== undefined) return this.#waiting;
     this.#waiting = this.#idle.then(() => this.#runAfterPause());
     this.#idle = this.#waiting.catch((error) => {
-      this.#logger.log(LogLevel.error, `agent: A trial for the doctor has failed: ${faultText(error)}`);
+      this.#logger.log(LogLevel.error, `agent: A diagnostic test failed: ${faultText(error)}`);
     });
     return this.#waiting;
   }

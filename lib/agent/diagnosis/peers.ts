@@ -83,7 +83,9 @@ export class Peers {
     const limitMs = REPORT_MS + this.slackMs;
     const report = await reportFrom((done) =>
       this.#serf.ask(name, encodeRequest(test), limitMs, (error, answer) => {
-        onEnd?.(error ?? (answer?.length === 0 ? new Error("the agent gets too many requests") : undefined));
+        onEnd?.(
+          error ?? (answer?.length === 0 ? new Error("the agent is receiving too many requests") : undefined),
+        );
         done(error, answer);
       })
     );

@@ -55,7 +55,7 @@ function unfinishedRollback(
     code: "versions-differ",
     severity: "warning",
     text: `The rollback of \`${name}\` has not reached ${listNames(members)}.`,
-    evidence: [`'${lastRelease.version}' was taken back, but still runs there.`],
+    evidence: [`'${lastRelease.version}' was rolled back, but is still running there.`],
     advice: end.isSignatureRejected
       ? "A host rejected the signature of the earlier version. Sign that version, and roll it out."
       : advise`Finish the rollback: \`${rollbackCommand(name)}\`.`,
@@ -98,7 +98,7 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   const flags = ["-skip-current", ...retained ? ["-retain"] : []];
   const finish = newest.hasDefaultFiles ? rolloutCommand(flags, name, newest) : undefined;
   const finishText = finish === undefined
-    ? "To finish, repeat the roll-out with -skip-current."
+    ? "To finish, repeat the rollout with -skip-current."
     : advise`To finish, run \`${finish}\`.`;
   // Don't suggest a rollback if all the outdated hosts joined after the rollout. New hosts install the last version
   // deployed with `-retain`, which is not always the newest version.
@@ -108,17 +108,19 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
   return [{
     code: "versions-differ",
     severity: "warning",
-    text: `The hosts have different versions of \`${name}\`, and no roll-out runs: ${listNames(versions)}.`,
+    text: `The hosts have different versions of \`${name}\`, and no rollout is in progress: ${
+      listNames(versions)
+    }.`,
     evidence: [
       ...releaseEvidence(deployment, isNewHost),
       ...groups.map(({ version, state, members, ageMs, isRetained }) =>
-        `'${version}' ${state === "failed" ? "failed" : "began"} on ${listNames(members)} ${
+        `'${version}' ${state === "failed" ? "failed" : "was started"} on ${listNames(members)} ${
           durationText(ageMs)
         } ago.` +
         (isRetained ? " It is retained." : "")
       ),
     ].slice(0, EVIDENCE_MAX),
-    advice: isNewHost ? finishText : finishText + advise` To go back, run \`${rollbackCommand(name)}\`.`,
+    advice: isNewHost ? finishText : finishText + advise` To roll back, run \`${rollbackCommand(name)}\`.`,
     members: groups.filter(({ version }) => version !== earlier.version).flatMap(({ members }) => members),
   }];
 }
@@ -126,7 +128,7 @@ function findingOf(deployment: Deployment, defaultFiles: DefaultFiles): Finding[
 function releaseEvidence({ lastRelease }: Deployment, isNewHost: boolean): string[] {
   if (lastRelease?.end === "cut") {
     return [
-      `The roll-out of '${lastRelease.version}' was cut by a restart of its leader ${lastRelease.from}, and does not resume.`,
+      `The rollout of '${lastRelease.version}' was interrupted when its leader ${lastRelease.from} restarted, and will not resume.`,
     ];
   }
   return isNewHost

@@ -8,7 +8,7 @@ import type { Finding } from "../../doctor/finding.ts";
 import { type Entry, isOwn, lastMsOf } from "../../history/entry.ts";
 import { isEvent } from "../../history/event_share.ts";
 import { isUnfinished, Journal } from "../../history/journal.ts";
-import { problemId } from "../../history/problem_id.ts";
+import { mayBeReworded, problemId } from "../../history/problem_id.ts";
 import { MemberRecorder } from "../../history/recorder.ts";
 import { Tally } from "../../history/tally.ts";
 import type { LossKind } from "../../report/loss_report.ts";
@@ -38,7 +38,12 @@ const RESTARTS_MAX = 16;
 const PAUSE_MS_MIN = 1_000;
 
 /** A finding reported by `serf doctor`. */
-type Problem = { readonly code: string; readonly text: string };
+type Problem = {
+  readonly code: string;
+  readonly text: string;
+  /** True if the problem was read from the history file, and no diagnosis has repeated its text since. */
+  readonly isRestored?: boolean;
+};
 
 export class AgentHistory {
   readonly #clock: Clock;
@@ -215,7 +220,9 @@ export class AgentHistory {
     }
     for (const [id, problem] of before) {
       if (this.#problems.has(id)) continue;
-      if (isIncomplete) this.#problems.set(id, problem);
+      // An upgrade can change a finding's wording, and therefore its ID.
+      const isStillOpen = problem.isRestored && findings.some((finding) => mayBeReworded(problem, finding));
+      if (isIncomplete || isStillOpen) this.#problems.set(id, problem);
       else this.#tally.count("solved", problem.code, problem.text, id);
     }
   }
@@ -272,7 +279,7 @@ function openProblems(past: readonly Entry[]): Map<string, Problem> {
   const problems = new Map<string, Problem>();
   const entries = past.filter(({ kind }) => kind === "problem" || kind === "solved");
   for (const { kind, about: code, detail: text } of entries.sort((a, b) => lastMsOf(a) - lastMsOf(b))) {
-    if (kind === "problem") problems.set(problemId(code, text), { code, text });
+    if (kind === "problem") problems.set(problemId(code, text), { code, text, isRestored: true });
     else problems.delete(problemId(code, text));
   }
   return problems;

@@ -20,20 +20,20 @@ export function flaps(fault: HostFault): boolean {
 export function faultText(fault: HostFault, hosts: string): string {
   const { report, checks: [check] } = fault;
   const run = headlineRun(fault);
-  if (flaps(fault)) return `The check \`${check!.name}\` flaps on ${hosts}.`;
+  if (flaps(fault)) return `The check \`${check!.name}\` is flapping on ${hosts}.`;
   if (run === undefined) {
     const duration = durationText(Math.max(0, report.writtenAtMs - check!.sinceMs));
-    return `The check \`${check!.name}\` has failed on ${hosts} for ${duration}: ${reasonOf(fault)}.`;
+    return `The check \`${check!.name}\` has been failing on ${hosts} for ${duration}: ${reasonOf(fault)}.`;
   }
   const subject = run.retained
     ? `The last run of the event \`${run.name}\``
-    : `The last roll-out of \`${run.name}\``;
+    : `The last rollout of \`${run.name}\``;
   return run.details?.passedAtMs === undefined
     ? `${subject} has failed on ${hosts}: ${reasonOf(fault)}.`
-    : `${subject} has failed on ${hosts}, because its checks did not pass in time. They pass now.`;
+    : `${subject} failed on ${hosts} because its checks did not pass in time. They are passing now.`;
 }
 
-/** The run that a finding is about. That of a name which is not retained yields to a failing check. */
+/** The run that a finding is about. If the event is not retained, a failing check takes precedence. */
 export function headlineRun({ run, checks }: HostFault): BrokenRun | undefined {
   return run?.retained || checks.length === 0 ? run : undefined;
 }
@@ -48,21 +48,21 @@ export function detailsOf(fault: HostFault): string[] {
     const { falls, sinceMs } = checks[0]!;
     const duration = durationText(Math.max(0, report.writtenAtMs - sinceMs));
     return [
-      `It has begun to fail at least ${falls} times within ten minutes, and has now passed for ${duration}. ` +
-      `This warning ends after ${durationText(STEADY_MS)}.`,
+      `It went from passing to failing at least ${falls} times within ten minutes, and has now been passing for ${duration}. ` +
+      `This warning clears after ${durationText(STEADY_MS)}.`,
     ];
   }
   if (run === undefined) return checks[0]!.delayMs === 0 ? [] : [`${flapText(checks[0]!.delayMs)}.`];
   const age = durationText(Math.max(0, report.writtenAtMs - run.atMs));
   const told = reasonOf(fault);
   return [
-    ...run.failure.includes(told) ? [] : [`It has failed: ${withoutStop(run.failure)}.`],
-    ...run.retained?.isKeptOut ? ["The host stays out of DNS, because it has never served."] : [],
+    ...run.failure.includes(told) ? [] : [`The run failed: ${withoutStop(run.failure)}.`],
+    ...run.retained?.isKeptOut ? ["The host is kept out of DNS because it has never been in service."] : [],
     ...checks.filter(({ reason }) => !told.includes(withoutStop(reason)))
-      .map(({ name, reason }) => `The check \`${name}\` fails: ${withoutStop(reason)}.`),
-    `The run of \`${run.name}\` began ${age} ago, and is ${
+      .map(({ name, reason }) => `The check \`${name}\` is failing: ${withoutStop(reason)}.`),
+    `The run of \`${run.name}\` started ${age} ago and will ${
       run.retained?.isRepeated ? "" : "not "
-    }repeated by itself.`,
+    }be retried automatically.`,
   ];
 }
 

@@ -9,7 +9,7 @@ import type { ReportIndex } from "../report_index.ts";
 import type { ServiceCheck } from "../../report/service_checks.ts";
 import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
 
-/** A failed roll-out is reported for this time, unless it counts as the failure of a retained name. */
+/** A failed rollout is reported for this time, unless it counts as the failure of a retained name. */
 const FAILED_ROLLOUT_MS = 3_600_000;
 /** With less room, a disk explains a failed run. The agent itself takes no files below 32 MB. */
 const ROOM_BYTES_MIN = 50_000_000;
@@ -86,7 +86,7 @@ export function brokenRuns(facts: ReportIndex, report: AgentReport): BrokenRun[]
   return [...ofRetained, ...ofOthers];
 }
 
-/** The roll-outs that a command `prepare` has refused on this host before any host began them. They have broken nothing. */
+/** The rollouts that a command `prepare` has refused on this host before any host began them. They have broken nothing. */
 export function refusedRuns(facts: ReportIndex, report: AgentReport): (RunFailure & { name: string })[] {
   if (lacksRoom(report)) return [];
   return (report.installations ?? []).flatMap(({ name, failure }) => {
@@ -143,7 +143,7 @@ function deploymentNamed({ facts }: ReportIndex, name: string | undefined): Surv
   return facts.deployments?.find((each) => each.name === name);
 }
 
-/** False if the failed roll-out is old, was taken back, was followed by another release, or is a rollback that has worked late. */
+/** False if the failed rollout is old, was taken back, was followed by another release, or is a rollback that has worked late. */
 function isCurrent(
   deployment: SurveyedDeployment | undefined,
   { writtenAtMs }: AgentReport,

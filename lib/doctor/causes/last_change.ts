@@ -3,7 +3,7 @@ import { ageText } from "../../base/human_text.ts";
 import { faultAgeMs, hasNeverPassed, type HostFault } from "./host_faults.ts";
 import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
 
-/** A check that fails within this time after a reload or a boot is put down to it. */
+/** A check that fails within this time after a reload or a boot is attributed to it. */
 const EFFECT_MS = 300_000;
 /** Two times in a report can differ by this much for the same moment. */
 const SAME_TIME_MS = 1_000;
@@ -26,7 +26,7 @@ export function suspectChange(fault: HostFault): { kind: "reload" | "boot"; text
     return isSuspect ? { kind, text: `${name} was ${what} ${ageText(ageMs)}.` } : undefined;
   };
   const reload = lastReload?.keys.includes("checks") ? lastReload : undefined;
-  return changeAt("reload", "reloaded with a change of `checks`", reload?.atMs) ??
+  return changeAt("reload", "reloaded with changes to `checks`", reload?.atMs) ??
     changeAt("boot", "booted", bootedAtMs);
 }
 
@@ -35,5 +35,5 @@ export function releaseTexts(deployment: SurveyedDeployment | undefined): string
   const { version, by, from, ageMs, isTakenBack } = deployment.release;
   const subject = `\`${`${deployment.name} ${version}`.trim()}\``;
   const author = (by && ` by ${by}`) + (from && ` from ${from}`);
-  return [`${subject} was released ${ageText(ageMs)}${author}${isTakenBack ? ", and was taken back" : ""}.`];
+  return [`${subject} was released ${ageText(ageMs)}${author}${isTakenBack ? ", and was rolled back" : ""}.`];
 }

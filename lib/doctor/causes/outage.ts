@@ -6,7 +6,7 @@ import { hasNeverPassed } from "./host_faults.ts";
 /** A restart of the only copy ends within this time. */
 const OUTAGE_MS = 30_000;
 
-/** True if the service has served, and has had no copy for 30 s, while no roll-out is at work on it. */
+/** True if the service has served, and has had no copy for 30 s, while no rollout is at work on it. */
 export function isOutageLasting(facts: ReportIndex, { name, parts }: ServiceState): boolean {
   if (parts.some(({ condition }) => condition === "deploying" || condition === "restarting")) return false;
   const losses = parts.flatMap((part) => lossesOf(facts, name, part));

@@ -9,7 +9,7 @@ import type { ServiceCheck } from "../../report/service_checks.ts";
 import { listNames } from "../../base/human_text.ts";
 import type { HostFault } from "./host_faults.ts";
 
-/** Another member has chosen the name, so only one that `serf app` can have made goes into a command. */
+/** Unit names come from other members, so commands include only names that `serf app` could have created. */
 const UNIT_NAME = /^[a-z][a-z0-9_-]*$/;
 
 interface ToldProcess {
@@ -17,7 +17,7 @@ interface ToldProcess {
   readonly unit: string;
 }
 
-/** Of several processes, one that does not run well comes first. */
+/** If there are several processes, prefers one that is not running. */
 export function processOf(checks: readonly ServiceCheck[]): ToldProcess | undefined {
   const told = checks.flatMap(({ tags, explanation }) => {
     const [unit = ""] = Object.keys(tags);
@@ -42,16 +42,16 @@ function adviceFor({ state, unit }: ToldProcess, hosts: string): string {
     case "stopped":
       return advise`Run \`systemctl start ${unit}\` on ${hosts}.`;
     case "disabled":
-      return advise`Run \`systemctl enable --now ${unit}\` on ${hosts}, so that it also starts at each boot.`;
+      return advise`Run \`systemctl enable --now ${unit}\` on ${hosts}, so that it also starts at boot.`;
     case "out-of-memory":
-      return advise`Let it use less memory, or give it more on ${hosts}: \`systemctl edit ${unit}\` sets \`MemoryMax\`.`;
+      return advise`Reduce the process's memory use, or raise \`MemoryMax\` on ${hosts} with \`systemctl edit ${unit}\`.`;
     case "killed":
-      return advise`Find what kills it on ${hosts}. \`journalctl -k\` tells whether the host lacks memory.`;
+      return advise`Find out what is killing the process on ${hosts}. \`journalctl -k\` shows whether the host ran out of memory.`;
     case "exited":
-      return advise`Remove the cause that its log on ${hosts} shows. ` +
-        advise`If the process does not return by itself then, run \`systemctl restart ${unit}\`.`;
+      return advise`Fix the error shown in the process's log on ${hosts}. ` +
+        advise`If it still does not come back, run \`systemctl restart ${unit}\`.`;
     default:
-      return advise`The process runs on ${hosts}, so look for the cause in its log, and in what it needs. ` +
-        advise`If it hangs, run \`systemctl restart ${unit}\`.`;
+      return advise`The process is running on ${hosts}, so check its log and its dependencies. ` +
+        advise`If it is stuck, run \`systemctl restart ${unit}\`.`;
   }
 }

@@ -15,12 +15,12 @@ import { runsOn } from "./surveyed.ts";
 import { hasRecoveredWithOthers, haveFailedTogether } from "./timing.ts";
 
 export const REPAIR_ADVICE =
-  "Repair the service, or correct the check. Its tags return by themselves when it passes.";
+  "Fix the service or the check. The tags are restored automatically once the check passes.";
 
-export const SHARED_ADVICE = "Repair what the copies share, such as a database.";
+export const SHARED_ADVICE = "Look for a failed dependency that all copies share, such as a database.";
 
 const FLAP_ADVICE =
-  "`serf history` has the reasons. Repair the service, or raise `timeout` or `threshold` of the check, and reload.";
+  "Run `serf history` to see why it failed. Fix the service, or raise the check's `timeout` or `threshold` and reload.";
 
 const MINUTE_MS = 60_000;
 /** Checks that pass later than this after the start of a run were repaired, and not slow. */
@@ -32,7 +32,7 @@ export interface Remedy {
   /** Why it was chosen, in whole sentences. */
   readonly reasons: readonly string[];
   readonly advice: string;
-  /** For a release or a shared cause: all hosts on which it fails, also those that were not asked. */
+  /** For a release or a shared cause: all failing hosts, including any that were not queried. */
   readonly members?: readonly string[];
 }
 
@@ -85,8 +85,8 @@ function notBegun(fault: HostFault): Remedy | undefined {
   if (!fault.run?.details?.hasNotBegun) return undefined;
   return {
     culprit: "host",
-    reasons: ["No handler has started, so the host has kept its version."],
-    advice: `Remove the cause of this error. ${thenText(fault)}`,
+    reasons: ["No handler was started, so the host's version is unchanged."],
+    advice: `Fix this error. ${thenText(fault)}`,
   };
 }
 
@@ -100,16 +100,16 @@ function endedOutage(fault: HostFault, _spread: Spread, facts: ReportIndex): Rem
     !runsOn(deployment, report.name)?.isLastRelease;
   const reasons = [
     hasSucceededBefore
-      ? "This version has passed in time before."
-      : "Hosts outside the run began to pass at the same moment.",
+      ? "This version has passed its checks in time before."
+      : "Hosts that were not part of this run recovered at the same time.",
   ];
   return isRollback
     ? {
       culprit: "shared",
       reasons,
-      advice: advise`Nothing fails any more. Finish the rollback: \`${rollbackCommand(run.name)}\`.`,
+      advice: advise`Nothing is failing now. Finish the rollback: \`${rollbackCommand(run.name)}\`.`,
     }
-    : { culprit: "host", reasons, advice: `Nothing fails any more. ${thenText(fault)}` };
+    : { culprit: "host", reasons, advice: `Nothing is failing now. ${thenText(fault)}` };
 }
 
 function slowStart(fault: HostFault): Remedy | undefined {
@@ -117,14 +117,14 @@ function slowStart(fault: HostFault): Remedy | undefined {
   if (details?.passedAtMs === undefined) return undefined;
   const neededMs = details.passedAtMs - details.atMs;
   if (neededMs < 0 || neededMs > SLOW_START_MS_MAX) {
-    return { culprit: "host", reasons: [], advice: `Nothing fails any more. ${thenText(fault)}` };
+    return { culprit: "host", reasons: [], advice: `Nothing is failing now. ${thenText(fault)}` };
   }
   const flag = `-check-timeout=${Math.max(1, Math.ceil(2 * neededMs / MINUTE_MS))}m`;
   const command = repairCommand(fault)?.replace("serf rollout", `serf rollout ${flag}`);
   return {
     culprit: "host",
-    reasons: [`They began to pass ${durationText(neededMs)} after the start of the run.`],
-    advice: advise`Repeat the roll-out with more time for the checks: \`${command ?? flag}\`.`,
+    reasons: [`The checks started passing ${durationText(neededMs)} after the run began.`],
+    advice: advise`Repeat the rollout with more time for the checks: \`${command ?? flag}\`.`,
   };
 }
 
@@ -139,9 +139,9 @@ function takesNoFiles(fault: HostFault, { same }: Spread, facts: ReportIndex): R
   if (peers.length === 0 || !peers.every(({ takesFiles }) => takesFiles)) return undefined;
   return {
     culprit: "host",
-    reasons: [`The handler on ${report.name} takes no files, but the version has some.`],
+    reasons: [`The handler on ${report.name} does not accept files, but this version includes files.`],
     advice:
-      advise`Add \`"files": true\` to the handler of user:${name} on ${report.name}, and run \`serf reload\` there. ` +
+      advise`Add \`"files": true\` to the handler for user:${name} on ${report.name}, and run \`serf reload\` there. ` +
       thenText(fault),
   };
 }
@@ -153,15 +153,15 @@ function killedProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Re
   return { culprit: "host", reasons: [], advice: processAdvice(facts, fault) + alternative };
 }
 
-/** An edit of the checks ends no process, and a process that runs has started at the boot. */
+/** Editing the checks cannot make a process exit, and a running process evidently did start at boot. */
 function changedHost(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
   const change = suspectChange(fault);
   const state = processOf(fault.checks)?.state;
   if (change === undefined) return undefined;
   if (state === "exited" || state === "running" && change.kind === "boot") return undefined;
   const advice = change.kind === "reload"
-    ? "The check has failed since the reload. Correct or undo that edit, and run `serf reload` again."
-    : "The service has not passed since the boot. Start it, and let it start at each boot, as with `systemctl enable --now`.";
+    ? "The check has been failing since the reload. Fix or undo that edit, and run `serf reload` again."
+    : "The service has been down since the host booted. Start it and enable it at boot, for example with `systemctl enable --now`.";
   const alternative = rollbackAlternative("If that does not help", fault, spread, facts);
   return { culprit: "host", reasons: [change.text], advice: advice + alternative };
 }
@@ -171,7 +171,7 @@ function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undef
   return {
     culprit: "host",
     reasons: [
-      `The service had failed on ${fault.report.name} before this run began.`,
+      `The service was already failing on ${fault.report.name} before this run began.`,
     ],
     // The run has replaced the process of an application, so the earlier fault may be gone, and this may be another one.
     advice: hostAdvice(fault) + (processOf(fault.checks) === undefined ? "" : logAlternative(fault)),
@@ -179,7 +179,7 @@ function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undef
 }
 
 function logAlternative({ run }: HostFault): string {
-  return advise` If its log shows a fault of the new version, take that back: \`${
+  return advise` If its log points to a bug in the new version, roll back: \`${
     rollbackCommand(run!.name)
   }\`.`;
 }
@@ -191,14 +191,14 @@ function sharedCause(fault: HostFault, spread: Spread, facts: ReportIndex): Reme
   return {
     culprit: "shared",
     reasons: [
-      "It had passed on all hosts. They got it at different times, but have failed at the same moment.",
+      "This version was healthy on all hosts. They installed it at different times, but all failed at once.",
     ],
-    advice: SHARED_ADVICE + rollbackAlternative("If nothing shared has failed", fault, spread, facts),
+    advice: SHARED_ADVICE + rollbackAlternative("If you find none", fault, spread, facts),
     members: same.failing,
   };
 }
 
-/** A release that has passed, and that nothing compares badly with, is only one of the causes that the log can show. */
+/** If the release passed at first and no other version does better, it is only one possible cause. */
 function toldProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
   const advice = processAdvice(facts, fault);
   const isWorseThanOthers = spread.other.serving.length > 0 && isReleaseAtFault(fault, spread);
@@ -223,14 +223,16 @@ function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remed
   const { same, other, unproven } = spread;
   const comparison = other.serving.length === 0
     ? ""
-    : `, while another version serves on ${listNames(other.serving)}`;
+    : `, while another version is healthy on ${listNames(other.serving)}`;
   const advice = hasRollbackTarget(fault, spread, facts)
-    ? advise`Take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`
-    : "There is no earlier version to go back to. Roll out a corrected one.";
+    ? advise`Roll back the release: \`${rollbackCommand(fault.deployment!.name)}\`.`
+    : "There is no earlier version to roll back to. Roll out a fixed version.";
   return {
     culprit: "release",
     reasons: [
-      unproven.length > 0 ? unprovenText(fault, unproven) : `It works on no host that has it${comparison}.`,
+      unproven.length > 0
+        ? unprovenText(fault, unproven)
+        : `It is not working on any host that has it${comparison}.`,
     ],
     // A single host proves little.
     advice: same.failing.length > 1
@@ -245,33 +247,35 @@ function badHost(fault: HostFault, spread: Spread): Remedy | undefined {
   return reasons.length === 0 ? undefined : { culprit: "host", reasons, advice: hostAdvice(fault) };
 }
 
-/** That does not prove a fault of the host: a bad job or request breaks only the copy that receives it. */
+/** The host is not necessarily at fault: a bad job or request breaks only the copy that receives it. */
 function worksElsewhereTexts(fault: HostFault, { same: { serving } }: Spread): string[] {
   if (serving.length === 0) return [];
   return [`${versionText(fault)} works on ${listNames(serving)}.`];
 }
 
-/** Without a record of the releases, a failed run can be the fault of either. */
+/** Without a release record, either the version or the host may have caused a failed run. */
 function generalAdvice(fault: HostFault): string {
   const { run, deployment } = fault;
   if (run === undefined || deployment?.release !== undefined || !run.retained) return hostAdvice(fault);
-  return advise`If the version is at fault, take it back: \`${rollbackCommand(run.name)}\`. ` +
+  return advise`If the version is at fault, roll back: \`${rollbackCommand(run.name)}\`. ` +
     hostAlternative(fault);
 }
 
 function hostAdvice(fault: HostFault): string {
   const { report, run, checks } = fault;
   if (lacksRoom(report)) return roomAdvice(fault);
-  if (run !== undefined) return advise`Repair ${report.name}. ` + thenText(fault);
+  if (run !== undefined) return advise`Fix the problem on ${report.name}. ` + thenText(fault);
   if (checks[0]!.falls) return FLAP_ADVICE;
   const command = repairCommand(fault);
   if (command === undefined) return REPAIR_ADVICE;
-  return advise`Repair the service on ${report.name}, or deploy it there again: \`${command}\`.`;
+  return advise`Fix the service on ${report.name}, or redeploy it there: \`${command}\`.`;
 }
 
 function roomAdvice(fault: HostFault): string {
-  const next = fault.run === undefined ? "If the service does not return then, restart it." : thenText(fault);
-  return advise`Free space on ${fault.report.name}. ` + next;
+  const next = fault.run === undefined
+    ? "If the service still does not recover, restart it."
+    : thenText(fault);
+  return advise`Free up disk space on ${fault.report.name}. ` + next;
 }
 
 function rollbackAlternative(
@@ -281,36 +285,38 @@ function rollbackAlternative(
   facts: ReportIndex,
 ): string {
   if (!isReleaseAtFault(fault, spread) || !hasRollbackTarget(fault, spread, facts)) return "";
-  return ` ${condition}, ` + advise`take the release back: \`${rollbackCommand(fault.deployment!.name)}\`.`;
+  return ` ${condition}, ` + advise`roll back: \`${rollbackCommand(fault.deployment!.name)}\`.`;
 }
 
 /** A copy that passes shows that what the copies share works. */
 function sharedAlternative({ other, unproven }: Spread): string {
   return other.serving.length + unproven.length > 0
     ? ""
-    : " If something that the copies share has failed, such as a database, repair that instead.";
+    : " If a shared dependency such as a database is down, fix that instead.";
 }
 
 function versionText({ report, deployment }: HostFault): string {
   const version = runsOn(deployment, report.name)?.version;
-  return version ? `\`${deployment!.name} ${version}\`` : `The version of ${report.name}`;
+  return version ? `\`${deployment!.name} ${version}\`` : `The version on ${report.name}`;
 }
 
 function unprovenText(fault: HostFault, unproven: readonly string[]): string {
-  return `${versionText(fault)} passes on ${listNames(unproven)}, but not for long enough to prove anything.`;
+  return `${versionText(fault)} is passing on ${
+    listNames(unproven)
+  }, but it is too early to tell whether it is stable.`;
 }
 
 function hostAlternative(fault: HostFault): string {
   const command = retainedCommand(fault);
-  return "If the host is at fault, repair it" +
-    (command === undefined ? " instead." : advise`, and give it the retained version: \`${command}\`.`);
+  return "If the host is at fault, fix it" +
+    (command === undefined ? " instead." : advise` and redeploy the retained version: \`${command}\`.`);
 }
 
-/** After a roll-out that has not begun, no host need have its files any more, so no command is safe to name. */
+/** If a rollout never started, its files may be gone from every host, so no command is safe to suggest. */
 function thenText(fault: HostFault): string {
   const { hasNotBegun, isRollout } = fault.run?.details ?? {};
   const command = hasNotBegun ? isRollout ? undefined : retainedCommand(fault) : repairCommand(fault);
-  return command === undefined ? "Then repeat the roll-out." : advise`Then run \`${command}\`.`;
+  return command === undefined ? "Then repeat the rollout." : advise`Then run \`${command}\`.`;
 }
 
 /** A host without an earlier version follows the others. */

@@ -7,7 +7,7 @@ import { runsOn } from "./surveyed.ts";
 const SHELL_WORD = /^(?:[\w.:/-]+|'[^'"`\\&|<>^%\u2018-\u201f]*'|"\$\(printf '[\w./\\-]*'\)")$/;
 
 /**
- * Finishes the roll-out that the host has stopped. Without one, it gives only this host the version that it should have.
+ * Finishes the rollout that the host has stopped. Without one, it gives only this host the version that it should have.
  * @returns undefined if that version is unknown, or no command line can carry it.
  */
 export function repairCommand(fault: HostFault): string | undefined {

@@ -71,7 +71,7 @@ export function spreadOf(
 
 /**
  * True if the last release fails on all hosts that have it, and either other versions serve, or it has failed everywhere
- * soon after its roll-out.
+ * soon after its rollout.
  */
 export function isReleaseAtFault(fault: HostFault, { same, other }: Spread): boolean {
   const { report, deployment, installation, run } = fault;

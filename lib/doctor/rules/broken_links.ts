@@ -32,13 +32,14 @@ function aboutHost(facts: ReportIndex, name: string, tests: readonly TestedLink[
   return {
     code: "link-blocked",
     severity: "error",
-    text: `The links of ${facts.describe(name)} with ${listNames(peers)} do not work over ${protocols}. ` +
+    text:
+      `The links between ${facts.describe(name)} and ${listNames(peers)} do not work over ${protocols}. ` +
       `All broken links have ${name} at one end.`,
     evidence: evidenceOf(facts, tests),
     // A firewall can block one protocol alone. If both fail, the packets more often go to the wrong place.
     advice: protocols === NEITHER
       ? advise`Run \`serf doctor\` on ${name}. Check its netmask, routes and firewall, and whether another host has its IP address.`
-      : advise`Run \`serf doctor\` on ${name}. Check that its firewall opens ${protocols} port ${
+      : advise`Run \`serf doctor\` on ${name}. Check that its firewall allows ${protocols} port ${
         portOf(facts.addressOf(name))
       } for these members, in both directions.`,
     members: [name],
@@ -52,12 +53,12 @@ function aboutPairs(facts: ReportIndex, tests: readonly TestedLink[]): Finding {
   return {
     code: "link-blocked",
     severity: "error",
-    text: `Some members do not reach each other over ${protocols}: ${listNames(pairs)}.`,
+    text: `Some members cannot reach each other over ${protocols}: ${listNames(pairs)}.`,
     evidence: evidenceOf(facts, tests),
     advice: protocols === NEITHER
       ? "Run `serf doctor` on these hosts. Check their netmasks and routes, the firewalls between them, and whether " +
         "another host has one of their IP addresses."
-      : advise`Open ${protocols} port ${port} between these hosts in both directions. If it is open, the link may lose many packets: check again in two minutes.`,
+      : advise`Open ${protocols} port ${port} between these hosts in both directions. If it is already open, the link may have heavy packet loss: check again in two minutes.`,
     members: endsOf(tests),
   };
 }

@@ -26,7 +26,7 @@ import { awaitedName, failingMembers, flappingChecks, SERVICES_MAX, unexcusedChe
 import { takenPortRemedy, withoutEffectsOfTakenPorts } from "./taken_ports.ts";
 
 const EVIDENCE_MAX = 3;
-const FROM_GOSSIP = "This is known from gossip alone. The diagnosis has no report with the reason.";
+const FROM_GOSSIP = "This is known only from gossip, which does not include the reason.";
 
 type Judged = HostFault & { readonly remedy: Remedy };
 
@@ -63,7 +63,7 @@ function judgedFaults(facts: ReportIndex, awaited: readonly ServiceState[]): Jud
   }).map((fault) => ({ ...fault, remedy: takenPortRemedy(facts, fault) ?? remedyFor(facts, fault) }));
 }
 
-/** @param same one fault, or those that one release or one shared cause has caused. */
+/** @param same a single failure, or all failures caused by one release or shared dependency. */
 function faultFinding(facts: ReportIndex, same: readonly Judged[]): Finding {
   const first = same.find(headlineRun) ?? same.find((fault) => !flaps(fault)) ?? same[0]!;
   const { remedy } = first;
@@ -97,14 +97,16 @@ function outageFinding(facts: ReportIndex, service: ServiceState, faults: readon
   return {
     code: "service-down",
     severity: isOutageLasting(facts, service) ? "error" : "warning",
-    text: `No copy of the service \`${service.name}\` passes.` +
-      (members.length === 0 ? "" : ` It fails on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`),
+    text: `No copy of the service \`${service.name}\` is passing.` +
+      (members.length === 0
+        ? ""
+        : ` It is failing on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`),
     evidence: [
       ...decisive === undefined ? releaseTexts(faults[0]?.deployment) : reasonsFor(decisive),
       // The time shows whether the release or something shared can be the cause.
       ...faults.length === 0 || decisive?.remedy.culprit === "host"
         ? []
-        : [`The first copy began to fail ${ageText(Math.max(...faults.map(faultAgeMs)))}.`],
+        : [`The first copy started failing ${ageText(Math.max(...faults.map(faultAgeMs)))}.`],
       ...service.parts.every(({ condition }) => condition === "failing") ? [] : [`${service.trouble}.`],
       ...news.map((fault) => faultText(fault, fault.report.name)),
     ].slice(0, EVIDENCE_MAX),
@@ -124,7 +126,7 @@ function outageAdvice(service: ServiceState, faults: readonly Judged[]): string 
   const list = advise`\`${servicesCommand(service)}\` lists the copies.`;
   return faults.some(({ deployment }) => deployment?.release)
     ? `Nothing points to the release. ${SHARED_ADVICE} ${list}`
-    : `${list} Start or repair one of them.`;
+    : `${list} Start or fix one of them.`;
 }
 
 function attachmentsOf(
@@ -147,15 +149,15 @@ function unaskedChecks(services: readonly ServiceState[], isUntold: (member: str
     return members.length === 0 ? [] : [{
       code: "check-failing",
       severity: "warning",
-      text: `The service \`${service.name}\` fails on ${listNames(members)}.`,
+      text: `The service \`${service.name}\` is failing on ${listNames(members)}.`,
       evidence: [FROM_GOSSIP],
-      advice: advise`\`${servicesCommand(service)}\` asks for the reason. ` + REPAIR_ADVICE,
+      advice: advise`\`${servicesCommand(service)}\` shows the reason. ` + REPAIR_ADVICE,
       members,
     }];
   }).slice(0, SERVICES_MAX);
 }
 
-/** The same for their failed runs. Other members choose the names. */
+/** Reports failed runs on members that were not queried. The event names are untrusted. */
 function unaskedRuns(facts: ReportIndex, isUntold: (member: string) => boolean): Finding[] {
   return stateIn(facts.self).failedRuns.flatMap(({ name, members: all }): Finding[] => {
     const members = all.filter(isUntold);
@@ -165,7 +167,7 @@ function unaskedRuns(facts: ReportIndex, isUntold: (member: string) => boolean):
       severity: "warning",
       text: `The last run of ${subject} has failed on ${listNames(members)}.`,
       evidence: [FROM_GOSSIP],
-      advice: advise`Run \`serf doctor\` on ${members[0]!}, which knows the reason.`,
+      advice: advise`Run \`serf doctor\` on ${members[0]!} to see the reason.`,
       members,
       ...name !== "" && { deployment: name },
     }];
@@ -176,7 +178,7 @@ function isAbout({ checks }: HostFault, { name }: ServiceState): boolean {
   return checks.some((check) => Object.hasOwn(check.tags, name) && !isFlapping(check));
 }
 
-/** Another member has chosen the name, so only a plain one goes into a command. */
+/** The name comes from another member, so it is included only if it has no special characters. */
 function servicesCommand({ name }: ServiceState): string {
   return /^\w[\w.-]*$/.test(name) ? `serf services ${name}` : "serf services";
 }

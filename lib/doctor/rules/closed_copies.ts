@@ -28,7 +28,7 @@ function findingOf(facts: ReportIndex, copies: readonly Copy[]): Finding {
   const deployment = deployerOf(facts, report, [service]);
   const isRelease = deployment !== undefined && isReleaseAtFault(facts, deployment, service, members);
   const isSingle = members.length === 1;
-  const place = isSingle ? hostOf(address) : "the address of its member";
+  const place = isSingle ? hostOf(address) : "each host's advertised address";
   return {
     code: "service-unreachable",
     severity: "warning",
@@ -37,14 +37,14 @@ function findingOf(facts: ReportIndex, copies: readonly Copy[]): Finding {
       : `The service \`${service}\` is published on ${listNames(members)}, but connections to it fail.`,
     evidence: [
       ...releaseTexts(deployment),
-      `${
-        isSingle ? report.name : "Each host"
-      } itself is refused there. Its check passes, because it asks at another address.`,
+      `Even connections from ${
+        isSingle ? report.name : "the host"
+      } itself are refused. The check passes because it uses a different address.`,
     ],
     advice: isRelease
-      ? advise`Take the release back: \`${rollbackCommand(deployment.name)}\`. ` +
-        "If the release has not changed where the service listens, let it listen on all addresses, and open its port."
-      : advise`Let the service listen on ${place}, or on all addresses. If it does, a firewall rejects the port.`,
+      ? advise`Roll back the release: \`${rollbackCommand(deployment.name)}\`. ` +
+        "If the release did not change the listen address, make the service listen on all addresses and open its port."
+      : advise`Make the service listen on ${place}, or on all addresses. If it already does, open the port in the firewall.`,
     members,
     ...isRelease && { deployment: deployment.name },
   };

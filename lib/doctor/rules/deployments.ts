@@ -24,7 +24,7 @@ interface SkippedHost {
 
 function skippedHosts(facts: ReportIndex): SkippedHost[] {
   const deployed = new Set(facts.reports.flatMap(({ deployed = [] }) => deployed.map(({ name }) => name)));
-  // A failing copy counts too, because the roll-out that repairs it would skip its host.
+  // A failing copy counts too, because the rollout that repairs it would skip its host.
   const serves = (member: string) =>
     facts.member(member)?.copies?.some(({ state }) => state === "passing" || state === "failing") ?? false;
   return facts.reports.filter(({ name }) => serves(name)).flatMap(
@@ -43,18 +43,18 @@ export function misspeltHandlers(facts: ReportIndex): Finding[] {
   ) => ({
     code: "handler-missing",
     severity: "warning",
-    text: `Roll-outs of \`${name}\` skip ${
+    text: `Rollouts of \`${name}\` skip ${
       facts.describe(member)
-    }, although it serves: it has no handler for them any more.`,
+    }: it still runs a service, but no longer has a handler for them.`,
     evidence: [
       `${member} has run \`${name}\` before.`,
       `It has a handler for ${
         listNames(undeployed.map((each) => `\`${each}\``))
-      }, which nobody has deployed.`,
+      }, which has never been deployed.`,
     ],
     advice:
-      advise`If that is a misspelling, write user:${name} into the \`events\` of that handler, and run \`serf reload\` on ${member}. ` +
-      "A handler with `retained` then catches up. Any other needs a roll-out.",
+      advise`If that is a typo, put user:${name} in the handler's \`events\`, and run \`serf reload\` on ${member}. ` +
+      "A handler with `retained` then catches up automatically. Otherwise, repeat the rollout.",
     members: [member],
   }));
 }
@@ -66,7 +66,7 @@ export function removedHandlers(facts: ReportIndex): Remark[] {
   ) => ({
     member,
     text: (hosts: string) =>
-      `Roll-outs of '${name}' skip ${hosts}: it has run there, but no handler takes it any more. ` +
+      `Rollouts of '${name}' skip ${hosts}: it was deployed there before, but its handler is gone. ` +
       "If the services there need it, restore the handler, and run 'serf reload'.",
   }));
   return sharedRemarks("handler-removed", remarks);
@@ -77,12 +77,12 @@ export function runningNames({ deployed = [] }: AgentReport): string[] {
   return deployed.filter(({ state }) => state === "running").map(({ name }) => name);
 }
 
-/** The command that ends a roll-out or a catch-up together with its handlers. */
+/** The command that ends a rollout or a catch-up together with its handlers. */
 export function killCommand(name: string): string {
   return shellCommand("serf rollout -stop -kill", { name });
 }
 
-/** Deployments take long by nature, so this is no finding yet. But a drained host serves nobody meanwhile. */
+/** Deployments are often slow, so this is only a remark. It matters because a drained host gets no traffic. */
 export function longRuns({ reports }: ReportIndex): Remark[] {
   return reports.flatMap((report): Remark[] => {
     const { name: member, writtenAtMs, handlers, isHeld } = report;
@@ -95,8 +95,8 @@ export function longRuns({ reports }: ReportIndex): Remark[] {
     const text = `The deployment of ${
       listNames(names.map((name) => `'${name}'`))
     } has been running on ${member} for ${durationText(runningMs)}${
-      isHeld ? ", and keeps its services out of DNS" : ""
-    }. If it hangs, end it: ${killCommand(names[0]!)}`;
+      isHeld ? ", and is keeping its services out of DNS" : ""
+    }. If it is stuck, stop it: ${killCommand(names[0]!)}`;
     return [{ code: "run-long", text, members: [member] }];
   });
 }

@@ -17,7 +17,7 @@ export function wrongClocks(facts: ReportIndex): Finding[] {
   const wrong = known.filter((report) => !isRight(report));
   if (wrong.length === 0) return [];
   const advice =
-    "Turn on time synchronisation on each host: `timedatectl`. A wrong clock puts wrong times into logs and the history.";
+    "Enable time synchronization on each host with `timedatectl`. Clock skew causes wrong timestamps in logs and the history.";
   // Without a majority, nobody knows which clock is right.
   if (right.length <= wrong.length) {
     const names = known.map(({ name }) => name);
@@ -27,7 +27,7 @@ export function wrongClocks(facts: ReportIndex): Finding[] {
       text: `The clocks of ${listNames(names)} differ by ${names.length > 2 ? "up to " : ""}${
         durationText(times.at(-1)! - times[0]!)
       }.`,
-      evidence: ["No majority of the agents agrees on the time, so it is unclear which clocks are right."],
+      evidence: ["There is no majority among the agents, so it is unclear which clocks are right."],
       advice,
       members: names,
     }];

@@ -6,7 +6,7 @@ import type { Facts, Finding, Remark } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";
 
 export class ExpectedRestarts {
-  /** The names of the roll-outs, by those of the hosts. */
+  /** Maps each host name to the name of its rollout. */
   readonly #rollouts: ReadonlyMap<string, string>;
 
   constructor({ self, others }: Facts) {
@@ -23,7 +23,7 @@ export class ExpectedRestarts {
       this.#rollouts,
       ([member, name]) => ({
         code: "host-restarts",
-        text: `${member} restarts for the roll-out of '${name}'.`,
+        text: `${member} is restarting for the rollout of '${name}'.`,
         members: [member],
       }),
     );

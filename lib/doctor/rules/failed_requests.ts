@@ -45,9 +45,11 @@ export function endedMeanwhile(facts: ReportIndex): Conclusion {
     severity: "error",
     text: `The agent on ${
       facts.describe(to)
-    } has ended during this diagnosis: its host now refuses connections.`,
+    } exited during this diagnosis: its host now refuses connections.`,
     evidence: [`It answered ${from} at first. The last request for its report failed: ${errors.at(-1)}.`],
-    advice: `Start it, or wait for its service manager. The reason is in its log. ${removalAdvice(to)}`,
+    advice: `Start the agent, or wait for its service manager to restart it. Check its log for the reason. ${
+      removalAdvice(to)
+    }`,
     members: [to],
   }));
   return { findings, explains: { faultyMembers: [...left, ...membersOf(findings)] } };
@@ -65,9 +67,9 @@ export function failingReports(facts: ReportIndex): Conclusion {
   ).map(({ test }) => test.to).sort();
   // If no report at all arrives, the cause is probably the path to this host.
   if (names.length > 1 && facts.reports.length === 1) {
-    const text = `The reports of ${listNames(names)} do not reach ${
+    const text = `Reports from ${listNames(names)} do not reach ${
       facts.describe(self.name)
-    }, although pings pass.`;
+    }, although pings get through.`;
     return blaming([reportFinding(self.name, text)]);
   }
   return blaming(
@@ -81,10 +83,10 @@ function reportFinding(name: string, text: string): Finding {
   return {
     code: "report-failed",
     severity: "warning",
-    text: `${text} Large TCP packets are probably lost.`,
-    evidence: [`At least ${TIMEOUTS_MIN} requests in a row had a connection, and then timed out.`],
-    advice: advise`Set the MTU on ${name} to what the network carries, and let the firewall pass ICMP. ` +
-      "The services on this path probably hang too, and `packet_size` does not help them.",
+    text: `${text} Large TCP packets are probably being dropped.`,
+    evidence: [`At least ${TIMEOUTS_MIN} requests in a row connected but then timed out.`],
+    advice: advise`Set the MTU on ${name} to match the network, and allow ICMP through the firewall. ` +
+      "Other services on this path probably hang too, and `packet_size` will not help them.",
     members: [name],
   };
 }

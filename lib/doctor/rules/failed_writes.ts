@@ -22,8 +22,8 @@ export function failedWrites(facts: ReportIndex): Finding[] {
     const isForSpace = errors.every((error) => /space|quota/.test(error));
     if (isForSpace && isToldAsCause(facts, report) && !writes.some(({ isUnused }) => isUnused)) return [];
     const remedy = isForSpace
-      ? "Free space on that disk."
-      : "Look at the disk and the path, and let the user of the agent write the file and its directory.";
+      ? "Free up space on that disk."
+      : "Check the disk and the path, and give the agent's user write access to the file and its directory.";
     return [{
       code: "write-failed",
       severity: "warning",
@@ -32,14 +32,14 @@ export function failedWrites(facts: ReportIndex): Finding[] {
       }: ${listNames(errors)}.`,
       evidence: writes.slice(0, 8).map(({ path, atMs, isUnused }) =>
         isUnused
-          ? `The agent runs without ${path}.`
-          : `The last write of ${path} failed ${
+          ? `The agent is running without ${path}.`
+          : `The last write to ${path} failed ${
             durationText(report.writtenAtMs - atMs)
           } ago. A restart would lose the change.`
       ),
       advice: writes.some(({ isUnused }) => isUnused)
         ? `${remedy} Then restart the agent.`
-        : `${remedy} The agent tries again every 30 s, but repeat a \`serf tags\` or \`serf keys\` that has failed.`,
+        : `${remedy} The agent retries every 30 s, but you must rerun any \`serf tags\` or \`serf keys\` command that failed.`,
       members: [report.name],
     }];
   });
@@ -53,9 +53,9 @@ export function fullDisks(facts: ReportIndex): Finding[] {
   return facts.reports.filter(isDiskFull).filter(isUntold).map(({ name }) => ({
     code: "write-failed",
     severity: "warning",
-    text: `The disk of the snapshot is full on ${facts.describe(name)}.`,
-    evidence: ["It has less than 1 MB free, so writes and roll-outs are about to fail."],
-    advice: advise`Free space on ${name}.`,
+    text: `The disk that holds the snapshot is full on ${facts.describe(name)}.`,
+    evidence: ["It has less than 1 MB free, so writes and rollouts are about to fail."],
+    advice: advise`Free up disk space on ${name}.`,
     members: [name],
   }));
 }

@@ -1,6 +1,7 @@
 /** Finds failing or slow event handlers. */
 import { advise } from "../advice.ts";
 import { brokenRuns, refusedRuns } from "../causes/host_faults.ts";
+import { HANDLER_PREFIX } from "../handler_prefix.ts";
 import type { Finding, Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport, HandlerReport } from "../../report/report.ts";
@@ -15,8 +16,8 @@ const SLOW_DEPLOYMENT_MS = 600_000;
 /** Two times in a report can differ by this much for the same moment. */
 const SAME_RUN_MS = 1_000;
 const PREVENTION =
-  "For later runs, give the handler a `timeout`, or let it start long work in the background.";
-const RECOVERED = "Its last run has succeeded. This warning ends ten minutes after the failure.";
+  "To prevent this, give the handler a `timeout`, or have it run slow tasks in the background.";
+const RECOVERED = "Its last run succeeded. This warning clears ten minutes after the failure.";
 
 /** Finds event handlers that fail or are slow, the slowest first. */
 export function handlers(facts: ReportIndex): Finding[] {
@@ -27,7 +28,7 @@ export function handlers(facts: ReportIndex): Finding[] {
     ) => [...failureFindings(facts, report, handler), ...slownessFindings(facts, report, handler)]);
 }
 
-/** The handlers that fail or are slow, also those whose failure the finding about a deployment tells. */
+/** The handlers that fail or are slow, including any already covered by a deployment finding. */
 export function troubledHandlers({ reports }: ReportIndex): HandlerReport[] {
   return reports.flatMap((report) =>
     report.handlers.filter((handler) => openFailure(report, handler) || slownessMs(report, handler) > 0)
@@ -41,8 +42,8 @@ export function recoveredHandlers({ reports }: ReportIndex): Remark[] {
       .map((handler) => ({
         member: report.name,
         text: (hosts: string) =>
-          `${subjectOf(handler, handler.failedEvent)} has failed on ${hosts} in the last ten minutes, ` +
-          `and has succeeded since. The error was: ${handler.error}`,
+          `${subjectOf(handler, handler.failedEvent)} failed on ${hosts} in the last ten minutes, ` +
+          `but has succeeded since. The error was: ${handler.error}`,
       }))
   );
   return sharedRemarks("handler-recovered", remarks);
@@ -57,7 +58,7 @@ export function refusedRollouts(facts: ReportIndex): Remark[] {
       text: (hosts: string) =>
         `\`${`${name} ${version}`.trim()}\` was refused on ${hosts}: ${failure}. ` +
         `${hasSucceededBefore ? "The running version is unchanged" : "No host has installed it"}. ` +
-        "Roll out a corrected version.",
+        "Roll out a fixed version.",
     }))
   );
   return sharedRemarks("rollout-refused", remarks);
@@ -65,7 +66,7 @@ export function refusedRollouts(facts: ReportIndex): Remark[] {
 
 /** Agents before version 1.6.0 tell only the program of a handler. */
 function subjectOf({ command }: HandlerReport, event: string | undefined): string {
-  return event ? `The handler of \`${event}\`` : `The event handler \`${command}\``;
+  return event ? `${HANDLER_PREFIX}\`${event}\`` : `The event handler \`${command}\``;
 }
 
 function isRecent({ writtenAtMs }: AgentReport, atMs: number): boolean {
@@ -108,17 +109,17 @@ function failureFindings(facts: ReportIndex, report: AgentReport, handler: Handl
   return [{
     code: "handler-failed",
     severity: "warning",
-    text: `${subjectOf(handler, event)} ${hasRecovered ? "has failed" : "fails"} on ${
+    text: `${subjectOf(handler, event)} ${hasRecovered ? "has failed" : "is failing"} on ${
       facts.describe(report.name)
     }: ${error}.`,
     evidence: [
       `${failures} of ${runs} runs failed, most recently ${
         durationText(report.writtenAtMs - failedAtMs)
       } ago.`,
-      ...hasLine ? [`The last line that it printed: ${lastLine}`] : [],
+      ...hasLine ? [`Last line of output: ${lastLine}`] : [],
       ...hasRecovered ? [RECOVERED] : [],
     ],
-    advice: "Its output is in the agent's log at level DEBUG: `serf monitor -log-level=debug`.",
+    advice: "To see the handler's output, follow the agent's debug log: `serf monitor -log-level=debug`.",
     members: [report.name],
   }];
 }
@@ -127,15 +128,15 @@ function slownessFindings(facts: ReportIndex, report: AgentReport, handler: Hand
   const slowMs = slownessMs(report, handler);
   if (slowMs === 0) return [];
   const isRunning = slowMs === runningMsOf(report, handler);
-  // While a later run lasts, the report has the event of that one.
+  // While a later run is in progress, the report names that run's event instead.
   const event = isRunning || handler.runningSinceMs === 0 ? handler.event : undefined;
   const what = `${isRunning ? "has been running for" : "took"} ${durationText(slowMs)}`;
   return [{
     code: "handler-slow",
     severity: "warning",
     text: `${subjectOf(handler, event)} ${what} on ${facts.describe(report.name)}.`,
-    evidence: handler.waiting === 0 ? [] : [`${handler.waiting} events wait for it.`],
-    advice: isRunning ? hangAdvice(report, handler) : `Later events have waited for it. ${PREVENTION}`,
+    evidence: handler.waiting === 0 ? [] : [`Events waiting for this handler: ${handler.waiting}.`],
+    advice: isRunning ? hangAdvice(report, handler) : `It delayed later events. ${PREVENTION}`,
     members: [report.name],
   }];
 }
@@ -146,7 +147,7 @@ function hangAdvice(report: AgentReport, { isDeployment }: HandlerReport): strin
   const isAlone = report.handlers.filter(({ runningSinceMs }) => runningSinceMs > 0).length === 1;
   const [name] = isDeployment || isAlone ? runningNames(report) : [];
   const end = name === undefined
-    ? advise`end its process on ${report.name}`
-    : advise`end it: \`${killCommand(name)}\``;
-  return `Later events wait until it has ended. If it hangs, ${end}. ${PREVENTION}`;
+    ? advise`kill its process on ${report.name}`
+    : advise`stop it: \`${killCommand(name)}\``;
+  return `Later events are blocked until it finishes. If it is stuck, ${end}. ${PREVENTION}`;
 }

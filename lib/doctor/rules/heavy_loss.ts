@@ -35,9 +35,9 @@ function finding(facts: ReportIndex, name: string, tests: readonly TestedLink[])
   return {
     code: "packet-loss",
     severity: "warning",
-    text: `Many packets to and from ${facts.describe(name)} are lost.`,
+    text: `Many packets to and from ${facts.describe(name)} are being lost.`,
     evidence: [
-      `Of ${tests.length} checks between ${name} and others, ${overUdp} lost packets over UDP, and ${overTcp} over TCP.`,
+      `Of ${tests.length} tests between ${name} and other members, ${overUdp} lost packets over UDP, and ${overTcp} over TCP.`,
     ],
     advice: lossAdvice([name]),
     members: [name],

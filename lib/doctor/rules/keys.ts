@@ -47,7 +47,7 @@ function keyFault(facts: ReportIndex, name: string, links: readonly RefusedLink[
       text:
         `${host} sends unencrypted packets to an encrypted cluster: it has no key, or encrypt_verify_outgoing is false.`,
       ...finding,
-      advice: `${advice} If it has the key, remove \`encrypt_verify_outgoing\` there, and reload.`,
+      advice: `${advice} If it already has the key, remove \`encrypt_verify_outgoing\` there, and reload.`,
     };
   }
   if (links.every(({ by, from }) => sendsPlain(facts, by === name ? from : by, links))) {
@@ -74,7 +74,7 @@ function twoKeys(facts: ReportIndex, rival: string, links: readonly RefusedLink[
     severity: "error",
     text: `${facts.describe(name)} and ${
       facts.describe(rival)
-    } have different encryption keys. Either can have the wrong one.`,
+    } have different encryption keys. Either one could be wrong.`,
     evidence: evidenceOf(links),
     advice:
       "Copy the cluster's keyring file, or the value of encrypt_key, to the host that lacks it, and restart its agent.",
@@ -95,7 +95,7 @@ function foreignSender(host: string, links: readonly RefusedLink[]): Finding {
   };
 }
 
-/** Finds agents that still understand each other, but that the next step of a change of the keys would separate. */
+/** Finds agents that still understand each other, but that the next step of a key rotation would separate. */
 export function differentKeyrings({ reports }: ReportIndex): Finding[] {
   const keyringText = ([primary, ...others]: readonly string[]) =>
     listNames([`${primary} (primary)`, ...others.sort()]);
@@ -110,10 +110,10 @@ export function differentKeyrings({ reports }: ReportIndex): Finding[] {
     severity: "warning",
     text: `The keys of ${listNames(members)} differ${
       hasMajority ? " from those of the other members" : ""
-    }: a change of the keys has not reached all.`,
+    }: a key change did not reach every member.`,
     evidence: groups.slice(0, 8).map(({ value, names }) => `Fingerprints on ${listNames(names)}: ${value}.`),
     advice:
-      "Repeat the last `serf keys -install`, `-use` or `-remove` before the next one. `serf keys -list` shows how many members have each key.",
+      "Repeat the last `serf keys -install`, `-use` or `-remove` before you continue the key rotation. `serf keys -list` shows how many members have each key.",
     members,
   }];
 }

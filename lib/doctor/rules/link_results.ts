@@ -22,9 +22,9 @@ export function stuckProcess(facts: ReportIndex, name: string, evidence: readonl
     severity: "error",
     text: `The agent on ${
       facts.describe(name)
-    } does not respond in time: its host accepts connections, but the process does not answer them.`,
+    } is not responding in time: its host accepts connections, but the process does not answer them.`,
     evidence,
-    advice: "Check whether the process is stopped, or gets too little processor time.",
+    advice: "Check whether the process is suspended, or is starved of CPU time.",
     members: [name],
   };
 }

@@ -72,7 +72,7 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
   const port = portOf(facts.addressOf(name));
   const sends = facts.hearersOf(name);
   const receives = facts.heardFrom(name);
-  const evidence = [`No ping over UDP between ${name} and ${listNames(peers)} was answered.`];
+  const evidence = [`No UDP ping between ${name} and ${listNames(peers)} was answered.`];
   if (sends.length > 0) evidence.push(`${listNames(sends)} received pings from ${name}.`);
   if (receives !== undefined) {
     const received = receives.length === 0 ? "no pings" : `pings from ${listNames(receives)}`;
@@ -95,7 +95,7 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
     severity: "error",
     text,
     evidence,
-    advice: advise`Open UDP port ${port} for ${direction} packets in the firewall of ${name}.`,
+    advice: advise`Open UDP port ${port} for ${direction} packets in the firewall on ${name}.`,
     members: [name],
   };
 }
@@ -167,8 +167,8 @@ function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Fi
   // A firewall that passes only replies stays open for UDP as long as the host pings the others regularly. It then looks
   // like a firewall that blocks only TCP.
   const cause = receivesOnlyReplies(facts, name)
-    ? "its firewall passes only replies"
-    : "a firewall blocks them, or passes only replies to packets of this host";
+    ? "its firewall allows only replies"
+    : "a firewall blocks them, or allows only replies to this host's own packets";
   return {
     code: "tcp-inbound-blocked",
     severity: "error",
@@ -177,9 +177,9 @@ function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Fi
       : `${host} accepts no TCP connections on port ${port}.`,
     evidence: testEvidence(facts, name),
     advice: canConnect
-      ? advise`Open port ${port} for inbound TCP and UDP in the firewall of ${name}. If it passes only replies, UDP works only ` +
+      ? advise`Open port ${port} for inbound TCP and UDP in the firewall on ${name}. If it allows only replies, UDP works only ` +
         "with members that this host has just pinged."
-      : advise`Open port ${port} for inbound TCP in the firewall of ${name}.`,
+      : advise`Open port ${port} for inbound TCP in the firewall on ${name}.`,
     members: [name],
   };
 }
@@ -191,7 +191,7 @@ function cannotConnect(facts: ReportIndex, name: string, peers: readonly string[
     severity: "error",
     text: `${facts.describe(name)} cannot open TCP connections to port ${port} of other members.`,
     evidence: peers.slice(0, 3).flatMap((to) => testEvidence(facts, to, name)),
-    advice: advise`Open TCP port ${port} for outbound connections in the firewall of ${name}.`,
+    advice: advise`Open TCP port ${port} for outbound connections in the firewall on ${name}.`,
     members: [name],
   };
 }

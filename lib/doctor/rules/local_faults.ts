@@ -8,7 +8,7 @@ import type { FindingCode } from "../finding.ts";
 import { listNames } from "../../base/human_text.ts";
 
 export const FILES_ADVICE =
-  "Raise the limit of its service (`LimitNOFILE`, `ulimit -n`), and check which files it has open: `ls -l /proc/PID/fd`.";
+  "Raise the agent's open file limit (`LimitNOFILE`, `ulimit -n`), and check which files it has open: `ls -l /proc/PID/fd`.";
 
 interface LocalFault {
   readonly code: FindingCode;
@@ -31,7 +31,7 @@ const FAULTS: readonly LocalFault[] = [
     pattern: NO_ROUTE,
     text: (host, peers) => `${host} has no route to ${peers}: its network is unreachable.`,
     advice:
-      "Correct the netmask or the routes of that host: `ip address`, `ip route`. If only one member cannot be reached, first " +
+      "Fix the netmask or the routes on that host: `ip address`, `ip route`. If only one member cannot be reached, first " +
       "check whether that member advertises the right address.",
   },
 ];

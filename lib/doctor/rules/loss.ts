@@ -115,7 +115,7 @@ function busyHost(facts: ReportIndex, name: string, links: readonly PingedLink[]
     } answers late or not at all: its process is often not running.`,
     evidence: [`In the last 3 minutes, ${lost} of ${all} pings got no answer in time.`],
     advice:
-      "Check whether that host lacks processor time or memory, and whether its container has reached a limit.",
+      "Check whether that host is short of CPU or memory, and whether its container has hit a resource limit.",
     members: [name],
   };
 }
@@ -305,7 +305,7 @@ function finding(members: string[], where: string, links: readonly PingedLink[])
   return {
     code: "packet-loss",
     severity: "warning",
-    text: `Packets ${where} are lost: ${percent(ratio)} of the pings get no answer.`,
+    text: `Packets ${where} are being lost: ${percent(ratio)} of the pings get no answer.`,
     evidence: [
       `In the last 3 minutes, ${lost} of ${all} pings were lost.`,
       // A ping and its ack both have to arrive.
@@ -324,7 +324,7 @@ export function lossAdvice(members: readonly string[]): string {
   }
   return members.length === 2
     ? advise`Check the network between ${listNames(members)}.`
-    : advise`Check the network interface and the cable of ${members[
+    : advise`Check the network interface and cable on ${members[
       0
-    ]!}, and whether its link or its host is overloaded.`;
+    ]!}, and whether the link or the host is overloaded.`;
 }

@@ -13,18 +13,18 @@ interface Wording {
 const WORDINGS: Readonly<Record<LossKind, Wording>> = {
   "events-missed": {
     text: (lost) => `has missed ${lost}`,
-    advice: "Repeat on this host what the events would have done, or send them again. " +
-      "`serf history` shows whether it was cut off or paused.",
+    advice: "Resend the events, or apply their changes on this host manually. " +
+      "`serf history` shows whether the agent was cut off or paused.",
   },
   "runs-dropped": {
     text: (lost) => `has dropped ${lost}`,
-    advice: "Repeat on this host what the handler would have done. " +
-      "If it does not keep up, make it faster, set its option `parallel`, or send fewer events.",
+    advice: "Do the handler's missed work on this host manually. " +
+      "If the handler cannot keep up, make it faster, set its `parallel` option, or send fewer events.",
   },
   "stream-dropped": {
     text: (lost) => `has dropped ${lost} for RPC clients that read too slowly`,
-    advice: "The log of this agent has their addresses, after `Dropping event to ipc.client`. " +
-      "Let these programs read without a pause, or ask for fewer events.",
+    advice: "To find their addresses, search this agent's log for `Dropping event to ipc.client`. " +
+      "Make these clients read continuously, or subscribe to fewer events.",
   },
 };
 
@@ -54,13 +54,13 @@ export function lateEvents({ reports }: ReportIndex): string[] {
   const isLate = ({ senders }: LossReport) =>
     senders.some(({ late }) => late > 0) && senders.every(({ count }) => count === 0);
   const names = reports.filter(({ losses = [] }) => losses.some(isLate)).map(({ name }) => name);
-  return names.length === 0 ? [] : [`User events arrived late, and so out of order, at ${listNames(names)}.`];
+  return names.length === 0 ? [] : [`User events arrived late and out of order at ${listNames(names)}.`];
 }
 
 function timeText({ beginMs, atMs, reason }: LossReport, nowMs: number): string {
   const [first, last] = [beginMs, atMs].map((ms) => durationText(Math.max(0, nowMs - ms)));
   const when = first === last
-    ? `This was ${last} ago`
+    ? `This happened ${last} ago`
     : `This began ${first} ago, and last happened ${last} ago`;
   return reason === "" ? `${when}.` : `${when}: ${reason}.`;
 }

@@ -32,18 +32,18 @@ export function mergedClusters(facts: ReportIndex): Finding[] {
   const joins = facts.reports.flatMap(({ name, writtenAtMs, joined }) => {
     const isThen = joined !== undefined && joined.addresses.length > 0 &&
       Math.abs(writtenAtMs - joined.atMs - mergedAgoMs) <= TOGETHER_MS;
-    return isThen ? [`${name} joined ${listNames(joined.addresses)} then.`] : [];
+    return isThen ? [`${name} joined ${listNames(joined.addresses)} at that time.`] : [];
   });
   return [{
     code: "clusters-merged",
     severity: "warning",
-    text: `Two clusters became one ${durationText(mergedAgoMs)} ago. One had ${
+    text: `Two clusters merged ${durationText(mergedAgoMs)} ago. One had ${
       listNames(ours)
     }, and the other had ${listNames(theirs)}.`,
     evidence: joins.slice(0, 8),
     // A merge by `retry_join` is reported too: a name that leads to another cluster is the same accident.
-    advice: "If they belong together, do nothing: this warning ends an hour after the merge. " +
-      "If this was an accident, give each cluster a `label` of its own, and restart its agents.",
+    advice: "If they belong together, do nothing: this warning clears an hour after the merge. " +
+      "If this was an accident, give each cluster its own `label`, and restart its agents.",
     members: theirs,
   }];
 }

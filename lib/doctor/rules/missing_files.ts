@@ -28,7 +28,11 @@ export function missingFiles(facts: ReportIndex): Finding[] {
       text: `${facts.describe(member)} lacks the files of the retained event \`${name}\`: ${
         failure.replace(/\.$/, "")
       }.`,
-      evidence: [`It has tried for ${durationText(Math.max(0, writtenAtMs - atMs))}, and keeps trying.`],
+      evidence: [
+        `It has been trying to fetch them for ${
+          durationText(Math.max(0, writtenAtMs - atMs))
+        }, and will keep trying.`,
+      ],
       advice: awaitedAdvice(member, failure),
       members: [member],
     }))
@@ -38,7 +42,7 @@ export function missingFiles(facts: ReportIndex): Finding[] {
 function awaitedAdvice(member: string, failure: string): string {
   return failure.startsWith("no live member")
     ? "Start a host that has the files, or roll out again with `-retain -file`."
-    : advise`Free space on ${member}, or repair its disk. It then catches up by itself.`;
+    : advise`Free up space on ${member}, or repair its disk. It will then catch up automatically.`;
 }
 
 /** A host that already waits for these files has its own finding. */
@@ -50,7 +54,7 @@ export function lostFiles(facts: ReportIndex): Finding[] {
     code: "files-missing",
     severity: "warning",
     text: `${set.text}, which is retained.`,
-    evidence: ["A new host could not install this version, and a later rollback could not return to it."],
+    evidence: ["New hosts cannot install this version, and you will not be able to roll back to it."],
     advice: "Roll out this version again with `-retain -file`.",
     members: set.members,
   }));
@@ -59,7 +63,8 @@ export function lostFiles(facts: ReportIndex): Finding[] {
 export function lostWaysBack(facts: ReportIndex): Remark[] {
   return lostSets(facts).filter(({ isRetained }) => !isRetained).map(({ text, members }) => ({
     code: "way-back-lost",
-    text: `${text}, so a rollback to it would fail. To go back, roll it out with -retain -file.`,
+    text:
+      `${text}, so a rollback to it would fail. To return to that version, roll it out with -retain -file.`,
     members,
   }));
 }
@@ -71,7 +76,7 @@ function lostSets(facts: ReportIndex): LostSet[] {
   return [...Map.groupBy(all, ({ files }) => files).values()].flatMap((same) => {
     const set = same.find(({ isRetained }) => isRetained) ?? same[0]!;
     const reports = hostsOf(facts, set.name).map((member) => facts.reportOf(member));
-    // An older agent does not tell, and a host lists only two sets of those that it keeps.
+    // Older agents don't report their file sets, and newer agents report only two of them.
     const mayHaveIt = (report: AgentReport) =>
       (installationOn(report, set.name)?.takesFiles ?? true) && !same.some(({ member }) =>
         member === report.name

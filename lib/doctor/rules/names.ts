@@ -36,8 +36,8 @@ export function nameConflicts(facts: ReportIndex): Conclusion {
         : `Two hosts used the name ${name} ${durationText(agoMs)} ago: ${addresses.join(" and ")}.`,
       evidence: [`${by} received messages about ${name} with both addresses.`],
       advice: isPresent
-        ? "Give one of them another name: set node_name, and restart its agent."
-        : "One of the two agents has probably ended since then. If you need both, give one a different node_name, and start it.",
+        ? "Give one of them a different name: set node_name, and restart its agent."
+        : "One of the two agents has probably exited since then. If you need both, give one a different node_name, and start it.",
       members: [name],
     });
   }
@@ -89,7 +89,7 @@ function reusedAddress(name: string, address: string, answeredBy: string): Findi
     severity: "warning",
     text: `${name} has failed, and ${answeredBy} now has its address ${address}.`,
     evidence: [],
-    advice: `${removalAdvice(name)} If it still runs, correct its option advertise.`,
+    advice: `${removalAdvice(name)} If it is still running, fix its 'advertise' option.`,
     members: [name],
   };
 }
@@ -101,7 +101,7 @@ function addressFinding(
   seenFrom: string | undefined,
 ): Finding {
   const real = seenFrom === undefined
-    ? "the address of its host"
+    ? "the host's own address"
     : hostOf(seenFrom) === hostOf(address)
     ? seenFrom
     : hostOf(seenFrom);
@@ -111,8 +111,8 @@ function addressFinding(
     text: answeredBy === undefined
       ? `${name} advertises ${address}, but nothing answers there.`
       : `${name} advertises ${address}, but ${answeredBy} answers there.`,
-    evidence: seenFrom === undefined ? [] : [`Packets of ${name} come from ${seenFrom}.`],
-    advice: advise`Set advertise to ${real} on ${name}, and restart its agent.`,
+    evidence: seenFrom === undefined ? [] : [`Packets from ${name} have the source address ${seenFrom}.`],
+    advice: advise`Set 'advertise' to ${real} on ${name}, and restart its agent.`,
     members: [name],
   };
 }

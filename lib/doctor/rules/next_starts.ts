@@ -7,16 +7,16 @@ import type { ReportIndex } from "../report_index.ts";
 import { listNames } from "../../base/human_text.ts";
 
 const ADVICE: ReadonlyMap<StartFault["kind"], string> = new Map([
-  ["file", "Let the user of the agent write that file and its directory."],
+  ["file", "Give the agent's user write access to that file and its directory."],
   [
     "key",
-    "Write the cluster's present key into the configuration of that host, with the same `encrypt_verify_*` options as the others. `serf keys` updates only a `keyring_file`.",
+    "Put the cluster's current key in that host's configuration, with the same `encrypt_verify_*` options as the other members. `serf keys` updates only a `keyring_file`.",
   ],
   ["label", "Restore `label` on that host, unless you are changing it on all members."],
-  ["address", "Correct that option before the agent is restarted."],
+  ["address", "Fix that option before the agent restarts."],
 ]);
 const VALIDATE =
-  "Correct the configuration before the agent is restarted. On that host, `serf validate` with its files prints the reason.";
+  "Fix the configuration before the agent restarts. To see the error, run `serf validate` on that host's config files.";
 
 export function nextStarts(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name, nextStart, reloadFailedAtMs }) => {
@@ -26,7 +26,7 @@ export function nextStarts(facts: ReportIndex): Finding[] {
     return [{
       code: "start-would-fail",
       severity: "warning",
-      text: `The agent on ${facts.describe(name)} would not return after a restart: ${fault.text}.`,
+      text: `The agent on ${facts.describe(name)} would not come back after a restart: ${fault.text}.`,
       evidence: [],
       advice: ADVICE.get(fault.kind) ?? VALIDATE,
       members: [name],
@@ -40,7 +40,9 @@ export function missingServers(facts: ReportIndex): Finding[] {
     (nextStart?.missingServers ?? []).map((key): Finding => ({
       code: "server-missing",
       severity: "warning",
-      text: `No server runs at the ${key} of ${facts.describe(name)}: a reload does not apply this option.`,
+      text: `No server is listening at the ${key} of ${
+        facts.describe(name)
+      }: a reload does not apply this option.`,
       evidence: [],
       advice: advise`Restart the agent on ${name}.`,
       members: [name],
@@ -53,8 +55,8 @@ export function pendingEdits({ reports }: ReportIndex): Remark[] {
     if (nextStart === undefined || nextStart.fault !== undefined) return [];
     const { toReload, toRestart, missingServers = [] } = nextStart;
     const keys = [...toRestart, ...toReload].filter((key) => !missingServers.includes(key));
-    const step = toRestart.length > 0 ? "a restart of the agent" : "'serf reload'";
-    const text = (hosts: string) => `An edit of ${listNames(keys)} waits for ${step} on ${hosts}.`;
+    const step = toRestart.length > 0 ? "an agent restart" : "'serf reload'";
+    const text = (hosts: string) => `A change to ${listNames(keys)} is waiting for ${step} on ${hosts}.`;
     return keys.length === 0 ? [] : { member, text };
   });
   return sharedRemarks("edit-pending", edits);

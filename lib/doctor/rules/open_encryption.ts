@@ -18,10 +18,14 @@ export function openEncryption({ reports }: ReportIndex): Finding[] {
   if (members.length === 0) return [];
   const effects = [
     ...keyless.length + sending.length > 0 ? ["gossip is sent unencrypted"] : [],
-    ...keyless.length + accepting.length > 0 ? ["messages of hosts without the key are accepted"] : [],
+    ...keyless.length + accepting.length > 0 ? ["messages from hosts without the key are accepted"] : [],
   ];
   const faults = [
-    [keyless, "There is no key", "install the key with its use turned off, and restart"],
+    [
+      keyless,
+      "There is no key",
+      "install the key with both `encrypt_verify_*` options set to false, and restart",
+    ],
     [sending, "encrypt_verify_outgoing is false", "remove `encrypt_verify_outgoing`, and reload"],
     [accepting, "encrypt_verify_incoming is false", "remove `encrypt_verify_incoming`, and reload"],
   ] as const;
@@ -32,7 +36,7 @@ export function openEncryption({ reports }: ReportIndex): Finding[] {
     severity: "warning",
     text: `Encryption is not enforced on ${listNames(members)}: ${effects.join(", and ")}.`,
     evidence: present.map(([names, fault]) => `${fault} on ${listNames(names)}.`),
-    advice: `Finish the change to encryption. Complete each step on all members before you begin the next: ${
+    advice: `Finish enabling encryption. Complete each step on all members before you begin the next: ${
       steps.join("; ")
     }.`,
     members,
@@ -43,16 +47,16 @@ export function openEncryption({ reports }: ReportIndex): Finding[] {
 export function uncheckedEncryption(reports: readonly AgentReport[]): string | undefined {
   const names = reports.filter((report) => encryptionOf(report) === "unknown").map(({ name }) => name).sort();
   if (names.length === 0) return undefined;
-  return `It was not checked whether encryption is enforced on ${
+  return `Could not check whether encryption is enforced on ${
     listNames(names)
   }: older versions do not report that.`;
 }
 
-/** Finds agents that give their key to every user of the host. That is the default, so it is a remark and no finding. */
+/** Finds agents that give their key to every user of the host. That is the default, so it is only a remark. */
 export function readableKeys({ reports }: ReportIndex): Remark[] {
   const members = reports.filter(({ isKeyReadable }) => isKeyReadable).map(({ name }) => name).sort();
   if (members.length === 0) return [];
-  const text = `Every user of ${listNames(members)} can get the cluster's key, and deploy. ` +
-    "To end that, run 'sudo serf init -access=group' there, and restart the agent.";
+  const text = `Any user on ${listNames(members)} can read the cluster's key and deploy. ` +
+    "To restrict access, run 'sudo serf init -access=group' there, and restart the agent.";
   return [{ code: "key-readable", text, members }];
 }

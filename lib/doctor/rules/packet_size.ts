@@ -70,19 +70,19 @@ function finding(facts: ReportIndex, name: string, where: string, short: readonl
       code: "packet-loss",
       severity: "warning",
       text:
-        `Large UDP packets ${where} are lost, but there is no fixed size limit: the link is probably saturated.`,
+        `Large UDP packets ${where} are being lost, but there is no fixed size limit: the link is probably saturated.`,
       evidence: [
-        `The largest packet that passed had between ${bytes} and ${Math.max(...sizes)} bytes.`,
+        `The largest packet that got through was between ${bytes} and ${Math.max(...sizes)} bytes.`,
         ...evidence,
       ],
-      advice: advise`Check what else uses the network of ${name}, and whether its bandwidth is limited.`,
+      advice: advise`Check what else is using the network on ${name}, and whether its bandwidth is limited.`,
       members: [name],
     };
   }
   return {
     code: "large-packets-dropped",
     severity: "error",
-    text: `Large UDP packets ${where} are lost: ${bytes} bytes pass, ${short[0]!.udpBytesMax} do not.`,
+    text: `Large UDP packets ${where} are being lost: ${bytes} bytes pass, ${short[0]!.udpBytesMax} do not.`,
     evidence,
     advice:
       (isQueued ? "First check whether the link is saturated, because its round trips are long too. " : "") +
@@ -97,10 +97,10 @@ function finding(facts: ReportIndex, name: string, where: string, short: readonl
  */
 function sizeAdvice(name: string, passingBytes: number): string {
   const network =
-    advise`Set the MTU on ${name} to what the network carries, and let the firewall pass fragments and ICMP.`;
+    advise`Set the MTU on ${name} to match the network, and allow fragments and ICMP through the firewall.`;
   if (passingBytes < PACKET_SIZE_MIN) return network;
-  return `${network} If you cannot, set the option packet_size to ${passingBytes} on all agents, and restart them. ` +
-    "That helps only gossip, and not the services on this path.";
+  return `${network} If you cannot, set 'packet_size' to ${passingBytes} on all agents, and restart them. ` +
+    "That helps only gossip, not other services on this path.";
 }
 
 /**

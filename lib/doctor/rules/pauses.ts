@@ -54,10 +54,10 @@ function finding(facts: ReportIndex, name: string, lengthsMs: readonly number[])
     text: `The agent on ${facts.describe(name)} did not run for ${length > 1 ? "up to " : ""}${longest}. ` +
       `It paused ${times} in the last ${durationText(STANDSTILL_MEMORY_MS)}.`,
     evidence: [
-      `The latest pauses lasted ${lengthsMs.slice(0, 8).map(durationText).join(", ")}, the newest first.`,
+      `Pause durations, newest first: ${lengthsMs.slice(0, 8).map(durationText).join(", ")}.`,
     ],
     advice:
-      "Check whether that host lacks processor time or memory, whether its container has reached a limit, and whether " +
+      "Check whether that host is short of CPU or memory, whether its container has hit a resource limit, and whether " +
       "backups pause its virtual machine.",
     members: [name],
   };

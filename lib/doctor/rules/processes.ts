@@ -16,12 +16,12 @@ export function snapshots(facts: ReportIndex): Finding[] {
       } cannot write its snapshot ${snapshot.path}: ${snapshot.error}.`,
       evidence: [
         isOtherFile
-          ? "The agent runs without a snapshot, and has not changed the file."
+          ? "The agent is running without a snapshot, and has not changed the file."
           : `The last attempt failed ${durationText(writtenAtMs - snapshot.failedAtMs)} ago.`,
       ],
       advice: isOtherFile
-        ? "Restart the agent with another path. If the file is a damaged snapshot, remove it and restart."
-        : "Free space on that disk, or correct the permissions of the file. The agent tries again every 30 s.",
+        ? "Restart the agent with a different snapshot path. If the file is a damaged snapshot, remove it and restart."
+        : "Free up space on that disk, or fix the file's permissions. The agent retries every 30 s.",
       members: [name],
     }];
   });
@@ -36,10 +36,10 @@ export function reloads(facts: ReportIndex): Finding[] {
       severity: "error",
       text: `The last reload of the agent on ${
         facts.describe(name)
-      } failed. It still runs with its old configuration, but may not start again.`,
+      } failed. It is still running with its old configuration, but may not start again.`,
       evidence: [`The reload failed ${durationText(writtenAtMs - reloadFailedAtMs)} ago.`],
       advice:
-        "Run `serf reload` on that host, which prints the reason. Correct the configuration before the agent is restarted.",
+        "Run `serf reload` on that host to see the error. Fix the configuration before the agent restarts.",
       members: [name],
     }];
   });
@@ -56,7 +56,7 @@ export function joins(facts: ReportIndex): Finding[] {
       }.`,
       evidence: [joinFault.error],
       advice:
-        "Check these addresses, that their agents run, that all have the same encryption key and label, and that their `allowed_networks` include this host.",
+        "Check that agents are running at these addresses, that they use the same encryption key and label, and that their `allowed_networks` include this host.",
       members: [name],
     }];
   });

@@ -23,8 +23,10 @@ export function queues(facts: ReportIndex): Finding[] {
     return [{
       code: "queue-long",
       severity: "warning",
-      text: `Up to ${long[0]!.queues[kind]} messages about ${kind} wait on ${listNames(names)}: ` +
-        `more are sent than gossip can spread.${storm === undefined ? "" : ` ${stormText(storm)}`}`,
+      text: `Up to ${long[0]!.queues[kind]} messages about ${kind} are queued on ${listNames(names)}: ` +
+        `they are being sent faster than gossip can spread them.${
+          storm === undefined ? "" : ` ${stormText(storm)}`
+        }`,
       evidence: storm?.senders.slice(1).map((sender) => sentText(sender)) ?? [],
       advice: adviceFor(kind, storm?.senders[0]?.name ?? ""),
       members: names,
@@ -63,13 +65,13 @@ function stormText({ kind, count, senders: [top] }: Storm): string {
 }
 
 function sentText({ name, count, example }: Storm["senders"][number]): string {
-  return `${name || "Members that do not name themselves"} sent ${count} of them, such as "${example}".`;
+  return `${name || "Unidentified members"} sent ${count} of them, such as "${example}".`;
 }
 
 /** @param sender "" if it is unknown. */
 function adviceFor(kind: string, sender: string): string {
   if (kind === "members") {
-    return "Many members change at once. Look for members that keep failing and returning.";
+    return "Many members are changing state at once. Look for members that keep failing and returning.";
   }
   if (sender === "") return advise`Send fewer ${kind}.`;
   return advise`Find the program or the event handler on ${sender} that sends these ${kind}, and slow it down.`;

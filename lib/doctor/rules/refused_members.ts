@@ -34,7 +34,7 @@ export function wrongLabels(facts: ReportIndex): Conclusion {
   if (rival !== undefined) {
     const both = [facts.self.name, rival];
     const hosts = listNames(both.map((name) => facts.describe(name)));
-    return blaming([finding(both, `${hosts} have different labels. Either can have the wrong one.`)]);
+    return blaming([finding(both, `${hosts} have different labels. Either one could be wrong.`)]);
   }
   const findings = odd.filter((name) => facts.member(name) !== undefined)
     .map((name) => finding([name], `${facts.describe(name)} has a different label from the other members.`));
@@ -45,7 +45,7 @@ const EXCLUSIONS = {
   network: {
     cause: "because of allowed_networks",
     advice:
-      "Add the refused addresses to `allowed_networks`, and reload. If a refused host uses the wrong address, correct its `bind` or `advertise`. If it must stay out, stop its agent.",
+      "Add the refused addresses to `allowed_networks`, and reload. If a refused host uses the wrong address, correct its `bind` or `advertise`. If it does not belong in the cluster, stop its agent.",
   },
   version: {
     cause: "because their protocol versions are incompatible",
@@ -100,7 +100,7 @@ export function refusedStrangers(facts: ReportIndex): Remark[] {
     const option = reason === "label" ? "label" : "allowed_networks";
     const text = `Messages from ${
       listNames(members)
-    } are refused because of the option ${option}. Correct it if they belong to this cluster.`;
+    } are refused because of the ${option} option. Fix it if these hosts belong to this cluster.`;
     return { code: "host-refused", text, members };
   });
 }
@@ -115,7 +115,7 @@ export function loopbackMembers(facts: ReportIndex): Conclusion {
   const cutOff = [...testsOf].filter(([, tests]) =>
     !tests.some(overUdp) && tests.some((test) => showsOtherHost(facts, test))
   );
-  // Those who have refused the new address can still reach the member at its old one.
+  // Agents that refused the new address can still reach the member at its old one.
   const moved = across.filter(({ to, address }) => isLocal(to) && !isLoopbackAddress(address));
   const names = new Set([
     ...moved.map(({ to }) => to),
@@ -129,7 +129,7 @@ export function loopbackMembers(facts: ReportIndex): Conclusion {
       severity: "error",
       text: `${name} advertises the loopback address ${
         hostOf(links[0]?.address ?? facts.addressOf(name))
-      }, which no other host reaches.`,
+      }, which no other host can reach.`,
       evidence: links.length > 0 ? evidenceOf(links) : testEvidence(facts, testsOf.get(name)![0]!.to),
       advice:
         advise`Remove that address from \`bind\` and \`advertise\` on ${name}, and the loopback device from \`interface\`. Then restart its agent.`,

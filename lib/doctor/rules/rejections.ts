@@ -24,15 +24,15 @@ export function rejections(facts: ReportIndex): Conclusion {
 function rejecting(facts: ReportIndex, name: string, tests: readonly TestedLink[]): Finding {
   const causes = tests.some(overUdp)
     ? "UDP works, so the agent may have too many connections, or a proxy may be in front of it"
-    : "The cause can be its label, its key, its allowed_networks, or another program at that address";
+    : "The cause may be its label, its key, its allowed_networks, or another program at that address";
   return {
     code: "connection-rejected",
     severity: "error",
-    text: `${facts.describe(name)} accepts the connections of ${
+    text: `${facts.describe(name)} accepts connections from ${
       listNames(tests.map(({ from }) => from).sort())
-    }, but rejects the pings on them. ${causes}.`,
+    }, but rejects their pings. ${causes}.`,
     evidence: tests.slice(0, 3).flatMap(({ from }) => testEvidence(facts, name, from)),
-    advice: advise`Run \`serf doctor\` on ${name}, or read its log. An agent knows why it refuses.`,
+    advice: advise`Run \`serf doctor\` on ${name}, or read its log, to see why it rejects them.`,
     members: [name],
   };
 }
@@ -42,11 +42,11 @@ function rejectedByAll(facts: ReportIndex, others: readonly string[]): Finding {
   return {
     code: "connection-rejected",
     severity: "error",
-    text: `${listNames(others)} accept the connections of ${
+    text: `${listNames(others)} accept connections from ${
       facts.describe(name)
-    }, but reject its pings. The cause can be its label, its key, or their allowed_networks.`,
+    }, but reject its pings. The cause may be its label, its key, or their allowed_networks.`,
     evidence: others.slice(0, 3).flatMap((other) => testEvidence(facts, other)),
-    advice: advise`Run \`serf doctor\` on ${others[0]!}, or read its log. An agent knows why it refuses.`,
+    advice: advise`Run \`serf doctor\` on ${others[0]!}, or read its log, to see why it rejects them.`,
     members: [name],
   };
 }

@@ -15,7 +15,7 @@ export function rejoins(facts: ReportIndex): Finding[] {
     return [{
       code: "rejoin-failed",
       severity: "warning",
-      text: `${facts.describe(name)} is alone: it cannot reach its earlier members (${
+      text: `${facts.describe(name)} is alone: it cannot reach any previously known member (${
         members.join(", ")
       }${more}).`,
       evidence: [error],

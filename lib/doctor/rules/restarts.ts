@@ -42,12 +42,12 @@ export function restarts(facts: ReportIndex): Conclusion {
       severity: "error",
       text: `The agent on ${facts.describe(name)} keeps restarting: ${
         timesText(most.count)
-      } in the last hour, the last time ${durationText(most.lastAgoMs)} ago.`,
+      } in the last hour, most recently ${durationText(most.lastAgoMs)} ago.`,
       evidence: [
-        ...(isDown ? [`It does not run now: the host of ${name} refuses connections.`] : []),
+        ...(isDown ? [`The agent is not running now: ${name} refuses connections.`] : []),
         ...known.map(({ evidence }) => evidence),
       ].slice(0, 8),
-      advice: `The reason is in the log of the agent or of its service: \`journalctl -u serf\`.${
+      advice: `Check the agent's log or the system journal for the reason: \`journalctl -u serf\`.${
         isDown ? " If the service manager has given up, start the agent yourself." : ""
       }`,
       members: [name],
@@ -69,7 +69,7 @@ function ownCount(facts: ReportIndex, name: string): Restarts[] {
   return [{
     count,
     lastAgoMs: report.writtenAtMs - restartedAtMs[0]!,
-    evidence: `${name} has started ${timesText(count)} after an unexpected end.`,
+    evidence: `${name} restarted ${timesText(count)} after exiting unexpectedly.`,
   }];
 }
 

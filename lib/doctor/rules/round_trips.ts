@@ -8,7 +8,7 @@ import { durationText, listNames } from "../../base/human_text.ts";
 import { answersLate } from "./late_answers.ts";
 import { hasJustPaused, reportedPauses } from "./pauses.ts";
 
-/** The probe timeout of the profile `lan`. Longer round trips need the profile `wan`. */
+/** The `lan` profile's probe timeout. Longer round trips need the `wan` profile. */
 const LAN_MS = 500;
 
 /** Finds round trips that take longer than the probe timeout. Each probe on such a link needs indirect pings. */
@@ -68,14 +68,14 @@ function adviceForAll(
   });
   const explained = slow.filter(({ from, to }) => busy.includes(from) || busy.includes(to));
   return explained.length > slow.length / 2
-    ? advise`The cause is probably not the network, but a lack of processor time on ${
+    ? advise`The cause is probably not the network, but a lack of CPU time on ${
       listNames(busy)
     }. Check the load there first.`
     : `Set \`"profile": "${longestMs < LAN_MS ? "lan" : "wan"}"\` on all members.`;
 }
 
-/** Returns words such as " of the profile `lan`"; "" if no profile has this probe timeout. */
+/** Returns words such as " of the `lan` profile"; "" if no profile has this probe timeout. */
 function profileText(timeoutMs: number): string {
   const profile = ({ 200: "local", 500: "lan", 3000: "wan" } as Record<number, string>)[timeoutMs];
-  return profile === undefined ? "" : ` of the profile \`${profile}\``;
+  return profile === undefined ? "" : ` of the \`${profile}\` profile`;
 }

@@ -5,7 +5,7 @@ import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { listNames } from "../../base/human_text.ts";
 
-/** An agent that has the same key and label, and is no member. */
+/** An agent that has the same key and label, but is not a member. */
 export interface Outsider {
   readonly address: string;
   /** Undefined for HashiCorp's agents. */
@@ -18,16 +18,16 @@ export function separateClusters(self: string, outsiders: readonly Outsider[]): 
   const [first] = addresses;
   if (first === undefined) return [];
   const who = addresses.length === 1
-    ? "An agent that is no member answers"
-    : "Agents that are no members answer";
+    ? "An agent outside this cluster answers"
+    : "Agents outside this cluster answer";
   return [{
     code: "clusters-separate",
     severity: "warning",
-    text: `${who} at ${listNames(addresses)}, in retry_join of ${self}.`,
+    text: `${who} at ${listNames(addresses)}, listed in retry_join on ${self}.`,
     evidence: outsiders.slice(0, 8).map(({ address, report }) => {
-      if (report === undefined) return `The agent at ${address} does not tell its name.`;
+      if (report === undefined) return `The agent at ${address} does not report its name.`;
       const company = report.aliveCount > 1 ? `in a cluster of ${report.aliveCount}` : "alone";
-      return `${report.name} runs at ${address}, ${company}.`;
+      return `${report.name} is running at ${address}, ${company}.`;
     }),
     advice: advise`If they belong together, run \`${
       shellCommand("serf join", { name: first })

@@ -31,14 +31,16 @@ export function unreachableCopyText(service: string, member: string, address: st
   return `The service \`${service}\` on ${member} is published at ${address}, but connections to it fail.`;
 }
 
-/** A service that was only just set up cannot pass, so that is no fault. */
+/** A service that was only just set up cannot pass, so that is not a problem. */
 export function undeployedServices(facts: ReportIndex): Remark[] {
   return stateIn(facts.self).services.flatMap((service): Remark[] => {
     const name = awaitedName(facts, service);
     const members = failingMembers(service);
     return name === undefined ? [] : [{
       code: "service-undeployed",
-      text: `The service ${service.name} on ${listNames(members)} waits for the first roll-out of '${name}'.`,
+      text: `The service ${service.name} on ${
+        listNames(members)
+      } is waiting for the first rollout of '${name}'.`,
       members,
     }];
   }).slice(0, SERVICES_MAX);
@@ -62,7 +64,7 @@ export function startingServices({ reports }: ReportIndex): Remark[] {
   const remarks = reports.flatMap(({ name: member, serviceChecks = [] }) =>
     serviceChecks.filter(({ isStarting }) => isStarting).map(({ name }) => ({
       member,
-      text: (hosts: string) => `The service ${name} starts on ${hosts}. Its check has a minute to pass.`,
+      text: (hosts: string) => `The service ${name} is starting on ${hosts}. Its check has a minute to pass.`,
     }))
   );
   return sharedRemarks("service-starting", remarks);

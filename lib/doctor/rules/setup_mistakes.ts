@@ -12,22 +12,22 @@ export function vanishedServices({ reports }: ReportIndex): Remark[] {
     vanishedServices.map(({ service }) => ({
       member,
       text: (hosts: string) =>
-        `The service ${service} has vanished from ${hosts} at a restart in the last hour: no check has its tag any more. ` +
-        "If you did not want that, restore the check in a file that ends in .json or .serf, and run 'serf reload' there.",
+        `The service ${service} disappeared from ${hosts} after a restart in the last hour: no check has its tag any more. ` +
+        "If this was unintended, restore the check in a file that ends in .json or .serf, and run 'serf reload' there.",
     }))
   );
   return sharedRemarks("service-vanished", remarks);
 }
 
-/** To remove one copy of several is routine. */
+/** Reports only the last copy, because removing one of several is routine. */
 export function removedServices({ self, reports }: ReportIndex): Remark[] {
   const isLeft = (service: string) => servicesOf(self.members, service).services.length > 0;
   const remarks = reports.flatMap(({ name: member, removedServices = [] }) =>
     removedServices.filter(({ service }) => !isLeft(service)).map(({ service }) => ({
       member,
       text: (hosts: string) =>
-        `The service ${service} has lost its last copy by a reload on ${hosts} in the last hour. ` +
-        "If you did not want that, repeat 'serf app add' there with its process, or restore its check.",
+        `The service ${service} lost its last copy after a reload on ${hosts} in the last hour. ` +
+        "If this was unintended, rerun 'serf app add' there with its process, or restore its check.",
     }))
   );
   return sharedRemarks("service-removed", remarks);
@@ -36,9 +36,8 @@ export function removedServices({ self, reports }: ReportIndex): Remark[] {
 /** The host's own containers can be the intended members. */
 export function advertisedBridge({ self: { name, address, advertisedBridge } }: ReportIndex): Remark[] {
   if (advertisedBridge === undefined) return [];
-  const text =
-    `${name} is alone, and advertises ${address} on ${advertisedBridge}, a bridge for containers. ` +
-    "If other hosts are to join, set 'advertise' to an address that they reach, restart the agent, and give them that address.";
+  const text = `${name} is alone, and advertises ${address} on ${advertisedBridge}, a container bridge. ` +
+    "To let other hosts join, set 'advertise' to an address that they can reach, restart the agent, and give them that address.";
   return [{ code: "bridge-advertised", text, members: [name] }];
 }
 
@@ -58,14 +57,14 @@ export function unboundCopies({ reports }: ReportIndex): Remark[] {
     unboundCopies.map(({ service, port }) => ({
       member,
       text: (hosts: string) =>
-        `The service ${service} is published with the port ${port} on ${hosts}, but no TCP or UDP socket there has this port. ` +
-        "If the service has moved, correct the tag of its check, and run 'serf reload' there.",
+        `The service ${service} is published with port ${port} on ${hosts}, but nothing there is listening on that TCP or UDP port. ` +
+        "If the service has moved, update its check's tag, and run 'serf reload' there.",
     }))
   );
   return sharedRemarks("port-unused", remarks);
 }
 
-/** A service without a passing copy is missing in DNS too. That is no mistake, and has its own finding. */
+/** A service without a passing copy is missing in DNS too. That is not a mistake, and has its own finding. */
 export function unknownNames({ self, reports }: ReportIndex): Remark[] {
   const asked = reports.flatMap(({ name: member, unknownNames = [] }) =>
     unknownNames.map((unknown) => ({ member, ...unknown }))
@@ -87,16 +86,14 @@ export function unknownNames({ self, reports }: ReportIndex): Remark[] {
   return sharedRemarks("name-unknown", remarks);
 }
 
-/** The agent beside a load balancer that has died is healthy, and knows only that nobody asks it any more. */
+/** When a load balancer dies, its local agent stays healthy and only sees the DNS queries stop. */
 export function silentNames({ reports }: ReportIndex): Remark[] {
   const remarks = reports.flatMap(({ name: member, silentNames = [] }) =>
     silentNames.map(({ name, ageMs }) => ({
       member,
       text: (hosts: string) =>
-        `A client that asked the DNS server on ${hosts} regularly for ${name} has stopped ${
-          ageText(ageMs)
-        }. ` +
-        "If that is a load balancer, see whether it still runs.",
+        `A client that regularly queried the DNS server on ${hosts} for ${name} stopped ${ageText(ageMs)}. ` +
+        "If that is a load balancer, check that it is still running.",
     }))
   );
   return sharedRemarks("dns-client-silent", remarks);
@@ -105,7 +102,7 @@ export function silentNames({ reports }: ReportIndex): Remark[] {
 function choicesText(wanted: string, services: readonly string[]): string {
   if (services.length === 0) return "The cluster has no services.";
   const list = `The ${services.length === 1 ? "only service is" : "services are"} ${listNames(services)}.`;
-  if (wanted === "") return `${list} Their names have the forms NAME.service and _NAME._tcp.`;
+  if (wanted === "") return `${list} DNS names have the form NAME.service or _NAME._tcp.`;
   const nearest = services.length > 1 ? nearestWord(wanted, services) : undefined;
-  return nearest === undefined ? list : `${list} Does it mean ${nearest}?`;
+  return nearest === undefined ? list : `${list} Did you mean ${nearest}?`;
 }

@@ -39,7 +39,7 @@ function finding(
 ): Finding {
   const worst = writes[0]!;
   const named = isWaiting(worst) ? writes.filter(isWaiting) : writes;
-  const waited = `${isWaiting(worst) ? "has waited" : "waited"} ${durationText(worst.lengthMs)}`;
+  const waited = `${isWaiting(worst) ? "has been waiting" : "waited"} ${durationText(worst.lengthMs)}`;
   const isOnlyLog = named.every(({ path }) => path === STANDARD_OUTPUT);
   return {
     code: "disk-slow",
@@ -47,9 +47,9 @@ function finding(
     text: `The agent on ${facts.describe(name)} ${waited} to write ${listNames(named.map(fileText).sort())}.`,
     evidence: writes.slice(0, 8).map((write) => evidenceText(write, writtenAtMs)),
     advice: isOnlyLog
-      ? "Look at the program that reads the output of the agent, or at the disk of the log file."
-      : "Look at the disk of these files: a frozen file system, a network disk that does not answer, or heavy load. " +
-        "Changes that wait are lost if the agent ends.",
+      ? "Check the program that reads the agent's output, or the disk that holds the log file."
+      : "Check the disk that holds these files for a frozen file system, an unresponsive network mount, or heavy load. " +
+        "Pending changes will be lost if the agent exits.",
     members: [name],
   };
 }
@@ -60,6 +60,6 @@ function fileText({ path }: SlowWrite): string {
 
 function evidenceText({ path, lengthMs, endedAtMs }: SlowWrite, nowMs: number): string {
   const length = durationText(lengthMs);
-  if (endedAtMs === 0) return `A write to ${path} began ${length} ago, and has not ended.`;
-  return `A write to ${path} took ${length}, and ended ${durationText(nowMs - endedAtMs)} ago.`;
+  if (endedAtMs === 0) return `A write to ${path} began ${length} ago and has not finished.`;
+  return `A write to ${path} took ${length} and finished ${durationText(nowMs - endedAtMs)} ago.`;
 }

@@ -50,8 +50,8 @@ export function limitedUdp(facts: ReportIndex): Conclusion {
     // A limit does not delay the packets that it passes.
     if (answersLate(facts, name)) return [];
     return [limitFinding(facts, name, [
-      `${short.length} of ${own.length} checks between ${name} and others lost UDP packets, including small ones.`,
-      `All ${own.length} connections over TCP ${fast === own.length ? "were fast" : "worked"}.`,
+      `${short.length} of ${own.length} tests between ${name} and other members lost UDP packets, including small ones.`,
+      `All ${own.length} TCP connections ${fast === own.length ? "were fast" : "worked"}.`,
       `The lost packets were between ${name} and ${listNames(peers)}.`,
     ])];
   });
@@ -77,7 +77,7 @@ export function limitFinding(facts: ReportIndex, name: string, evidence: readonl
     text: `Only some of the UDP packets to and from ${facts.describe(name)} arrive, but TCP works.`,
     evidence,
     advice:
-      advise`Check the firewall of ${name} for a limit on UDP packets per second, and for rules about single hosts.`,
+      advise`Check the firewall on ${name} for a UDP rate limit, and for rules that apply to individual hosts.`,
     members: [name],
   };
 }

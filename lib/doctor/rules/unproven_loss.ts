@@ -32,10 +32,10 @@ export function unprovenLoss(facts: ReportIndex, explained: ReadonlySet<string>)
   const tests = lossOf(testedLinks(facts));
   const seen = pings !== undefined
     ? `In the last minute, ${pings.count} pings ${pings.where} got no answer.`
-    : tests && `Just now, ${tests.count} tests of the links ${tests.where} lost packets.`;
+    : tests && `Just now, ${tests.count} link tests ${tests.where} lost packets.`;
   return seen === undefined
     ? []
-    : [`${seen} That is not yet enough to name a cause. Check again in two minutes.`];
+    : [`${seen} That is not yet enough to identify a cause. Check again in two minutes.`];
 }
 
 function recentPart({ ends, answered, lost }: PingedLink): PingedLink {

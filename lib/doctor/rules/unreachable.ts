@@ -7,7 +7,7 @@ import { isRefused, type ReportIndex } from "../report_index.ts";
 import { durationText, listNames, portOf } from "../../base/human_text.ts";
 import { isUnanswered, overAny, stuckProcess, testEvidence } from "./link_results.ts";
 
-/** When the network is cut, the members on the other side are declared failed within this time of each other. */
+/** In a network partition, the members on the other side are declared failed within this time of each other. */
 const TOGETHER_MS = 30_000;
 
 /** Finds members that answered no ping of any agent. The agents send pings over UDP and over TCP. */
@@ -46,7 +46,7 @@ function hasOwnCause(facts: ReportIndex, name: string): boolean {
     facts.tests.some((test) => test.to === name && isUnanswered(test));
 }
 
-/** A cut in the network makes all members behind it fail at once. Failures at different times have different causes. */
+/** A network partition makes all members behind it fail at once. Failures at different times have different causes. */
 function haveFailedTogether(facts: ReportIndex, names: readonly string[]): boolean {
   const times = names.map((name) => facts.member(name)!).filter(({ status }) => status === "failed")
     .map(({ statusAtMs }) => statusAtMs);
@@ -60,34 +60,36 @@ function endedProcess(facts: ReportIndex, name: string): Finding {
     return {
       code: "address-unreachable",
       severity: "error",
-      text: `The agent on ${host} runs, but connections to that address are refused.`,
+      text: `The agent on ${host} is running, but connections to that address are refused.`,
       evidence,
       advice:
-        "Check that its `bind` and `advertise` fit together, that no other host has its IP address, and that no firewall rejects packets to it.",
+        "Check that its `bind` and `advertise` options are consistent, that no other host has its IP address, and that no firewall rejects packets to it.",
       members: [name],
     };
   }
   const finding = { code: "process-ended", severity: "error", members: [name] } as const;
   const hearers = facts.hearersOf(name);
   if (hearers.length === 0) {
-    const text = `The agent on ${host} does not run, or does not listen there: its host refuses connections.`;
+    const text =
+      `The agent on ${host} is not running, or is not listening there: its host refuses connections.`;
     return {
       ...finding,
       text,
       evidence,
-      advice: `Start it. If it runs, check its option bind, and whether a firewall rejects its port. ${
-        removalAdvice(name)
-      }`,
+      advice:
+        `Start the agent. If it is already running, check its 'bind' option and whether a firewall is blocking its port. ${
+          removalAdvice(name)
+        }`,
     };
   }
-  // These can have been the last pings of the agent. But if it still runs, something else refuses the connections.
+  // These may have been the agent's last pings. If it is still running, something else refuses the connections.
   return {
     ...finding,
     text:
-      `The agent on ${host} may not run: connections to its address are refused, although its pings have arrived.`,
+      `The agent on ${host} may not be running: connections to its address are refused, although its pings have arrived.`,
     evidence: [`${listNames(hearers)} received pings from ${name}.`, ...evidence],
     advice:
-      "If it runs, check whether another host has its IP address, or a firewall rejects packets to it. " +
+      "If it is running, check whether another host has its IP address, or a firewall rejects packets to it. " +
       `Otherwise, start it. ${removalAdvice(name)}`,
   };
 }
@@ -96,12 +98,10 @@ function isolated(facts: ReportIndex, lost: readonly string[]): Finding {
   return {
     code: "isolated",
     severity: "error",
-    text: `${
-      facts.describe(facts.self.name)
-    } reaches none of the ${lost.length} other members that it knows.`,
+    text: `${facts.describe(facts.self.name)} cannot reach any of the ${lost.length} other known members.`,
     evidence: lost.slice(0, 3).flatMap((name) => testEvidence(facts, name)),
     advice:
-      advise`Check the network of this host, and that UDP and TCP port ${
+      advise`Check this host's network, and that UDP and TCP port ${
         portOf(facts.self.address)
       } are open in both directions.` + adviceIfFailed(facts, lost),
     members: [facts.self.name],
@@ -114,7 +114,7 @@ function partition(facts: ReportIndex, lost: readonly string[], reached: readonl
     severity: "error",
     text: `${listNames(reached)} cannot reach ${
       listNames(lost)
-    }: the network between them is cut, or these hosts are down.`,
+    }: the network is partitioned, or these hosts are down.`,
     evidence: lost.slice(0, 8).flatMap((name) => statusEvidence(facts, name)),
     advice:
       "Check the network between the two groups. Run `serf doctor` on a member of the other group too." +
@@ -134,10 +134,9 @@ function lostHost(facts: ReportIndex, name: string): Finding {
     return {
       code: "inbound-blocked",
       severity: "error",
-      text:
-        `${host} receives nothing on port ${port}, neither over UDP nor over TCP, but its own packets arrive.`,
+      text: `${host} receives nothing on port ${port} over either UDP or TCP, but its own packets arrive.`,
       evidence: [`${listNames(hearers)} received pings from ${name}.`, ...evidence],
-      advice: advise`Open port ${port} for inbound UDP and TCP in the firewall of ${name}.`,
+      advice: advise`Open port ${port} for inbound UDP and TCP in the firewall on ${name}.`,
       members: [name],
     };
   }
@@ -145,16 +144,16 @@ function lostHost(facts: ReportIndex, name: string): Finding {
   return {
     code: "host-unreachable",
     severity: "error",
-    text: `${host} cannot be reached: neither over UDP nor over TCP.`,
+    text: `${host} cannot be reached over either UDP or TCP.`,
     evidence,
     advice:
-      advise`Check that the host runs, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.` +
+      advise`Check that the host is up, that it has this address and the right netmask, and that UDP and TCP port ${port} are open.` +
       adviceIfFailed(facts, [name]),
     members: [name],
   };
 }
 
-/** No ping tells a terminated host from a cut network. @returns "", or sentences that begin with a space. */
+/** Pings cannot tell a terminated host from a partition. @returns "", or sentences that begin with a space. */
 function adviceIfFailed(facts: ReportIndex, names: readonly string[]): string {
   const failed = names.filter((name) => facts.member(name)?.status === "failed");
   return failed.length === 0 ? "" : ` ${terminationAdvice(failed)}`;
@@ -172,9 +171,9 @@ export function failedMembers({ members }: AgentReport): Finding[] {
   return members.filter(({ status }) => status === "failed").map(({ name, address }) => ({
     code: "member-failed",
     severity: "error",
-    text: `${name} (${address}) has failed: it answers no pings.`,
+    text: `${name} (${address}) has failed: it is not answering pings.`,
     evidence: [],
-    advice: advise`Check that its agent runs, and that UDP and TCP port ${portOf(address)} are open. ` +
+    advice: advise`Check that its agent is running, and that UDP and TCP port ${portOf(address)} are open. ` +
       removalAdvice(name, "it"),
     members: [name],
   }));

@@ -16,7 +16,7 @@ export function unremovedFiles(facts: ReportIndex): Finding[] {
       }.`,
       evidence: copies.slice(0, 8).map(({ failure }) => `The error was: ${failure}.`),
       advice: "Unmount whatever is mounted there, and only then delete the rest as root. " +
-        "Let the handler clean up its mounts and the files of other users, also if it fails.",
+        "Make the handler clean up its mounts and any files owned by other users, even when it fails.",
       members: [name],
     }]
   );

@@ -25,7 +25,7 @@ const WORDINGS: Readonly<Partial<Record<EntryKind, Wording>>> = {
   stopped: (names) => `${agentsText(names)} stopped`,
   started: (names, how) =>
     `${agentsText(names)} started` +
-    (how === "" ? "" : ` again after ${names.length === 1 ? "it" : "they"} had ended ${how}`),
+    (how === "" ? "" : ` again after exiting ${how}`),
 };
 
 export function tellChanges(incidents: readonly Incident[], timeText: TimeText): Sentence[] {

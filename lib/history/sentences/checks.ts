@@ -27,7 +27,7 @@ export function tellChecks(incidents: readonly Incident[], timeText: TimeText): 
       const where = namesText(group.map(subjectOf));
       const text = kind === "service-removed"
         ? `The last check of the service \`${about}\` was removed on ${where}.`
-        : `The service \`${about}\` vanished at a restart on ${where}: no check had its tag any more.`;
+        : `The service \`${about}\` disappeared after a restart on ${where}: no check had its tag any more.`;
       return sentenceOf(group, text, true);
     }),
     ...togetherOf(drains, ({ kind, about }) => [kind, about]).map((group) => {
@@ -58,5 +58,5 @@ function checkText(same: readonly Incident[], timeText: TimeText): string {
   if (endOf(passed) < endOf(failed)) return text;
   return countOf(failed) === 1
     ? `${text} It passed again after ${durationText(endOf(passed) - endOf(failed))}.`
-    : `${text} It last began to pass at ${timeText(endOf(passed), first.atMs)}.`;
+    : `${text} It last recovered at ${timeText(endOf(passed), first.atMs)}.`;
 }

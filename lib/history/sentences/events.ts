@@ -4,12 +4,12 @@ import { isEvent } from "../event_share.ts";
 import type { Incident } from "../schema.ts";
 import {
   countOf,
+  lastTimeText,
   type Sentence,
   sentenceOf,
   seriesOf,
   timesText,
   type TimeText,
-  untilText,
 } from "./sentence.ts";
 
 /** Only the names that were used last have their own sentences, so that user events do not hide the incidents. */
@@ -27,7 +27,7 @@ export function tellEvents(incidents: readonly Incident[], timeText: TimeText): 
   const count = countOf(others);
   if (count === 0) return sentences;
   const text = count === 1
-    ? "One more user event arrived, whose name is left out."
-    : `${count} more user events arrived ${untilText(others, timeText)}. Their names are left out.`;
+    ? "One more user event arrived. Its name is not shown."
+    : `${count} more user events arrived ${lastTimeText(others, timeText)}. Their names are not shown.`;
   return [...sentences, sentenceOf(others, text, false)];
 }

@@ -4,6 +4,7 @@ import { isAlive, lastMsOf } from "../entry.ts";
 import { SPREAD_MS } from "../reports.ts";
 import { type ClusterHistory, type Incident, isCertain } from "../schema.ts";
 import {
+  lastTimeText,
   namesText,
   type Sentence,
   sentenceOf,
@@ -13,7 +14,6 @@ import {
   type TimeText,
   togetherOf,
   type Told,
-  untilText,
 } from "./sentence.ts";
 
 /** @param incidents the part of `history` that no other sentence has told. */
@@ -102,7 +102,7 @@ function tellUnreachable(
     ? ` for ${durationText(returns[0]!.atMs - first.atMs)}`
     : timesText(same, timeText);
   const text =
-    `${first.about} was taken for failed${time}, but its agent kept running: the others could not reach it.`;
+    `${first.about} was marked as failed${time}, but its agent kept running: the others could not reach it.`;
   return sentenceOf([...same, ...returns], text, true);
 }
 
@@ -129,8 +129,8 @@ function lastFailures(failures: readonly Incident[]): Incident[] {
 /** For an agent that is the only witness, and has lost several members at once. Its own network can be the cause. */
 function tellLost(loner: string, failures: readonly Incident[]): Sentence {
   const text =
-    `${loner} lost contact with ${namesText(failures.map(subjectOf))}, and reaches no member now: ` +
-    "its network is cut, or they have all failed.";
+    `${loner} lost contact with ${namesText(failures.map(subjectOf))}, and now cannot reach any member: ` +
+    "its network is down, or they have all failed.";
   return sentenceOf(failures, text, true);
 }
 
@@ -139,7 +139,7 @@ function tellFailed(group: readonly Incident[], lastSigns: ReadonlyMap<string, I
   const names = namesText(group.map(subjectOf));
   // While a cluster is split, only one side answers. It cannot tell the split from a failure of the other side.
   const canBeSplit = group.length > 1 && group.every((failure) => lastSigns.get(failure.about) === failure);
-  const doubt = canBeSplit ? ", or the network to them is cut" : "";
+  const doubt = canBeSplit ? ", or a network partition cut them off" : "";
   return sentenceOf(group, `${names} failed${doubt}.`, true);
 }
 
@@ -167,7 +167,7 @@ function tellDoubts(failures: readonly Incident[], timeText: TimeText): Sentence
       ? `A few of ${witnesses} members at a time`
       : `Only ${namesText(reporters)} of ${witnesses} members`;
     const isRepeated = new Set(names).size < same.length;
-    const times = isRepeated ? `, ${same.length} times ${untilText(same, timeText)}` : "";
+    const times = isRepeated ? `, ${same.length} times ${lastTimeText(same, timeText)}` : "";
     return sentenceOf(same, `${who} reported that ${namesText(names)} failed${times}.`, true);
   });
 }

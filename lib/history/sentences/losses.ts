@@ -5,33 +5,33 @@
 import { type LossKind, lostText } from "../../report/loss_report.ts";
 import { ARRIVED_LATE } from "../entry.ts";
 import type { Incident } from "../schema.ts";
-import { agentsText, countOf, endOf, namesText, subjectOf, type TimeText, untilText } from "./sentence.ts";
+import { agentsText, countOf, endOf, lastTimeText, namesText, subjectOf, type TimeText } from "./sentence.ts";
 
 /** @param same here and below: the incidents of one kind and sender, from all agents. */
 export function missedText(same: readonly Incident[], timeText: TimeText): string {
   const missed = same.filter(({ detail }) => detail !== ARRIVED_LATE);
   const late = countOf(same) - countOf(missed);
   if (missed.length === 0) {
-    return `Missed user events${fromText(same, "of")} arrived late at ${namesText(same.map(subjectOf))}.`;
+    return `Missed user events${fromText(same, "from")} arrived late at ${namesText(same.map(subjectOf))}.`;
   }
   const after = late === 0 ? "" : ` ${late >= countOf(missed) ? "All" : "Some"} of them arrived late.`;
-  return `${lossText(missed, "missed", "of", timeText)}.${after}`;
+  return `${lossText(missed, "missed", "from", timeText)}.${after}`;
 }
 
 /** @param same the incidents with one cause. */
 export function skippedText(same: readonly Incident[]): string {
   const agents = agentsText(same.map(subjectOf));
   return same[0]!.detail === "left"
-    ? `${agents} skipped the user events that were sent after the leave, because \`rejoin_after_leave\` is not set.`
-    : `${agents} skipped the user events from before the start, because the snapshot did not say which had run.`;
+    ? `${agents} skipped the user events sent since leaving the cluster, because \`rejoin_after_leave\` is not set.`
+    : `${agents} skipped the user events sent before startup, because the snapshot did not record which had been handled.`;
 }
 
 export function droppedRunsText(same: readonly Incident[], timeText: TimeText): string {
-  return lossText(same, "dropped", "for events of", timeText);
+  return lossText(same, "dropped", "for events from", timeText);
 }
 
 export function droppedRecordsText(same: readonly Incident[], timeText: TimeText): string {
-  return `${lossText(same, "dropped", "of", timeText)}, because RPC clients read too slowly.`;
+  return `${lossText(same, "dropped", "from", timeText)}, because RPC clients read too slowly.`;
 }
 
 /** Several agents can lose the same event, so their counts are not added. */
@@ -41,7 +41,7 @@ function lossText(same: readonly Incident[], verb: string, link: string, timeTex
   const most = Math.max(...counts);
   const upTo = most === Math.min(...counts) ? "" : "up to ";
   const what = `${counts.length > 1 ? "each " : ""}${verb} ${upTo}${lostText(kind as LossKind, most)}`;
-  const until = endOf(same) - atMs < 1_000 ? "" : ` ${untilText(same, timeText)}`;
+  const until = endOf(same) - atMs < 1_000 ? "" : ` ${lastTimeText(same, timeText)}`;
   return `${agentsText(same.map(subjectOf))} ${what}${fromText(same, link)}${until}`;
 }
 

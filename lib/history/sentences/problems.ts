@@ -2,10 +2,11 @@
  * Describes the problems that `serf doctor` recorded in the history. Repeated reports of the same problem are combined
  * into one sentence, even if they come from different agents.
  */
+import { HANDLER_PREFIX } from "../../doctor/handler_prefix.ts";
 import type { FindingCode } from "../../doctor/finding.ts";
 import { durationText } from "../../base/human_text.ts";
 import { type EntryKind, lastMsOf } from "../entry.ts";
-import { problemId } from "../problem_id.ts";
+import { namesMember, problemId } from "../problem_id.ts";
 import { LEARNING_MS } from "../reports.ts";
 import type { Incident, Split } from "../schema.ts";
 import {
@@ -81,11 +82,10 @@ function factsOf(incidents: readonly Incident[], splits: readonly Split[]): Fact
 function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, readonly Fact[]>): boolean {
   const { about: code, detail: text, atMs } = same[0]!;
   if (!Object.hasOwn(SAME_AS, code)) return false;
-  const words = ` ${text.replace(/[,.:](?= |$)/g, "")} `;
   const endMs = endOf(same) + LEARNING_MS;
   return SAME_AS[code as FindingCode]!.some((kind) =>
     facts.get(kind)?.some((fact) =>
-      fact.lastMs >= atMs - LOOK_BACK_MS && fact.atMs <= endMs && words.includes(` ${fact.name} `) &&
+      fact.lastMs >= atMs - LOOK_BACK_MS && fact.atMs <= endMs && namesMember(text, fact.name) &&
       (kind !== "handler-failed" && kind !== "check-failed" || namesSubject(text, fact))
     )
   );
@@ -93,7 +93,7 @@ function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, r
 
 /** A finding names a handler by its event, which an incident lacks. So it fits the failure of any handler. */
 function namesSubject(text: string, { about }: Fact): boolean {
-  return text.startsWith("The handler of ") || text.includes(`\`${about}\``);
+  return text.startsWith(HANDLER_PREFIX) || text.includes(`\`${about}\``);
 }
 
 /** @param same all entries about one finding, the oldest first. */
@@ -108,6 +108,6 @@ function problemText(same: readonly Incident[], timeText: TimeText): string {
   if (times === 1) {
     return isOver ? `${what} It was gone ${durationText(endOf(solved) - atMs)} later.` : what;
   }
-  const end = isOver ? "and it was gone at" : "the last time at";
+  const end = isOver ? "and it was gone at" : "most recently at";
   return `${what} This finding appeared ${times} times, ${end} ${timeText(endOf(same), atMs)}.`;
 }

@@ -38,7 +38,7 @@ const WORDINGS: Readonly<Partial<Record<EntryKind, Wording>>> = {
   "stream-dropped": droppedRecordsText,
   "conflict": (same, timeText) => {
     const { about, detail, witnesses } = same[0]!;
-    const what = `${about} was the name of two hosts${detail === "" ? "" : `: ${detail}`}`;
+    const what = `${about} was used as a name by two hosts${detail === "" ? "" : `: ${detail}`}`;
     const reporters = namesText(same.flatMap(({ seenBy }) => seenBy));
     const text = same.some(isCertain)
       ? what
@@ -69,7 +69,7 @@ export function reasonText(same: readonly Incident[]): string {
   const { detail } = same.reduce((a, b) => lastMsOf(b) >= lastMsOf(a) ? b : a);
   if (detail === "") return ".";
   const reason = detail.endsWith("?") ? detail : `${clause(detail)}.`;
-  return same.some((other) => other.detail !== detail) ? `. The last reason: ${reason}` : `: ${reason}`;
+  return same.some((other) => other.detail !== detail) ? `. Most recent reason: ${reason}` : `: ${reason}`;
 }
 
 function reloadText(same: readonly Incident[], timeText: TimeText): string {
@@ -86,7 +86,7 @@ function tellPauses(pauses: readonly Incident[], timeText: TimeText): Sentence[]
     const what = pauseText(same, `was paused${timesText(same, timeText)}`);
     return sentenceOf(
       same,
-      `${what} The longest pause took ${durationText(lengthOf(longest))}${when}.`,
+      `${what} The longest pause lasted ${durationText(lengthOf(longest))}${when}.`,
       true,
     );
   });
@@ -103,7 +103,7 @@ function tellPauses(pauses: readonly Incident[], timeText: TimeText): Sentence[]
 function pauseText(pauses: readonly Incident[], what: string): string {
   const names = pauses.map(subjectOf);
   const process = new Set(names).size === 1 ? "its process was" : "their processes were";
-  return `${agentsText(names)} ${what}: ${process} stopped or had no processor time.`;
+  return `${agentsText(names)} ${what}: ${process} suspended or starved of CPU time.`;
 }
 
 /** Early versions give the length of a pause only as a text. */

@@ -13,6 +13,7 @@ import { BREAK_MS } from "../tally.ts";
 import { type Outage, outagesOf } from "./outages.ts";
 import {
   agentsText,
+  lastTimeText,
   type Sentence,
   seriesOf,
   subjectOf,
@@ -73,7 +74,7 @@ export function tellRestarts(incidents: readonly Incident[], timeText: TimeText)
 
 /**
  * When each member has joined that the history has not seen in the cluster before. The setup of a new host restarts its
- * agent, and that is no part of a rolling restart.
+ * agent, and that is not part of a rolling restart.
  */
 function firstJoinsOf(incidents: readonly Incident[]): ReadonlyMap<string, number> {
   const changes = incidents.filter(({ kind }) => (MEMBER_KINDS as readonly string[]).includes(kind));
@@ -146,26 +147,27 @@ function tellCrashes(group: readonly Restart[], timeText: TimeText): Sentence {
   const { name, atMs, lastMs } = group[0]!;
   const isOne = group.length === 1;
   if (name === group[1]?.name) {
-    const times = `${group.length} times ${untilText(group, timeText)}`;
-    return sentenceOf(group, `ended unexpectedly ${times}, and started again each time`, true);
+    const times = `${group.length} times ${lastTimeText(group, timeText)}`;
+    return sentenceOf(group, `exited unexpectedly ${times}, and started again each time`, true);
   }
   // If no other agent has noticed the absence, the time of the end is unknown.
   const what = lastMs - atMs < CLOCK_ERROR_MS
-    ? `started again after ${isOne ? "it" : "they"} had ended unexpectedly`
-    : `ended unexpectedly, and started again${isOne ? ` after ${durationText(lastMs - atMs)}` : ""}`;
+    ? "started again after exiting unexpectedly"
+    : `exited unexpectedly, and started again${isOne ? ` after ${durationText(lastMs - atMs)}` : ""}`;
   return sentenceOf(group, what, true);
 }
 
 function tellOrderly(group: readonly Restart[], timeText: TimeText): Sentence {
   const { name, atMs, lastMs } = group[0]!;
-  const until = untilText(group, timeText);
   if (group.length === 1) {
     return sentenceOf(group, `restarted, which took ${durationText(lastMs - atMs)}`, false);
   }
-  if (name === group[1]!.name) return sentenceOf(group, `restarted ${group.length} times ${until}`, true);
+  if (name === group[1]!.name) {
+    return sentenceOf(group, `restarted ${group.length} times ${lastTimeText(group, timeText)}`, true);
+  }
   const isRolling = group.every((restart, i) => i === 0 || restart.atMs >= group[i - 1]!.lastMs);
-  const period = `from ${timeText(atMs, atMs)} ${until}`;
-  return sentenceOf(group, `restarted${isRolling ? " one after the other" : ""}, ${period}`, false);
+  const period = `from ${timeText(atMs, atMs)} ${untilText(group, timeText)}`;
+  return sentenceOf(group, `restarted${isRolling ? " one at a time" : ""}, ${period}`, false);
 }
 
 function sentenceOf(group: readonly Restart[], what: string, isTrouble: boolean): Sentence {

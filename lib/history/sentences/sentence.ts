@@ -7,7 +7,7 @@ import { BREAK_MS } from "../tally.ts";
 export interface Sentence {
   readonly atMs: number;
   readonly text: string;
-  /** Why the first witness took the member for failed or left. */
+  /** Why the first witness marked the member as failed or left. */
   readonly reason?: string;
   /** True for what an operator searches for, such as failures, conflicts, pauses and problems. */
   readonly isTrouble: boolean;
@@ -91,10 +91,15 @@ export function untilText(items: readonly Span[], timeText: TimeText): string {
   return `until ${timeText(endOf(items), items[0]!.atMs)}`;
 }
 
-/** Returns ` 4 times until 01:42:40`, or "" if it happened once. */
+/** Returns `(last at 01:42:40)`, to follow a count. @param items at least one, the oldest first. */
+export function lastTimeText(items: readonly Span[], timeText: TimeText): string {
+  return `(last at ${timeText(endOf(items), items[0]!.atMs)})`;
+}
+
+/** Returns ` 4 times (last at 01:42:40)`, or "" if it happened once. */
 export function timesText(incidents: readonly Incident[], timeText: TimeText): string {
   const count = countOf(incidents);
-  return count === 1 ? "" : ` ${count} times ${untilText(incidents, timeText)}`;
+  return count === 1 ? "" : ` ${count} times ${lastTimeText(incidents, timeText)}`;
 }
 
 /** Removes the full stop from a text that becomes a part of a sentence. */

@@ -1,7 +1,7 @@
 /** Describes when the cluster was partitioned, and which members were on each side. */
 import { durationText, listNames } from "../../base/human_text.ts";
 import type { Split } from "../schema.ts";
-import { type Sentence, seriesOf, type TimeText, untilText } from "./sentence.ts";
+import { lastTimeText, type Sentence, seriesOf, type TimeText } from "./sentence.ts";
 
 export function tellSplits(splits: readonly Split[], timeText: TimeText): Sentence[] {
   const spans = splits.map((split) => ({ ...split, lastMs: split.endMs ?? split.atMs }));
@@ -14,7 +14,7 @@ export function tellSplits(splits: readonly Split[], timeText: TimeText): Senten
         ? "until the end of this period"
         : same.length === 1
         ? `for ${longest}`
-        : `${same.length} times ${untilText(same, timeText)}, for up to ${longest}`;
+        : `${same.length} times ${lastTimeText(same, timeText)}, for up to ${longest}`;
       const text = lone === undefined
         ? `The cluster was split ${time}: ${sidesText(sides)}.`
         : `${lone} was cut off from the other members ${time}. Its agent kept running.`;

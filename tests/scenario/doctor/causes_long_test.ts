@@ -35,7 +35,7 @@ visit("canaries that crash are one finding, and nobody is told to finish", webHo
   deepEqual((await diagnosis(world)).findings, []);
   await world.pass(640_000);
   const { evidence, commands } = await onlyFinding(world, "check-failing w1,w2");
-  match(evidence, /another version serves on w3/);
+  match(evidence, /another version is healthy on w3/);
   deepEqual(commands, ["rollback deploy"]);
   await expectCure(world, commands[0], 3);
 });
@@ -59,7 +59,7 @@ for (const cure of ["rollback deploy", "rollout -retain deploy v3"]) {
       for (let i = 0; i < 8; i++) {
         const { findings } = await diagnosis(world);
         deepEqual(findings.map(({ advice }) => advice.split(" If ")[0]), [
-          "Take the release back: `serf rollback deploy`.",
+          "Roll back the release: `serf rollback deploy`.",
         ]);
         await world.pass(6_000);
       }
@@ -80,7 +80,7 @@ visit(
     world.release("v0", { crashMs: 0 });
     w2.start();
     await world.pass(90_000);
-    match((await onlyFinding(world, "files-missing w2")).advice, /^Free space on w2/);
+    match((await onlyFinding(world, "files-missing w2")).advice, /^Free up space on w2/);
     w2.largeFiles.disk.capacityBytes = Infinity;
     await world.pass(30_000);
     deepEqual([lb.resolve("web").length, (await diagnosis(world)).findings], [2, []]);
@@ -93,7 +93,7 @@ visit("an outage long after the release is not put down to it", webHosts(2), asy
   await stop(world, ...hosts);
   const { evidence, advice, commands } = await onlyFinding(world, "service-down w1,w2");
   match(evidence, /`deploy v2` was released 67 min ago/);
-  match(advice, /what the copies share/);
+  match(advice, /dependency that all copies share/);
   deepEqual(commands, ["services web"]);
 });
 
@@ -121,7 +121,7 @@ visit("a first version that fails has no way back", webHosts(2), async (world, l
   world.release("v1", { handler: "fails" });
   await world.run(lb, "rollout -retain deploy v1");
   const { advice, commands } = await onlyFinding(world, "rollout-failed w1");
-  deepEqual([/corrected one/.test(advice), commands], [true, []]);
+  deepEqual([/fixed version/.test(advice), commands], [true, []]);
   await expectCure(world, "rollout -retain -observe=0s deploy v2", 2);
 });
 
@@ -134,7 +134,7 @@ visit("a service that does not start at a boot", webHosts(2), async (world, _lb,
   await world.pass(30_000);
   const { evidence, advice } = await onlyFinding(world, "check-failing w1");
   match(evidence, /^w1 was booted \d\d s ago\.$/);
-  match(advice, /^The service has not passed since the boot/);
+  match(advice, /^The service has been down since the host booted/);
   ok(!advice.includes("rollback"));
 });
 
@@ -144,7 +144,7 @@ visit("a check that fails since a reload", webHosts(2), async (world, lb, w1) =>
   w1.reconfigure({ copies: [{ service: "web", port: 8081 }] });
   await world.pass(10_000);
   const { evidence, commands } = await onlyFinding(world, "check-failing w1");
-  match(evidence, /^w1 was reloaded with a change of `checks` \d+ s ago/);
+  match(evidence, /^w1 was reloaded with changes to `checks` \d+ s ago/);
   deepEqual(commands, ["reload"]);
   w1.reconfigure({ copies });
   await world.pass(5_000);
@@ -209,7 +209,7 @@ visit(
     await retainInTurn(world, lb);
     await setDatabase(world, hosts, false);
     const { advice } = await onlyFinding(world, "service-down w1,w2,w3");
-    match(advice, /^Repair what the copies share.* If .*`serf rollback deploy`\.$/);
+    match(advice, /^Look for a failed dependency that all copies share.* If .*`serf rollback deploy`\.$/);
     await setDatabase(world, hosts, true);
     deepEqual([lb.resolve("web").length, (await diagnosis(world)).findings], [3, []]);
   },
@@ -285,10 +285,10 @@ visit("a host that was deployed last does not prove a release", webHosts(3), asy
   await world.reach(() => !w2.application.answers(8080));
   await world.pass(3_000);
   const { evidence, advice, commands } = await onlyFinding(world, "check-failing w1,w2");
-  match(evidence, /`deploy v2` passes on w3, but not for long enough/);
-  equal(advice, "Take the release back: `serf rollback deploy`.");
+  match(evidence, /`deploy v2` is passing on w3, but it is too early to tell/);
+  equal(advice, "Roll back the release: `serf rollback deploy`.");
   await world.pass(30_000);
-  match((await onlyFinding(world, "service-down w1,w2,w3")).advice, /^Take the release back.* If .* share/);
+  match((await onlyFinding(world, "service-down w1,w2,w3")).advice, /^Roll back the release.* If .* share/);
   await expectCure(world, commands[0], 3);
 });
 
@@ -299,7 +299,7 @@ visit("a host that has failed just before a roll-out comes first", webHosts(2), 
   await world.pass(4_000);
   await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
   const { advice, commands } = await onlyFinding(world, "retained-failed w1");
-  match(advice, /^Repair w1/);
+  match(advice, /^Fix the problem on w1/);
   w1.application.doomed.clear();
   await expectCure(world, commands[0], 2);
 });
@@ -310,9 +310,9 @@ visit(
   async (world, _lb, w1) => {
     await retainTwo(world);
     w1.largeFiles.disk.capacityBytes = 0;
-    equal((await onlyFinding(world, "write-failed w1")).advice, "Free space on w1.");
+    equal((await onlyFinding(world, "write-failed w1")).advice, "Free up disk space on w1.");
     await stop(world, w1);
     const { advice, commands } = await onlyFinding(world, "check-failing w1");
-    deepEqual([advice.startsWith("Free space on w1."), commands], [true, []]);
+    deepEqual([advice.startsWith("Free up disk space on w1."), commands], [true, []]);
   },
 );

@@ -21,7 +21,7 @@ visit(
     const { evidence, commands } = await onlyFinding(world, "service-down w1,w2");
     match(
       evidence,
-      /^`deploy v2` was released \d\d s ago by ci from lb\.\nIt works on no host that has it\.\n[^\n]*$/,
+      /^`deploy v2` was released \d\d s ago by ci from lb\.\nIt is not working on any host that has it\.\n[^\n]*$/,
     );
     deepEqual(commands, ["rollback deploy"]);
     await expectCure(world, commands[0], 2);
@@ -35,8 +35,8 @@ visit("a new host whose handler takes no files", withNewHost(WITH_FILES), async 
   w3.start();
   await world.pass(20_000);
   const { evidence, advice, commands } = await onlyFinding(world, "retained-failed w3");
-  match(evidence, /The handler on w3 takes no files, but the version has some/);
-  match(advice, /^Add `"files": true` to the handler of user:deploy on w3/);
+  match(evidence, /The handler on w3 does not accept files, but this version includes files/);
+  match(advice, /^Add `"files": true` to the handler for user:deploy on w3/);
   deepEqual(commands, ["reload", "rollout -node=w3 deploy v1"]);
   w3.application.doomed.clear();
   w3.handlerFault = undefined;
@@ -57,7 +57,7 @@ visit(
     lb.start();
     await world.pass(30_000);
     const { evidence, commands } = await onlyFinding(world, "versions-differ w1");
-    match(evidence, /cut by a restart of its leader lb/);
+    match(evidence, /interrupted when its leader lb restarted/);
     await expectCure(world, commands[0], 3);
     deepEqual(versionsOf(...hosts), ["v2", "v2", "v2"]);
   },
@@ -89,9 +89,9 @@ visit("a roll-out that has failed for lack of room", webHosts(2, WITH_FILES), as
   const rollout = `rollout -observe=0s -retain ${archive(world, "v2")} deploy v2`;
   equal((await world.run(lb, rollout)).exitCode, 1);
   const { text, evidence, advice } = await onlyFinding(world, "rollout-failed w1");
-  match(text, /^The last roll-out of `deploy` has failed on w1/);
+  match(text, /^The last rollout of `deploy` has failed on w1/);
   match(evidence, /w1 has only 20 MB free/);
-  equal(advice, "Free space on w1. Then repeat the roll-out.");
+  equal(advice, "Free up disk space on w1. Then repeat the rollout.");
   w1.largeFiles.disk.capacityBytes = Infinity;
   await expectCure(world, rollout, 2);
 });
@@ -102,7 +102,7 @@ visit("a version that starts too slowly needs more time", webHosts(2), async (wo
   await world.run(lb, "rollout -retain -check-timeout=10s deploy v2");
   await world.pass(20_000);
   const { text, commands } = await onlyFinding(world, "retained-failed w1");
-  match(text, /did not pass in time\. They pass now\.$/);
+  match(text, /did not pass in time\. They are passing now\.$/);
   deepEqual(commands, ["rollout -check-timeout=1m -skip-current -retain deploy v2"]);
   await expectCure(world, commands[0], 2);
   deepEqual(versionsOf(...hosts), ["v2", "v2"]);
@@ -167,7 +167,10 @@ visit(
     world.release("bad", { handler: "fails" });
     await send("tune bad");
     await send("warm good");
-    match((await onlyFinding(world, "handler-failed w1")).text, /^The handler of `user:tune` fails on w1/);
+    match(
+      (await onlyFinding(world, "handler-failed w1")).text,
+      /^The handler of `user:tune` is failing on w1/,
+    );
     await send("tune good");
     const { findings, remarks } = await diagnosis(world);
     deepEqual([findings, remarks.map(({ code }) => code)], [[], ["handler-recovered"]]);

@@ -77,7 +77,7 @@ Deno.test("cluster: the doctor finds nothing among 50 healthy members", async ()
 Deno.test("cluster: the doctor blames the network, and no member, for 5 % packet loss", async () => {
   for (const seed of SEEDS) {
     for (const { code, text } of await findingsOf(seed, { lossRatio: 0.05 })) {
-      deepEqual([code, text.split(":")[0]], ["packet-loss", "Packets between most members are lost"]);
+      deepEqual([code, text.split(":")[0]], ["packet-loss", "Packets between most members are being lost"]);
     }
   }
 });

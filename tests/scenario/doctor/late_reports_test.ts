@@ -44,7 +44,7 @@ Deno.test("doctor: a pause that looks like packet loss leaves the cause open, bu
   site.pause(n1, 2_600);
   const diagnosis = await site.diagnose();
   equal(verdictOf(diagnosis), "There may be a problem");
-  match(diagnosis.notes[0], /links to and from n1/);
+  match(diagnosis.notes[0], /link tests to and from n1/);
 });
 
 Deno.test("doctor: on a slow network, it has time for the report of a member whose UDP is blocked", async () => {

@@ -9,7 +9,7 @@ Deno.test("doctor: a small MTU is advised first, and packet_size does not hide i
   site.links.change({ datagramBytesMax: 1_250, messageBytesMax: 1_200 }, (from) => from === n1.host);
   const [finding, ...others] = (await site.diagnose(n1)).findings;
   deepEqual([finding.code, others], ["large-packets-dropped", []]);
-  match(finding.advice, /^Set the MTU on n1 .* If you cannot, set the option packet_size to 1200 /);
+  match(finding.advice, /^Set the MTU on n1 .* If you cannot, set 'packet_size' to 1200 /);
   for (const member of site.members) {
     site.restart(member, { packet_size: 1_200 });
     await site.run(10_000);

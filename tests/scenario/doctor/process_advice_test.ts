@@ -66,7 +66,10 @@ Deno.test("doctor: a process that is killed for its memory again and again needs
     await site.run(22_000);
     if (kills < 3) continue;
     const [{ advice, evidence, explanation }, ...others] = (await site.diagnose()).findings;
-    match(advice, /^Let it use less memory, or give it more on n1: `systemctl edit web` sets `MemoryMax`\.$/);
+    match(
+      advice,
+      /^Reduce the process's memory use, or raise `MemoryMax` on n1 with `systemctl edit web`\.$/,
+    );
     deepEqual([explanation[0], others], ["serf: the process out-of-memory", []]);
     ok(evidence.length <= 3);
   }
@@ -82,7 +85,7 @@ Deno.test("doctor: a check that flaps gets no advice to start a process that run
     n1.app.port = APP_PORT;
     await site.run(10_000);
   }
-  match((await site.diagnose()).findings[0].advice, /^`serf history` has the reasons/);
+  match((await site.diagnose()).findings[0].advice, /^Run `serf history` to see why/);
 });
 
 Deno.test("doctor: a process that starts is a note, until it crashes or has had a minute", async () => {
@@ -98,10 +101,13 @@ Deno.test("doctor: a process that starts is a note, until it crashes or has had 
   deepEqual(codesOf(diagnosis), ["warning service-down n1", "note service-starting n0"]);
   const [{ advice, explanation }] = diagnosis.findings;
   deepEqual(explanation, ["serf: the process exited", "Address already in use"]);
-  match(advice, /^Remove the cause that its log on n1 shows/);
+  match(advice, /^Fix the error shown in the process's log on n1/);
   n1.app.port = APP_PORT;
   await site.run(MINUTE_MS);
-  match((await site.diagnose()).findings[0].advice, /^The process runs on n0.* `systemctl restart web`/);
+  match(
+    (await site.diagnose()).findings[0].advice,
+    /^The process is running on n0.* `systemctl restart web`/,
+  );
   await expectCure(site, n0);
 });
 
@@ -168,7 +174,7 @@ for (const state of ["exited", "running"]) {
     await site.run(10_000);
     const [{ evidence, advice, explanation }] = (await site.diagnose()).findings;
     deepEqual([evidence, explanation[1]], [["`deploy v1` works on n0."], "job 17: KeyError"]);
-    match(advice, /its log/);
+    match(advice, state === "exited" ? /the process's log/ : /its log/);
   });
 }
 

@@ -35,8 +35,8 @@ visit(
     w1.application.restart();
     await world.pass(8_000);
     const { advice, evidence } = await onlyFinding(world, "check-failing w2");
-    match(evidence, /passes on w1, but not for long enough/);
-    match(advice, /^Repair the service on w2.* If another host fails too, take the release back/);
+    match(evidence, /is passing on w1, but it is too early to tell/);
+    match(advice, /^Fix the service on w2.* If another host fails too, roll back/);
   },
 );
 

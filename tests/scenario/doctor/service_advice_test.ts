@@ -77,9 +77,9 @@ Deno.test("doctor: a service that vanishes at a restart is a note for an hour, a
   deepEqual(await site.codes(), []);
   const history = await site.until(site.lb.agent.findHistory({ beginAgeMs: 1e7, endAgeMs: 0, member: "n2" }));
   deepEqual(
-    tellHistory(history, String).map(({ text }) => text).filter((text) => text.includes("vanished")),
+    tellHistory(history, String).map(({ text }) => text).filter((text) => text.includes("disappeared")),
     [
-      "The service `web` vanished at a restart on n2: no check had its tag any more.",
+      "The service `web` disappeared after a restart on n2: no check had its tag any more.",
     ],
   );
 });
@@ -195,7 +195,7 @@ for (const way of ["roll-out", "catch-up"]) {
     ]]);
     match(
       diagnosis.remarks[1].text,
-      /keeps its services out of DNS. If it hangs, end it: serf rollout -stop -kill deploy$/,
+      /is keeping its services out of DNS. If it is stuck, stop it: serf rollout -stop -kill deploy$/,
     );
     await site.run(10 * MINUTE_MS, 1_000);
     const slow = (await site.diagnose()).findings.find(({ code }) => code === "handler-slow");

@@ -21,7 +21,7 @@ Deno.test("diagnose() calls no host blocked that has a good link, only its faile
   const tcp = (from: string, to: string) => to === "c" && from !== "b" ? TIMEOUT : "";
   const [finding, ...rest] = findingsOf({ tcp });
   deepEqual([finding!.code, rest], ["link-blocked", []]);
-  ok(finding!.text.includes(" with a, d, e, f, g and h do not work over TCP."), finding!.text);
+  ok(finding!.text.includes(" and a, d, e, f, g and h do not work over TCP."), finding!.text);
 });
 
 /** Breaks the links for which `isCut` is true in both directions, over both protocols. */
@@ -66,7 +66,7 @@ Deno.test("diagnose() advises no slower profile for hosts that lack processor ti
       .filter(({ code }) => code === "network-slow").map(({ advice }) => advice);
   };
   deepEqual(slowWith(NAMES, 4_000), [], "each has a finding about its pauses");
-  match(slowWith(NAMES, 800).join(), /^The cause is probably not the network, but a lack of processor time/);
+  match(slowWith(NAMES, 800).join(), /^The cause is probably not the network, but a lack of CPU time/);
   match(slowWith("c", 4_000).join(), /"profile": "wan"/, "the links between all others are slow too");
 });
 
@@ -136,7 +136,7 @@ Deno.test("diagnose() finds a limit of UDP that one check has used up, but not i
 Deno.test("diagnose() counts the restarts of the last hour, by the agent itself or by others", () => {
   const own = { reports: { c: { restartedAtMs: ago(15_000, 30_000, 45_000, 60_000) } } };
   deepEqual(codes(findingsOf(own)), ["process-restarts c"]);
-  ok(findingsOf(own)[0]!.text.includes("4 times in the last hour, the last time 15 s ago"));
+  ok(findingsOf(own)[0]!.text.includes("4 times in the last hour, most recently 15 s ago"));
   deepEqual(findingsOf({ reports: { c: { restartedAtMs: ago(600_000, 601_000, 602_000) } } }), [], "over");
   const seen = { members: { c: { returnedAtMs: ago(15_000, 30_000, 45_000) } } };
   deepEqual(findingsOf(seen), [], "its process has run for hours, so its network failed");
@@ -153,7 +153,7 @@ Deno.test("diagnose() says of an agent that restarts whether it runs now", () =>
   });
   deepEqual(codes(findings), ["process-restarts c"]);
   deepEqual(findings[0]!.evidence, [
-    "It does not run now: the host of c refuses connections.",
+    "The agent is not running now: c refuses connections.",
     "a, b, d, e, f and 2 others have seen c fail and return 3 times.",
   ]);
 });
@@ -269,9 +269,9 @@ Deno.test("diagnose() finds two clusters that have merged, and who joined whom",
   deepEqual([finding!.code, finding!.members, rest], ["clusters-merged", [..."fgh"], []]);
   equal(
     finding!.text,
-    "Two clusters became one 10 min ago. One had a, b, c, d and e, and the other had f, g and h.",
+    "Two clusters merged 10 min ago. One had a, b, c, d and e, and the other had f, g and h.",
   );
-  deepEqual(finding!.evidence, ["f joined 10.0.0.1 then."]);
+  deepEqual(finding!.evidence, ["f joined 10.0.0.1 at that time."]);
   const young = { startedAtMs: mergedAtMs - 1_000 };
   deepEqual(findingsOf({ members, reports: { f: young, g: young, h: young } }), [], "new members");
   const alone = known(mergedAtMs);
@@ -282,7 +282,7 @@ Deno.test("diagnose() doubts that an agent has ended if its address refuses conn
   const tcp = (_from: string, to: string) => to === "c" ? "dial tcp: connect: connection refused" : "";
   match(
     findingsOf({ tcp, udp: noUdp("c", "in") })[0]!.advice,
-    /^If it runs, check whether another host has its IP address/,
+    /^If it is running, check whether another host has its IP address/,
   );
-  match(findingsOf({ tcp, udp: noUdp("c", "both") })[0]!.advice, /^Start it\./);
+  match(findingsOf({ tcp, udp: noUdp("c", "both") })[0]!.advice, /^Start the agent\./);
 });

@@ -63,7 +63,7 @@ Deno.test("diagnose() is sure that a firewall passes only replies, if UDP from s
   for (const others of [facts.others, [...facts.others, report]]) {
     const [finding, ...rest] = diagnose({ ...facts, others });
     deepEqual([finding!.code, finding!.members, rest], ["tcp-inbound-blocked", ["c"], []]);
-    ok(finding!.text.endsWith("its firewall passes only replies."), finding!.text);
+    ok(finding!.text.endsWith("its firewall allows only replies."), finding!.text);
   }
 });
 
@@ -250,10 +250,13 @@ Deno.test("diagnose() reports handlers that fail, hang or are slow", () => {
     endedAtMs: NOW_MS - 5_000,
   });
   deepEqual(codes(failed), ["handler-failed c"]);
-  ok(only(failed).text.includes("`./x.sh` fails on c (10.0.0.3:7946): exit status 3"), only(failed).text);
+  ok(
+    only(failed).text.includes("`./x.sh` is failing on c (10.0.0.3:7946): exit status 3"),
+    only(failed).text,
+  );
   const repaired = only(withHandler({ failures: 1, failedAtMs: NOW_MS - 60_000, endedAtMs: NOW_MS - 5_000 }));
   ok(
-    repaired.text.includes("has failed on c") && repaired.evidence.at(-1)!.includes("last run has succeeded"),
+    repaired.text.includes("has failed on c") && repaired.evidence.at(-1)!.includes("last run succeeded"),
   );
   deepEqual(codes(withHandler({ runningSinceMs: NOW_MS - 8_000, waiting: 3 })), ["handler-slow c"]);
   deepEqual(codes(withHandler({ lastMs: 6_000 })), ["handler-slow c"]);
@@ -273,11 +276,11 @@ Deno.test("diagnose() names the files that wait for a disk, and those that did i
   const ended = { path: "/var/h", lengthMs: 40_000, endedAtMs: NOW_MS - 60_000 };
   const now = only({ reports: { c: { slowWrites: [ended, waiting] } } });
   deepEqual([now.code, now.severity, now.members, now.evidence.length], ["disk-slow", "error", ["c"], 2]);
-  ok(now.text.endsWith("has waited 15 s to write /var/s."), now.text);
+  ok(now.text.endsWith("has been waiting 15 s to write /var/s."), now.text);
   equal(only({ reports: { c: { slowWrites: [ended] } } }).severity, "warning");
   deepEqual(codes({ reports: { c: { slowWrites: [{ ...ended, endedAtMs: NOW_MS - 700_000 }] } } }), []);
   const log = only({ reports: { c: { slowWrites: [{ ...waiting, path: "standard output" }] } } });
-  ok(log.text.endsWith("its log.") && log.advice.includes("reads the output"), log.advice);
+  ok(log.text.endsWith("its log.") && log.advice.includes("reads the agent's output"), log.advice);
 });
 
 Deno.test("diagnose() lists the slowest disk first, and names the longest write in its evidence first", () => {
@@ -301,9 +304,9 @@ Deno.test("diagnose() reports failed snapshots, long queues, and an agent that c
   };
   const saved = only({ reports: { c: { snapshot } } });
   deepEqual([saved.code, saved.severity, saved.members], ["snapshot-failed", "error", ["c"]]);
-  ok(saved.advice.startsWith("Free space"), saved.advice);
+  ok(saved.advice.startsWith("Free up space"), saved.advice);
   const refused = only({ reports: { c: { snapshot: { ...snapshot, error: NOT_A_SNAPSHOT } } } });
-  ok(refused.advice.startsWith("Restart the agent with another path"), refused.advice);
+  ok(refused.advice.startsWith("Restart the agent with a different snapshot path"), refused.advice);
   deepEqual(codes({ reports: { c: { queues: { events: 5_000, members: 2 } } } }), ["queue-long c"]);
   const joinFault = { addresses: ["10.0.0.1"], error: "connection refused", atMs: NOW_MS - 1_000 };
   deepEqual(codes({ reports: { a: { joinFault } } }, "a", "a"), ["join-failed a"]);

@@ -258,7 +258,7 @@ Deno.test("diagnose() reports no blocked port if recent packet loss can explain 
   deepEqual(codes(found([120, 132])), ["link-blocked cd"], "the loss is over");
   deepEqual(codes(found([6, 18], "ce")), ["link-blocked cd"], "the loss is on another link");
   deepEqual(codes(found([6, 18], "cd", "connection refused")), ["link-blocked cd"], "loss refuses nothing");
-  match(found([])[0]!.advice, /^Open TCP port 7946 .* If it is open, .* lose/);
+  match(found([])[0]!.advice, /^Open TCP port 7946 .* If it is already open, .* packet loss/);
 });
 
 Deno.test("diagnose() survives reports with as many lost pings as fit into them", () => {
@@ -397,13 +397,13 @@ Deno.test("diagnose() tells a saturated link from a wrong MTU", () => {
   const [near] = diagnose(limitedAtC(ALMOST_EVEN, 0.5));
   const [far] = diagnose(limitedAtC({ ...ALMOST_EVEN, d: 1_000 }, 50));
   deepEqual(codes([near!, far!]), ["large-packets-dropped c", "large-packets-dropped c"]);
-  match(near!.advice, /^Set the MTU on c .* set the option packet_size to 576 on all agents/);
+  match(near!.advice, /^Set the MTU on c .* set 'packet_size' to 576 on all agents/);
   match(far!.advice, /^First check whether the link is saturated/);
 });
 
 Deno.test("examine() notes checks that lost packets, unless a finding explains them", () => {
   const { findings, notes } = examine(limitedAtC(SCATTERED, 50, 400));
   deepEqual(findings, []);
-  match(notes.join(), /^Just now, 5 of 10 tests of the links to and from c \(/);
+  match(notes.join(), /^Just now, 5 of 10 link tests to and from c \(/);
   deepEqual(examine(limitedAtC(SCATTERED, 50)).notes, []);
 });

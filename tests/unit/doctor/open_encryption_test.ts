@@ -39,7 +39,7 @@ Deno.test("diagnose() names the members that do not enforce encryption, and the 
   match(finding!.advice, /outgoing.*incoming/);
 
   const [last] = findingsOf(STEP_3, STEP_3, STEP_2);
-  equal(last!.text, "Encryption is not enforced on c: messages of hosts without the key are accepted.");
+  equal(last!.text, "Encryption is not enforced on c: messages from hosts without the key are accepted.");
   ok(!last!.advice.includes("outgoing"));
   const [first] = findingsOf(NO_KEY, STEP_1, NO_KEY);
   deepEqual([first!.members, first!.evidence[0]], [["a", "b", "c"], "There is no key on a and c."]);
@@ -53,7 +53,7 @@ Deno.test("an older agent is neither said to enforce encryption, nor not to", ()
   const older = decodeReport(encodeReport(fakeReport("b", OLDER)))!;
   deepEqual(findingsOf(STEP_3, older, STEP_3), []);
   deepEqual(findingsOf(STEP_2, older, STEP_3)[0]!.members, ["a"]);
-  match(uncheckedEncryption([fakeReport("a", STEP_3), older])!, /not checked .* enforced on b:/);
+  match(uncheckedEncryption([fakeReport("a", STEP_3), older])!, /not check .* enforced on b:/);
   equal(uncheckedEncryption([fakeReport("a", STEP_3), fakeReport("c")]), undefined);
   match(summaryOf(older), /has a key, but does not report whether/);
   ok(!reportMetrics(older, true).includes("serf_encryption{"));

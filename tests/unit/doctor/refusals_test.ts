@@ -65,7 +65,7 @@ Deno.test("diagnose() says that either of two members can have the wrong label",
     factsOf("ac", "a", { ...cut("EOF"), ...refusing("label", "10.0.0.3") }),
   );
   deepEqual([finding!.members, rest], [["a", "c"], []]);
-  match(finding!.text, /Either can/);
+  match(finding!.text, /Either one could/);
 });
 
 Deno.test("diagnose() finds a member that has missed any step of a change of the keys", () => {

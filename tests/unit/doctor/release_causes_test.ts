@@ -36,10 +36,10 @@ Deno.test("doctor: a release that listens at the wrong address is one finding", 
   const { findings } = examine(facts);
   deepEqual(findings.map(({ code, members }) => `${code} ${members}`), ["service-unreachable a,b,c"]);
   match(findings[0].evidence[0], /^`deploy v2` was released/);
-  match(findings[0].advice, /^Take the release back: `serf rollback deploy`/);
+  match(findings[0].advice, /^Roll back the release: `serf rollback deploy`/);
 
   const single = fleet("v2", { b: closed });
-  match(examine(single).findings[0].advice, /^Let the service listen on 10\.0\.0\.1/);
+  match(examine(single).findings[0].advice, /^Make the service listen on 10\.0\.0\.1/);
   deepEqual([publishedServices(single.self, []), publishedServices(single.self, single.others)], [
     ["web"],
     [],
@@ -61,6 +61,6 @@ Deno.test("doctor: a version that `prepare` has refused is a note, unless anothe
   const b = { installations: [{ ...INSTALLATION, failure }] };
   const { findings, remarks } = examine(fleet("v1", { b }));
   deepEqual([findings, remarks.map(({ code }) => code)], [[], ["rollout-refused"]]);
-  match(remarks[0].text, /`deploy v2` was refused on b.*Roll out a corrected version/);
+  match(remarks[0].text, /`deploy v2` was refused on b.*Roll out a fixed version/);
   deepEqual(examine(fleet("v2", { b })).findings.map(({ code }) => code), ["rollout-failed"]);
 });

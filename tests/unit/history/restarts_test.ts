@@ -37,18 +37,18 @@ const away = (name: string, minute: number, seconds: number, how?: Absence["how"
 Deno.test("history: an agent that was killed four times has one sentence, whether or not the others noticed", () => {
   for (const seconds of [0.2, 10]) {
     deepEqual(tellAbsences(...[1, 2, 3, 4].map((minute) => away("d", minute, seconds, "killed"))), [
-      "1: The agent on d ended unexpectedly 4 times until 4 min, and started again each time.",
+      "1: The agent on d exited unexpectedly 4 times (last at 4 min), and started again each time.",
     ]);
   }
 });
 
 Deno.test("history: a single crash is told with the time of the absence, and a long one with its failure", () => {
   deepEqual(tellAbsences(away("d", 1, 21.5, "killed")), [
-    "1: The agent on d ended unexpectedly, and started again after 20 s.",
+    "1: The agent on d exited unexpectedly, and started again after 20 s.",
   ]);
   deepEqual(tellAbsences(away("d", 1, 3_600, "killed")), [
     "1: d failed.",
-    "61: The agent on d started again after it had ended unexpectedly.",
+    "61: The agent on d started again after exiting unexpectedly.",
     "61: d returned after 60 min.",
   ]);
 });
@@ -57,7 +57,7 @@ Deno.test("history: a rolling restart is one sentence, from its first stop to it
   const round = (minute: number, seconds: number, how?: "left") =>
     NAMES.map((name, i) => away(name, minute + i, seconds, how));
   const told = (minute: number) =>
-    `${minute}: The agents on a, b, c and d restarted one after the other, from ${minute} min until ${
+    `${minute}: The agents on a, b, c and d restarted one at a time, from ${minute} min until ${
       minute + 3
     } min.`;
   deepEqual(tellAbsences(...round(1, 0.5)), [told(1)]);
@@ -76,8 +76,8 @@ Deno.test("history: a rolling restart hides neither a crash nor a member that di
   deepEqual(
     tellAbsences(away("a", 1, 5), away("b", 2, 1, "killed"), away("c", 3, 5), away("d", 5, 5, "locked out")),
     [
-      "1: The agents on a, c and d restarted one after the other, from 1 min until 5 min.",
-      "2: The agent on b started again after it had ended unexpectedly.",
+      "1: The agents on a, c and d restarted one at a time, from 1 min until 5 min.",
+      "2: The agent on b started again after exiting unexpectedly.",
       "5: d failed.",
     ],
   );

@@ -54,7 +54,7 @@ Deno.test("history: a split that repeats itself has one sentence, and one withou
   const again = (name: string) =>
     lost(LEFT.includes(name) ? RIGHT : LEFT, FROM + 2 * MINUTE, FROM + 3 * MINUTE);
   deepEqual(tell(...split([LEFT, RIGHT], again)), [
-    HALVES.replace("for 24 s", "2 times until 13 min, for up to 60 s"),
+    HALVES.replace("for 24 s", "2 times (last at 13 min), for up to 60 s"),
   ]);
   const unhealed = split([LEFT, RIGHT]).map(({ name, entries }) =>
     witness(name, entries.filter(({ atMs }) => atMs < TO))
@@ -80,17 +80,17 @@ Deno.test("history: two agents that were down one after the other were not split
 Deno.test("history: while the network is cut, one side does not claim that the other side has failed", () => {
   const failures = RIGHT.map((name) => at(FROM, "failed", name));
   deepEqual(tell(...LEFT.map((name) => witness(name, failures))), [
-    "10: x, y and z failed, or the network to them is cut.",
+    "10: x, y and z failed, or a network partition cut them off.",
   ]);
   deepEqual(tell(witness("a", failures)), [
-    "10: a lost contact with x, y and z, and reaches no member now: its network is cut, or they have all failed.",
+    "10: a lost contact with x, y and z, and now cannot reach any member: its network is down, or they have all failed.",
   ]);
 });
 
 Deno.test("history: a member that ran all the time has not failed, even if it has lost nobody itself", () => {
   const others = LEFT.map((name) => witness(name, lost(["x"], FROM, TO)));
   deepEqual(tell(...others, witness("x", [])), [
-    "10: x was taken for failed for 24 s, but its agent kept running: the others could not reach it.",
+    "10: x was marked as failed for 24 s, but its agent kept running: the others could not reach it.",
   ]);
   deepEqual(tell(...others, witness("x", [at(TO, "paused", "", "30 s")]))[0], "10: x failed.");
   deepEqual(tell(...others, witness("x", [], { beginMs: TO }))[0], "10: x failed.");

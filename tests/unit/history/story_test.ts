@@ -58,7 +58,7 @@ Deno.test("history: a member that fails again and again has one sentence", () =>
   const before = at(0, "returned", "web3");
   deepEqual(tell(witness("a", [before, ...entries]), witness("b", [before, ...entries])), [
     "0: web3 returned.",
-    "10: web3 failed 12 times until 21 min, and returned each time.",
+    "10: web3 failed 12 times (last at 21 min), and returned each time.",
   ]);
 });
 
@@ -90,7 +90,7 @@ Deno.test("history: pauses, handlers and problems are told with the agent that r
       witness("b", [at(3 * MINUTE, "moved", "c", "10.0.0.9:7946")]),
     ),
     [
-      "1: The agent on a did not run for 12 s: its process was stopped or had no processor time.",
+      "1: The agent on a did not run for 12 s: its process was suspended or starved of CPU time.",
       "2: The event handler `deploy.sh` failed on a: exit status 3.",
       "3: c moved to 10.0.0.9:7946.",
     ],
@@ -131,7 +131,7 @@ Deno.test("history: agents that did not run do not count as witnesses against th
     [
       "1: old left the cluster.",
       "10: b, c and d failed.",
-      "30: The agents on b, c and d started again after they had ended unexpectedly.",
+      "30: The agents on b, c and d started again after exiting unexpectedly.",
     ],
   );
 });
@@ -154,7 +154,7 @@ Deno.test("history: a member that failed before the period is not left out when 
   ]);
   deepEqual(tell(witness("a", entries)), [
     "0: b returned.",
-    "5: b failed 3 times until 25 min, and returned each time.",
+    "5: b failed 3 times (last at 25 min), and returned each time.",
   ]);
 });
 
@@ -162,8 +162,8 @@ Deno.test("history: a problem ends with one full stop, and repeats only itself",
   const found = (minute: number, name: string) =>
     at(minute * MINUTE, "problem", "handler-failed", `${name} fails since ${minute} min.`);
   deepEqual(tell(witness("a", [1, 2, 3, 4].flatMap((minute) => [found(minute, "x"), found(minute, "y")]))), [
-    "1: `serf doctor` on a found: x fails since 1 min. This finding appeared 4 times, the last time at 4 min.",
-    "1: `serf doctor` on a found: y fails since 1 min. This finding appeared 4 times, the last time at 4 min.",
+    "1: `serf doctor` on a found: x fails since 1 min. This finding appeared 4 times, most recently at 4 min.",
+    "1: `serf doctor` on a found: y fails since 1 min. This finding appeared 4 times, most recently at 4 min.",
   ]);
 });
 
@@ -171,7 +171,7 @@ Deno.test("history: when a busy host delays several agents, one sentence tells i
   deepEqual(
     tell(witness("a", [at(0, "paused", "", "1.1 s")]), witness("b", [at(5, "paused", "", "1.4 s")])),
     [
-      "0: The agents on a and b did not run for 1.1 s to 1.4 s: their processes were stopped or had no processor time.",
+      "0: The agents on a and b did not run for 1.1 s to 1.4 s: their processes were suspended or starved of CPU time.",
     ],
   );
 });
@@ -284,7 +284,7 @@ Deno.test("history: a finding has no line if another line says the same about th
     );
   const own = [at(MINUTE, "paused", "", "12 s"), at(MINUTE, "handler-failed", "go", "exit status 1")];
   deepEqual(tell(witness("a", [found("b"), found("bb"), fails("go"), fails("stop")]), witness("b", own)), [
-    "1: The agent on b did not run for 12 s: its process was stopped or had no processor time.",
+    "1: The agent on b did not run for 12 s: its process was suspended or starved of CPU time.",
     "1: The event handler `go` failed on b: exit status 1.",
     "2: `serf doctor` on a found: The agent on bb (x) did not run.",
     "2: `serf doctor` on a found: The event handler `stop` fails on b (x): exit status 1.",
@@ -295,7 +295,7 @@ Deno.test("history: the failures of a handler on several hosts have one line, wi
   const failure = at(MINUTE, "handler-failed", "go", "exit status 1");
   const counted = witness("a", [{ ...failure, count: 40, lastMs: 9 * MINUTE, detail: "timeout" }]);
   deepEqual(tell(counted, witness("b", [failure])), [
-    "1: The event handler `go` failed on a and b at least 41 times until 9 min. The last reason: timeout.",
+    "1: The event handler `go` failed on a and b at least 41 times (last at 9 min). Most recent reason: timeout.",
   ]);
 });
 
@@ -319,7 +319,7 @@ Deno.test("history: user events of many names do not fill the screen", () => {
   );
   deepEqual([lines.length, lines[0], lines.at(-1)], [
     13,
-    "0: 88 more user events arrived until 87 min. Their names are left out.",
+    "0: 88 more user events arrived (last at 87 min). Their names are not shown.",
     "99: The user event `e99` arrived.",
   ]);
 });

@@ -160,6 +160,38 @@ Deno.test("AgentHistory: a diagnosis that ran out of time does not end a finding
   deepEqual(kindsOf(history), ["problem packet-loss", "solved packet-loss"]);
 });
 
+Deno.test("AgentHistory: a problem stays open when an upgrade rewords it, until it is really gone", () => {
+  const clock = new SimClock();
+  const journal = new Journal(clock, SILENT);
+  const solved = () =>
+    journal.between(0, Infinity).filter(({ kind }) => kind === "solved").map(({ detail }) => detail);
+  const textsOf = (findings: Finding[]) => findings.map(({ text }) => text);
+  const lasting = [
+    finding("check-flapping", "The check `web` flaps on a."),
+    finding("versions-differ", "The hosts have different versions of `app`, and no roll-out runs."),
+  ];
+  const fixed = [
+    finding("check-flapping", "The check `db` flaps on a."),
+    finding("check-flapping", "The check `web` flaps on a2."),
+    finding("check-failing", "The check `web` has failed on a."),
+  ];
+  const reworded = [
+    finding("check-flapping", "The check `web` is flapping on a."),
+    finding("versions-differ", "The hosts have different versions of `app`, and no rollout is in progress."),
+  ];
+  let history = new AgentHistory(clock, "a", journal);
+  history.onDiagnosis([...lasting, ...fixed]);
+  for (let restarts = 0; restarts < 2; restarts++) {
+    clock.runFor(1_000);
+    history = new AgentHistory(clock, "a", journal);
+    history.onDiagnosis(reworded);
+    history.onDiagnosis(reworded);
+    deepEqual(solved(), textsOf(fixed));
+  }
+  history.onDiagnosis([]);
+  deepEqual(solved().sort(), textsOf([...fixed, ...lasting, ...reworded]).sort());
+});
+
 Deno.test("AgentHistory: the reason of a failure reaches other agents, and is not in the place of an address", () => {
   const { history } = create();
   const reason = { kind: "reported", by: "c", unrefutedMs: 6_000 } as const;

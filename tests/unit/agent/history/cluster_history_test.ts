@@ -70,10 +70,10 @@ Deno.test("history: handlers, short pauses and events in each minute of a day do
   const { lines, witnesses } = await ask();
   deepEqual(lines, [
     ..."abc".split("").map((name) =>
-      `The event handler \`${name}\` failed on n1 1440 times until 1439 min: exit status 1.`
+      `The event handler \`${name}\` failed on n1 1440 times (last at 1439 min): exit status 1.`
     ),
-    "The agent on n1 was paused 1440 times until 1439 min: its process was stopped or had no processor time. The longest pause took 45 s, and ended at 100 min.",
-    "The user event `tick` arrived 1440 times until 1439 min.",
+    "The agent on n1 was paused 1440 times (last at 1439 min): its process was suspended or starved of CPU time. The longest pause lasted 45 s, and ended at 100 min.",
+    "The user event `tick` arrived 1440 times (last at 1439 min).",
     "The user event `deploy` arrived.",
   ]);
   ok(witnesses.every(({ isCut }) => !isCut));
