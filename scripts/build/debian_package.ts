@@ -46,7 +46,9 @@ export async function packDebian(
     const options = ["--build", "--root-owner-group", `-Z${compression}`, "-z1", "--threads-max=1"];
     const outcome = await run(directory, "dpkg-deb", [...options, tree, result], { SOURCE_DATE_EPOCH: TIME })
       .catch((cause) => {
-        throw new BuildError("a Debian package needs dpkg-deb: install the package dpkg", { cause });
+        throw new BuildError("building a Debian package requires dpkg-deb. Install the dpkg package", {
+          cause,
+        });
       });
     if (!outcome.ok) throw new BuildError(`dpkg-deb failed:\n${outcome.text}`);
     return await Deno.readFile(result);

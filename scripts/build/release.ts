@@ -39,13 +39,18 @@ async function release(target: string, mayFallBack: boolean): Promise<Map<string
     "run",
     "--allow-all",
     `${ROOT}/scripts/build/build.ts`,
+    "--strict",
     "--target",
     target,
     "--output",
     BINARIES,
     ...mayFallBack ? [] : ["--no-fallback"],
   ]);
-  if (build.code === EXIT_UNREACHABLE) return new Map();
+  if (build.code === EXIT_UNREACHABLE) {
+    // A run that may fall back is the second attempt, so the cause was already printed.
+    if (!mayFallBack) console.error(build.text.trim());
+    return new Map();
+  }
   if (!build.ok) throw new BuildError(`${target}: ${build.text.trim()}`);
   if (mayFallBack) console.error(build.text.trim());
   const files = await readReleaseFiles(ROOT, target, `${BINARIES}/${target}/${executableFor(target)}`);
@@ -100,10 +105,12 @@ async function main(args: readonly string[]): Promise<boolean> {
   const named = args.filter((arg) => arg !== "--no-fallback");
   const unknown = named.filter((target) => !TARGETS.includes(target));
   if (unknown.length > 0) {
-    throw new BuildError(`unknown target ${unknown.join(", ")}; known: ${TARGETS.join(", ")}`);
+    throw new BuildError(`unknown target ${unknown.join(", ")}. Use one of: ${TARGETS.join(", ")}`);
   }
   const stale = await staleDocs();
-  if (stale.length > 0) throw new BuildError(`${stale.join(", ")} out of date: run 'deno task docs'`);
+  if (stale.length > 0) {
+    throw new BuildError(`generated files are out of date: ${stale.join(", ")}. Run 'deno task docs'`);
+  }
   // Old archives are removed first, so that none of them remains after a failed run. The files of an earlier npm
   // package can name an earlier commit.
   for (const directory of [BINARIES, RELEASES, NPM_FILES]) {
@@ -120,7 +127,7 @@ async function main(args: readonly string[]): Promise<boolean> {
   if (archives.size > 0) await write(archives);
   for (const name of archives.keys()) console.log(`${RELEASES}/${name}`);
   for (const target of leftOut) {
-    console.error(`${target}: left out, because Deno's runtime for it cannot be downloaded`);
+    console.error(`${target}: skipped, because Deno's runtime for this target could not be downloaded`);
   }
   return leftOut.length === 0;
 }

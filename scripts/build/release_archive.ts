@@ -135,7 +135,7 @@ export async function packXz(files: readonly ReleaseFile[], name: string): Promi
     await Deno.writeFile(`${directory}/archive`, packTar(inFolder(files, name)));
     // The output depends on the number of threads.
     const outcome = await run(directory, "xz", ["--threads=1", "archive"]).catch((cause) => {
-      throw new BuildError(`${name} needs xz: install the package xz-utils`, { cause });
+      throw new BuildError(`building ${name} requires xz. Install the xz-utils package`, { cause });
     });
     if (!outcome.ok) throw new BuildError(`xz failed:\n${outcome.text}`);
     return await Deno.readFile(`${directory}/archive.xz`);

@@ -66,7 +66,7 @@ export async function packRpm(
     ];
     const outcome = await run(directory, "rpmbuild", [...args, "serf.spec"], { SOURCE_DATE_EPOCH: TIME })
       .catch((cause) => {
-        throw new BuildError("an RPM package needs rpmbuild: install the package rpm", { cause });
+        throw new BuildError("building an RPM package requires rpmbuild. Install the rpm package", { cause });
       });
     if (!outcome.ok) throw new BuildError(`rpmbuild failed:\n${outcome.text}`);
     return await Deno.readFile(`${directory}/RPMS/serf.rpm`);

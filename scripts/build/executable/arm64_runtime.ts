@@ -6,22 +6,25 @@ import { endAtLargePage } from "./elf_pages.ts";
 export const ARM64_LINUX = "aarch64-unknown-linux-gnu";
 
 /**
- * Copies Deno's runtime for Linux arm64 and changes the copy, so that it also runs with large memory pages.
+ * Reads the Linux arm64 runtime that `deno compile` downloaded.
  *
- * @param denoDirectory Deno's cache directory. `deno compile` has put the downloaded runtime there.
- * @param version the version of the Deno that downloaded the runtime.
- * @param cache the directory for the changed runtime. It is created when needed.
- * @returns the path of the changed runtime. `deno compile` reads it from the variable `DENORT_BIN`.
- * @throws {Error} when `denoDirectory` has no runtime of this version.
+ * @param denoDirectory Deno's cache directory.
+ * @throws {Error} if the directory has no runtime for this Deno version.
  */
-export async function largePageRuntime(
-  denoDirectory: string,
-  version: string,
-  cache: string,
-): Promise<string> {
+export async function downloadedRuntime(denoDirectory: string, version: string): Promise<Uint8Array> {
   const archive = `${denoDirectory}/dl/release/v${version}/denort-${ARM64_LINUX}.zip`;
   const { denort } = unzipSync(await Deno.readFile(archive));
-  if (denort === undefined) throw new Error(`${archive} has no file denort`);
+  if (denort === undefined) throw new Error(`no denort file found in ${archive}`);
+  return denort;
+}
+
+/**
+ * Patches `denort` in place so that it also runs with large memory pages, and saves it.
+ *
+ * @param cache the directory for the patched runtime. It is created when needed.
+ * @returns the patched runtime's path, for `DENORT_BIN`.
+ */
+export async function largePageRuntime(denort: Uint8Array, version: string, cache: string): Promise<string> {
   endAtLargePage(denort);
   const file = `${cache}/denort-${version}-${ARM64_LINUX}`;
   await Deno.mkdir(cache, { recursive: true });

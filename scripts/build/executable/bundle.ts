@@ -11,7 +11,7 @@ import { CLIENT_COMMANDS } from "../../../lib/cli/sets/client.ts";
 import { ENGINE_COMMANDS } from "../../../lib/cli/sets/engine.ts";
 import { writeDashboard } from "./dashboard.ts";
 import { ENTRY, type ScriptName } from "./file_names.ts";
-import { bundleParts } from "./parts.ts";
+import { bundleParts, unsupportedDeno } from "./parts.ts";
 import { BuildError } from "./run.ts";
 
 const ENTRIES = "scripts/build/executable/entries";
@@ -24,7 +24,7 @@ const SETS: Readonly<Record<ScriptName, object>> = {
 
 /**
  * The only module that `brief.js` loads on demand. Code that it shares with other scripts can also load the schemas of
- * JSON replies and the code for a roll-out's files. Its commands need none of them, and would start later with them.
+ * JSON replies and the code for a rollout's files. Its commands need none of them, and would start later with them.
  */
 const BRIEF_ON_DEMAND = /\/spare_threads-\d+\.js$/;
 
@@ -32,8 +32,9 @@ const BRIEF_ON_DEMAND = /\/spare_threads-\d+\.js$/;
  * JavaScript code that defines `require` for the built-in modules of Node.js. In a script, `require` is not defined.
  */
 const REQUIRE = "const require=(name)=>process.getBuiltinModule(name);";
-const MODULE_REQUIRE =
-  /import \{ createRequire as (\w+) \} from "node:module";\nvar __require = \1\(import\.meta\.url\);\n/;
+/** How `deno bundle` defines `require`. Deno 2.9 renames the import, but Deno 2.4 does not. */
+export const MODULE_REQUIRE =
+  /import \{ (?:createRequire as )?(\w+) \} from "node:module";\nvar __require = \1\(import\.meta\.url\);\n/;
 const SCRIPT_REQUIRE = "var __require = require;\n";
 
 /**
@@ -78,7 +79,9 @@ async function writeParts(directory: string, texts: ReadonlyMap<string, string>)
     await Deno.writeTextFile(`${directory}/${name}`, finished);
   }
   if (required !== 1) {
-    throw new BuildError(`the bundler's require() stands in ${required} files instead of one`);
+    throw unsupportedDeno(
+      `expected one definition of require() in the output of Deno ${Deno.version.deno}, but found ${required}`,
+    );
   }
 }
 
@@ -105,14 +108,15 @@ export async function scriptOf(directory: string, name: string, onDemand?: RegEx
   });
   const { text } = outputFiles[0]!;
   const call = text.match(/\bimport\([^)]*\)/)?.[0];
-  if (call !== undefined) throw new BuildError(`a script can reach a module that it lacks: ${call}`);
+  if (call !== undefined) throw new BuildError(`${name} imports a module that is not bundled: ${call}`);
   return text;
 }
 
 /** Replaces each part that is loaded on demand with one that throws an error, unless its file matches `kept`. */
 function loadingOnly(kept: RegExp): Plugin {
   const namespace = "omitted";
-  const contents = `throw new Error("the script of this command lacks a module that it needs"); export {};`;
+  const contents =
+    `throw new Error("this command needs a module that is missing from its bundle"); export {};`;
   return {
     name: namespace,
     setup(bundler): void {

@@ -18,7 +18,7 @@ const RUN_MS_MAX = 60_000;
 /** The number of successive runs that must make the same code cache before the build uses the cache. */
 const EQUAL_RUNS = 3;
 
-/** Maximum number of runs for the code cache. The build fails if the runs still make different caches. */
+/** The number of runs after which the build gives up on getting a reproducible cache. */
 const RUNS_MAX = 30;
 
 const SCRIPT = "engine.js";
@@ -55,22 +55,19 @@ if (Deno.args.length > 0) {
 }
 `;
 
-/**
- * Writes the engine's compressed text and code cache into the bundle's directory. In a build for another system, the
- * cache is empty, because only that system can make it.
- *
- * @param directory the bundle's directory.
- * @param compile makes executables for this system. Omit it in a build for another system.
- * @throws {BuildError} when the cache cannot be made, or when V8 does not accept it.
- */
-export async function packEngine(directory: string, compile?: Compile): Promise<void> {
-  const cache = compile === undefined ? new Uint8Array(0) : await makeCache(directory, compile);
+/** Writes the engine's compressed text and code cache into the bundle's directory. V8 ignores an empty cache. */
+export async function packEngine(directory: string, cache: Uint8Array = new Uint8Array(0)): Promise<void> {
   const text = await Deno.readFile(`${directory}/${SCRIPT}`);
   await Deno.writeFile(`${directory}/${ENGINE_TEXT}`, deflateRawSync(text));
   await Deno.writeFile(`${directory}/${ENGINE_CACHE}`, deflateRawSync(cache));
 }
 
-async function makeCache(directory: string, compile: Compile): Promise<Uint8Array> {
+/**
+ * @param directory the bundle's directory.
+ * @param compile creates executables for this machine.
+ * @throws {BuildError} if the cache cannot be created, or if V8 rejects it.
+ */
+export async function makeCache(directory: string, compile: Compile): Promise<Uint8Array> {
   const entry = `${directory}/cache_maker.js`;
   const maker = `${directory}/${executableFor(Deno.build.target)}`;
   await Deno.writeTextFile(entry, MAKER_TEXT);
@@ -87,11 +84,13 @@ async function makeCache(directory: string, compile: Compile): Promise<Uint8Arra
   const agent = ["agent", "-node=a", "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0", `-join=${join}`];
   await repeatUntilEqual(`${directory}/${CACHE}`, async () => {
     const { text } = await run(directory, maker, agent, {}, true);
-    if (!text.includes(`Failed to join ${join}`)) throw new BuildError(`no code cache: ${text}`);
+    if (!text.includes(`Failed to join ${join}`)) {
+      throw new BuildError(`the warm-up run printed unexpected output: ${text.trim()}`);
+    }
   });
 
   const taken = await run(directory, maker, [], {}, true);
-  if (!taken.ok) throw new BuildError(`V8 refuses the code cache: ${taken.text.trim()}`);
+  if (!taken.ok) throw new BuildError(`V8 rejected the cache: ${taken.text.trim()}`);
   await Deno.remove(maker);
   return await Deno.readFile(`${directory}/${CACHE}`);
 }
@@ -109,7 +108,7 @@ async function repeatUntilEqual(cache: string, writeCache: () => Promise<unknown
     equal = hash === last ? equal + 1 : 1;
     last = hash;
   }
-  if (equal < EQUAL_RUNS) throw new BuildError(`no code cache: ${RUNS_MAX} runs made different ones`);
+  if (equal < EQUAL_RUNS) throw new BuildError(`the cache was still not reproducible after ${RUNS_MAX} runs`);
 }
 
 function freePort(): number {

@@ -72,6 +72,8 @@ function hashOf(text: string): string {
 
 function replaceOnce(text: string, empty: string, filled: string): string {
   const parts = text.split(empty);
-  if (parts.length !== 2) throw new BuildError(`lib/ui/page.html has ${parts.length - 1} times ${empty}`);
+  if (parts.length !== 2) {
+    throw new BuildError(`expected one ${empty} in lib/ui/page.html, but found ${parts.length - 1}`);
+  }
   return parts.join(filled);
 }

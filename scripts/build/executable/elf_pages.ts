@@ -33,7 +33,7 @@ export function endAtLargePage(elf: Uint8Array): void {
   const entryBytes = view.getUint16(0x36, true);
   const count = view.getUint16(0x38, true);
   if (entryBytes < PROGRAM_HEADER_BYTES || table + count * entryBytes > elf.length) {
-    throw new RangeError("the ELF file's program headers are cut short");
+    throw new RangeError("the ELF file's program headers are truncated");
   }
   let last: { start: bigint; end: bigint; at: number } | undefined;
   for (let at = table; at < table + count * entryBytes; at += entryBytes) {
@@ -42,7 +42,7 @@ export function endAtLargePage(elf: Uint8Array): void {
     const end = start + view.getBigUint64(at + 0x28, true);
     if (last === undefined || end > last.end) last = { start, end, at };
   }
-  if (last === undefined) throw new RangeError("the ELF file has no segment to load");
+  if (last === undefined) throw new RangeError("the ELF file has no loadable segment");
   const end = (last.end + PAGE_BYTES_MAX - 1n) / PAGE_BYTES_MAX * PAGE_BYTES_MAX;
   view.setBigUint64(last.at + 0x28, end - last.start, true);
 }

@@ -7,6 +7,16 @@ import { BuildError, run } from "./run.ts";
 /** A text in lib/version.ts. The build replaces it with the short hash of the commit. */
 const PLACEHOLDER = "@@SERF_COMMIT@@";
 
+export function unsupportedDeno(problem: string): BuildError {
+  return new BuildError(`${problem}. Rerun the command with 'npx -y deno@2.9.6' instead of 'deno'`);
+}
+
+/** @throws {BuildError} if this version predates the current `deno bundle` command. */
+export function checkDenoVersion(version: string): void {
+  if (version.localeCompare("2.4", "en", { numeric: true }) >= 0) return;
+  throw unsupportedDeno(`the build needs Deno 2.4 or newer, but this is Deno ${version}`);
+}
+
 /**
  * Bundles programs, inserts the hash of the commit, and removes the comments.
  *
@@ -24,6 +34,7 @@ export async function bundleParts(
   entries: readonly string[],
   ...options: string[]
 ): Promise<Map<string, string>> {
+  checkDenoVersion(Deno.version.deno);
   const args = ["--quiet", "--frozen", "--code-splitting", ...options, "--outdir", directory];
   const sources = entries.map((entry) => `${root}/${entry}.ts`);
   const outcome = await run(root, Deno.execPath(), ["bundle", ...args, ...sources]);
@@ -38,7 +49,7 @@ export async function bundleParts(
     texts.set(name, text.replaceAll(PLACEHOLDER, commit));
   }
   if (stamped !== 1) {
-    throw new BuildError(`the commit stamp stands in ${stamped} bundled files instead of one`);
+    throw new BuildError(`expected ${PLACEHOLDER} in one bundled file, but found it in ${stamped}`);
   }
   // `deno bundle` chooses file names that depend on the directory.
   return numberChunks(texts, ...entries.map((entry) => `${basename(entry)}.js`));

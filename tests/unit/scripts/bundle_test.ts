@@ -1,6 +1,6 @@
 import { stop } from "esbuild";
-import { scriptOf } from "../../../scripts/build/executable/bundle.ts";
-import { deepEqual, rejects } from "../../support/assert.ts";
+import { MODULE_REQUIRE, scriptOf } from "../../../scripts/build/executable/bundle.ts";
+import { deepEqual, match, rejects } from "../../support/assert.ts";
 
 const PARTS = {
   "brief.js": `globalThis.table = [() => import("./members-1.js")];`,
@@ -43,12 +43,22 @@ test("a script can leave out parts that are loaded on demand, and then says so i
   new Function("globalThis", text)(scope);
   const [command, loadSchema] = (await scope.table[0]()).default;
   deepEqual(command, "the command");
-  await rejects(loadSchema(), /lacks a module that it needs/);
+  await rejects(loadSchema(), /needs a module that is missing from its bundle/);
 });
 
 test("the build fails if a script can reach a module that it lacks", async () => {
   for (const load of [`import("node:dns")`, `import(globalThis.name)`]) {
     const brief = `${PARTS["brief.js"]} globalThis.load = () => ${load};`;
-    await rejects(briefScript({ "brief.js": brief }), /a script can reach a module that it lacks/);
+    await rejects(briefScript({ "brief.js": brief }), /brief\.js imports a module that is not bundled/);
+  }
+});
+
+Deno.test("the build recognizes how both Deno 2.4 and Deno 2.9 define require()", () => {
+  for (const imported of ["createRequire", "createRequire as __deno_internal_createRequire"]) {
+    const name = imported.split(" ").at(-1);
+    match(
+      `import { ${imported} } from "node:module";\nvar __require = ${name}(import.meta.url);\n`,
+      MODULE_REQUIRE,
+    );
   }
 });

@@ -1,6 +1,10 @@
 import { zipSync } from "fflate";
 import { equal, throws } from "../../support/assert.ts";
-import { ARM64_LINUX, largePageRuntime } from "../../../scripts/build/executable/arm64_runtime.ts";
+import {
+  ARM64_LINUX,
+  downloadedRuntime,
+  largePageRuntime,
+} from "../../../scripts/build/executable/arm64_runtime.ts";
 import { endAtLargePage } from "../../../scripts/build/executable/elf_pages.ts";
 
 const LOAD = 1;
@@ -52,7 +56,8 @@ Deno.test("largePageRuntime() applies endAtLargePage() to the runtime that Deno 
     const runtime = elf([{ type: LOAD, start: 0x1000, bytes: 5 }]);
     await Deno.mkdir(downloads, { recursive: true });
     await Deno.writeFile(`${downloads}/denort-${ARM64_LINUX}.zip`, zipSync({ denort: runtime }));
-    const file = await largePageRuntime(`${directory}/deno`, "2.9.6", `${directory}/cache`);
+    const downloaded = await downloadedRuntime(`${directory}/deno`, "2.9.6");
+    const file = await largePageRuntime(downloaded, "2.9.6", `${directory}/cache`);
     endAtLargePage(runtime);
     equal((await Deno.readFile(file)).toString(), runtime.toString());
   } finally {
