@@ -17,3 +17,22 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       # Network namespaces and packages need root.
       - run: sudo env "PATH=$PATH" .ci/run
+  # The README's two commands, as a newcomer runs them. Tests that need Linux or root are skipped.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - name: Start and stop the agent
+        run: |
+          npx -y deno@2.9.6 task start &
+          agent=$!
+          for _ in {1..300}; do
+            kill -0 "$agent"
+            dist/serf members >/dev/null 2>&1 && break
+            sleep 1
+          done
+          dist/serf members | grep alive
+          dist/serf leave
+          wait "$agent"
+      - run: npx -y deno@2.9.6 task ok

@@ -2,8 +2,13 @@
 import { ROOT } from "../../scripts/support/root.ts";
 import { run } from "../../scripts/build/executable/run.ts";
 
+const DENO_TEST = `import { test as nodeTest } from "node:test";
+const test = (options, fn) => nodeTest(options.name ?? options, { skip: options.ignore }, fn);
+Object.assign(globalThis, { Deno: { test } });
+`;
+
 /**
- * Runs test files in Node.js. They use only `Deno.test(name, fn)` and the modules of Node.js.
+ * Runs test files in Node.js. They use only `Deno.test(name, fn)`, `needing()` and Node.js modules.
  * @param files paths relative to the project's directory.
  * @throws {Error} with the output of the failed tests, or if no test ran.
  */
@@ -11,8 +16,7 @@ export async function testInNode(files: readonly string[]): Promise<void> {
   const directory = await Deno.makeTempDir({ prefix: "serf-node-" });
   try {
     const imports = files.map((file) => `await import(${JSON.stringify(`file://${ROOT}/${file}`)});\n`);
-    const start = `import { test } from "node:test";\nObject.assign(globalThis, { Deno: { test } });\n`;
-    await Deno.writeTextFile(`${directory}/tests.ts`, start + imports.join(""));
+    await Deno.writeTextFile(`${directory}/tests.ts`, DENO_TEST + imports.join(""));
     await Deno.writeTextFile(`${directory}/package.json`, `{ "type": "module" }`);
     const options = ["--quiet", "--frozen", "--code-splitting", "--outdir", directory];
     await succeed(Deno.execPath(), ["bundle", ...options, `${directory}/tests.ts`]);

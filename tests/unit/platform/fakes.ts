@@ -109,7 +109,7 @@ export async function until(predicate: () => boolean, what: string): Promise<voi
   await eventually(what, PATIENCE_MS, predicate, 1);
 }
 
-/** A listener that never accepts, and whose queue is full. The system ignores further connections. */
+/** A listener that never accepts, and whose queue is full. The system ignores new connections. Needs /proc. */
 export async function fullListener(hostname: string): Promise<{ readonly port: number } & Disposable> {
   const listener = Deno.listen({ hostname, port: 0, ...{ tcpBacklog: 1 } });
   const { port } = listener.addr;

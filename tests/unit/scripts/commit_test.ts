@@ -6,8 +6,11 @@ import { equal, ok } from "../../support/assert.ts";
 
 const FILES = [".gitattributes", "scripts/build/executable/commit.ts", "scripts/build/executable/run.ts"];
 
+/** Ignores the contributor's own settings, such as commit signing and hooks. */
+const DEFAULT_GIT = { GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG_NOSYSTEM: "1" };
+
 async function shell(directory: string, script: string): Promise<string> {
-  const { ok: hasSucceeded, text } = await run(directory, "sh", ["-ec", script]);
+  const { ok: hasSucceeded, text } = await run(directory, "sh", ["-ec", script], DEFAULT_GIT);
   ok(hasSucceeded, text);
   return text.trim();
 }

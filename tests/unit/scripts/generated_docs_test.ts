@@ -1,5 +1,6 @@
 /** The manual page and the shell completions have the program's commands and flags. */
 import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { needing, program } from "../../support/capabilities.ts";
 import { COMMANDS } from "../../../lib/cli/all_commands.ts";
 import { flag } from "../../../lib/cli/flags.ts";
 import { generatedDocs } from "../../../scripts/build/docs/generated_docs.ts";
@@ -8,16 +9,6 @@ import { fishCompletion } from "../../../scripts/build/docs/fish_completion.ts";
 import { manPage } from "../../../scripts/build/docs/man_page.ts";
 import { zshCompletion } from "../../../scripts/build/docs/zsh_completion.ts";
 import { ROOT } from "../../../scripts/support/root.ts";
-
-function has(program: string): boolean {
-  return (Deno.env.get("PATH") ?? "").split(":").some((directory) => {
-    try {
-      return Deno.statSync(`${directory}/${program}`).isFile;
-    } catch {
-      return false;
-    }
-  });
-}
 
 async function output(
   program: string,
@@ -69,8 +60,10 @@ Deno.test("generatedDocs() contains every command and every flag", async () => {
 });
 
 Deno.test({
-  name: "manPage() returns roff without errors, and shows special characters unchanged",
-  ignore: !has("groff"),
+  ...needing(
+    [program("groff")],
+    "manPage() returns roff without errors, and shows special characters unchanged",
+  ),
   fn: async () => {
     const file = await Deno.makeTempFile();
     try {
@@ -98,8 +91,7 @@ async function bashOffers(script: string, words: string[], cwd?: string): Promis
 }
 
 Deno.test({
-  name: "bash completes commands, flags with one dash or two, and values",
-  ignore: !has("bash"),
+  ...needing([program("bash")], "bash completes commands, flags with one dash or two, and values"),
   fn: async () => {
     const script = `${ROOT}/packaging/completions/serf.bash`;
     const offers = (...words: string[]) => bashOffers(script, words);
@@ -120,8 +112,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "bash completes paths, even if they contain spaces and stars",
-  ignore: !has("bash"),
+  ...needing([program("bash")], "bash completes paths, even if they contain spaces and stars"),
   fn: async () => {
     const directory = await Deno.makeTempDir();
     try {
@@ -139,8 +130,10 @@ Deno.test({
 });
 
 Deno.test({
-  name: "bash registers a completion for serf, and special characters in texts cause no errors",
-  ignore: !has("bash"),
+  ...needing(
+    [program("bash")],
+    "bash registers a completion for serf, and special characters in texts cause no errors",
+  ),
   fn: async () => {
     const file = await Deno.makeTempFile();
     try {
@@ -157,8 +150,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "zsh completes commands, flags and values",
-  ignore: !has("zsh"),
+  ...needing([program("zsh")], "zsh completes commands, flags and values"),
   fn: async () => {
     const directory = await Deno.makeTempDir();
     try {
@@ -201,8 +193,7 @@ zpty -d shell
 `;
 
 Deno.test({
-  name: "fish completes commands, flags and values",
-  ignore: !has("fish"),
+  ...needing([program("fish")], "fish completes commands, flags and values"),
   fn: async () => {
     const file = await Deno.makeTempFile();
     try {

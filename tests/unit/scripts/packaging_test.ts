@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import { unzipSync } from "fflate";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { needing, program } from "../../support/capabilities.ts";
 import { MANUAL_FILES } from "../../support/documents.ts";
 import { Agent } from "../../../lib/agent/agent.ts";
 import { readSettings, resolveConfig } from "../../../lib/agent/config/config_validate.ts";
@@ -30,15 +31,6 @@ const UNIT_FILES = [
   "serf.service.d/20-handlers.conf",
 ];
 
-/** Debian packages are tested where Debian's tools are. */
-const HAS_DPKG = ["/usr/bin/dpkg-deb", "/bin/dpkg-deb"].some((path) => {
-  try {
-    return Deno.statSync(path).isFile;
-  } catch {
-    return false;
-  }
-});
-
 function exampleAgent(text: string) {
   const platform = new FakePlatform({
     files: { "/etc/serf/serf.json": text },
@@ -64,7 +56,7 @@ Deno.test("serf.json.example: an agent starts with it as it is", async () => {
   agent.shutdown();
 });
 
-Deno.test("serf.service starts, reloads and stops the agent with the right signals", async () => {
+Deno.test("serf.service starts, reloads and stops the agent with the right signals", () => {
   const setting = (name: string) =>
     UNIT.split("\n").filter((line) => line.startsWith(`${name}=`)).map((line) => line.slice(name.length + 1));
   deepEqual(setting("ExecStart"), [
@@ -79,7 +71,6 @@ Deno.test("serf.service starts, reloads and stops the agent with the right signa
   deepEqual(setting("SystemCallErrorNumber"), ["EPERM"]);
   // systemd creates /etc/serf if it does not exist, so that an agent without a configuration can start.
   deepEqual(setting("ConfigurationDirectory"), ["serf"]);
-  await verifyUnit();
 });
 
 Deno.test("serf@.service shares no directory with the plain service, and differs in nothing else", () => {
@@ -95,25 +86,43 @@ Deno.test("serf@.service shares no directory with the plain service, and differs
   ]);
 });
 
-/** Checks the unit with systemd-analyze, if it is installed. That tool requires that the program in the unit exists. */
-async function verifyUnit(): Promise<void> {
+/**
+ * Returns what systemd-analyze reports about a unit. The tool also reports on the host's own units, which can affect
+ * its exit code too, so only the lines that name our unit count.
+ *
+ * @param neighbor the text of `other.service`, which stands in for one of the host's units.
+ */
+async function unitProblems(unit: string, neighbor = ""): Promise<string[]> {
   const directory = await Deno.makeTempDir();
   try {
     const file = `${directory}/serf-example.service`;
-    await Deno.writeTextFile(file, UNIT.replaceAll("/usr/bin/serf", "/bin/sh"));
-    const result = await new Deno.Command("systemd-analyze", { args: ["verify", file], stdin: "null" })
-      .output();
-    // systemd 253 and older do not know the growing pause between two restarts.
-    const faults = new TextDecoder().decode(result.stderr).split("\n");
+    // The tool requires the unit's program to exist.
+    await Deno.writeTextFile(file, unit.replaceAll("/usr/bin/serf", "/bin/sh"));
+    await Deno.writeTextFile(`${directory}/other.service`, neighbor);
+    const args = ["verify", "--man=no", file];
+    const { stderr } = await new Deno.Command("systemd-analyze", { args, stdin: "null" }).output();
+    // systemd 253 and older do not support exponential backoff between restarts.
     const isExpected = (line: string) => /Unknown key.* '(RestartSteps|RestartMaxDelaySec)'/.test(line);
-    deepEqual(faults.filter((line) => !isExpected(line)), [""]);
-    ok(result.success);
-  } catch (error) {
-    if (!(error instanceof Deno.errors.NotFound)) throw error;
+    return new TextDecoder().decode(stderr).split("\n")
+      .filter((line) => line.includes("serf-example.service") && !isExpected(line));
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
 }
+
+const VERIFY_TEST = needing(
+  [program("systemd-analyze")],
+  "systemd accepts serf.service, even if other units have warnings",
+);
+
+Deno.test(VERIFY_TEST, async () => {
+  deepEqual(await unitProblems(UNIT), []);
+  const neighbor = "[Service]\nExecStart=/bin/sh\nNoSuchKey=1\n";
+  deepEqual(await unitProblems(`${UNIT}[Unit]\nWants=other.service\n`, neighbor), []);
+  for (const mistake of ["NoSuchKey=1", "Restart=sometimes", "ExecStart=/bin/sh"]) {
+    ok((await unitProblems(`${UNIT}[Service]\n${mistake}\n`)).length > 0, mistake);
+  }
+});
 
 Deno.test("packRelease() packs all installed files with their modes, reproducibly", async () => {
   const directory = await Deno.makeTempDir();
@@ -163,8 +172,7 @@ Deno.test("packRelease() packs all installed files with their modes, reproducibl
 });
 
 Deno.test({
-  name: "packXz() packs the same folder as packRelease()",
-  ignore: !HAS_DPKG,
+  ...needing([program("xz")], "packXz() packs the same folder as packRelease()"),
   fn: async () => {
     const directory = await Deno.makeTempDir();
     try {
@@ -181,7 +189,7 @@ Deno.test({
 async function unpacksTo(archive: Uint8Array, directory: string, folder: string, expected: string[]) {
   await Deno.mkdir(directory);
   await Deno.writeFile(`${directory}/archive`, archive);
-  const { success, stderr } = await new Deno.Command("tar", { args: ["-xf", "archive"], cwd: directory })
+  const { success, stderr } = await new Deno.Command("tar", { args: ["-xpf", "archive"], cwd: directory })
     .output();
   equal(new TextDecoder().decode(stderr), "");
   ok(success);
@@ -193,8 +201,7 @@ async function unpacksTo(archive: Uint8Array, directory: string, folder: string,
 }
 
 Deno.test({
-  name: "packDebian() packs all files with their modes, reproducibly",
-  ignore: !HAS_DPKG,
+  ...needing([program("dpkg-deb")], "packDebian() packs all files with their modes, reproducibly"),
   fn: async () => {
     const target = "aarch64-unknown-linux-gnu";
     const directory = await Deno.makeTempDir();
@@ -316,10 +323,11 @@ function filesBelow(folder: string, prefix = ""): string[] {
   ).sort();
 }
 
-/** Checks the archives with sha256sum, as users do. */
+/** Checks the archives as users do. Older versions of macOS have only shasum. */
 async function sumsHold(folder: string): Promise<boolean> {
-  const result = await new Deno.Command("sha256sum", {
-    args: ["--check", "--strict", "--quiet", "SHA256SUMS"],
+  const [command, ...options] = program("sha256sum").isPresent() ? ["sha256sum"] : ["shasum", "-a", "256"];
+  const result = await new Deno.Command(command, {
+    args: [...options, "--check", "--strict", "--quiet", "SHA256SUMS"],
     cwd: folder,
     stdin: "null",
     stdout: "null",

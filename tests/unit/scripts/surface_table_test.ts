@@ -97,7 +97,7 @@ class TestFile {
 
   private constructor(source: string, readonly words: string) {
     const calls = source.matchAll(
-      /(?:Deno\.test|test[A-Z]\w*)\(\s*(?:\{\s*name:\s*)?(["`])((?:(?!\1).)+)\1/g,
+      /(?:Deno\.test|test[A-Z]\w*)\(\s*(?:\{\s*name:\s*|(?:\{\s*\.\.\.)?needing\(\s*\[.*?\],\s*)?(["`])((?:(?!\1).)+)\1/g,
     );
     this.#titles = Array.from(calls, ([, , title]) => {
       const parts = title!.split(/\$\{[^}]*\}/).map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"));

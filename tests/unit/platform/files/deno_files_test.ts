@@ -1,4 +1,5 @@
 import { deepEqual, equal, rejects, throws } from "../../../support/assert.ts";
+import { needing, NON_UTF8_NAMES } from "../../../support/capabilities.ts";
 import { DenoFiles } from "../../../../lib/platform/files/deno_files.ts";
 
 const files = new DenoFiles();
@@ -47,6 +48,8 @@ Deno.test("DenoFiles throws errors with Go's texts", async () => {
       message: `open ${directory}: is a directory`,
     });
     equal(files.stat(missing), undefined);
+    // On macOS, a new file inherits its directory's group.
+    Deno.chownSync(file, null, Deno.gid());
     for (const [mode, isWorldReadable] of [[0o700, false], [0o644, true]] as const) {
       Deno.chmodSync(file, mode);
       deepEqual(files.stat(file), { isDirectory: false, isWorldReadable, gid: Deno.gid() });
@@ -99,8 +102,10 @@ Deno.test("DenoFiles.readText() reads text as Windows' programs save it", async 
 });
 
 Deno.test({
-  name: "DenoFiles.listDirectory() lists names that are not UTF-8, with a lone surrogate for each byte",
-  ignore: Deno.build.os === "windows",
+  ...needing(
+    [NON_UTF8_NAMES],
+    "DenoFiles.listDirectory() lists names that are not UTF-8, with a lone surrogate for each byte",
+  ),
   fn: async () =>
     await inDirectory((directory) => {
       const script = 'cd "$1" && touch "$(printf "\\351.json")" a.json';
@@ -111,7 +116,8 @@ Deno.test({
 
 Deno.test("DenoFiles.listDirectory() sorts names by their bytes", async () => {
   await inDirectory((directory) => {
-    const names = ["b", "a", "B", "\u{1f600}", "\u{e9}", "\u{ff61}", "ab", "a.json"];
+    // No two names differ only in case, because some disks ignore case.
+    const names = ["b", "a", "C", "\u{1f600}", "\u{e9}", "\u{ff61}", "ab", "a.json"];
     for (const name of names.slice(0, 5)) Deno.writeTextFileSync(`${directory}/${name}`, "");
     for (const name of names.slice(5)) Deno.mkdirSync(`${directory}/${name}`);
     const encoder = new TextEncoder();

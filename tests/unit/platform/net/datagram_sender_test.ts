@@ -127,7 +127,7 @@ Deno.test("openUnixDatagrams() reports that nothing listens at the path", async 
   const fails = (path: string, cause: string) =>
     rejects(openUnixDatagrams(path), { name: "TransportError", message: `dial unixgram ${path}: ${cause}` });
   await fails("/nowhere/log", "no such file or directory");
-  await fails("/etc/hostname", "not a socket");
+  await fails(import.meta.filename!, "not a socket");
   const folder = Deno.makeTempDirSync();
   const path = `${folder}/log`;
   Deno.listenDatagram({ transport: "unixpacket", path }).close();

@@ -1,5 +1,6 @@
 import { deepEqual, equal, rejects } from "../../../support/assert.ts";
-import { LOOPBACK_INTERFACE } from "../../../support/loopback.ts";
+import { needing } from "../../../support/capabilities.ts";
+import { LOOPBACK_INTERFACE, LOOPBACK_MULTICAST } from "../../../support/loopback.ts";
 import { openMulticast } from "../../../../lib/platform/net/deno_multicast.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
 
@@ -14,50 +15,56 @@ function freePort(): number {
   return port;
 }
 
-Deno.test("openMulticast() sends a query to all listeners, and receives their answers", async () => {
-  const options = { ...HERE, port: freePort() };
-  const heard: number[] = [];
-  const open = (own: number) =>
-    openMulticast(options, (packet, reply) => {
-      heard.push(packet[0]!);
-      reply(new Uint8Array([packet[0]! + own]));
-    }, new FaultHook());
-  const links = [await open(10), await open(20)];
-  try {
-    const answers: number[] = [];
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const end = links[0]!.query(new Uint8Array([1]), (packet) => {
-      answers.push(packet[0]!);
-      if (answers.length === 2) resolve();
-    }, reject);
-    await promise;
-    end();
-    deepEqual([heard, answers.sort()], [[1, 1], [11, 21]]);
-  } finally {
-    for (const link of links) link.close();
-  }
-});
+Deno.test(
+  needing([LOOPBACK_MULTICAST], "openMulticast() sends a query to all listeners, and receives their answers"),
+  async () => {
+    const options = { ...HERE, port: freePort() };
+    const heard: number[] = [];
+    const open = (own: number) =>
+      openMulticast(options, (packet, reply) => {
+        heard.push(packet[0]!);
+        reply(new Uint8Array([packet[0]! + own]));
+      }, new FaultHook());
+    const links = [await open(10), await open(20)];
+    try {
+      const answers: number[] = [];
+      const { promise, resolve, reject } = Promise.withResolvers<void>();
+      const end = links[0]!.query(new Uint8Array([1]), (packet) => {
+        answers.push(packet[0]!);
+        if (answers.length === 2) resolve();
+      }, reject);
+      await promise;
+      end();
+      deepEqual([heard, answers.sort()], [[1, 1], [11, 21]]);
+    } finally {
+      for (const link of links) link.close();
+    }
+  },
+);
 
-Deno.test("openMulticast() reports an error of a listener, and continues", async () => {
-  const options = { ...HERE, port: freePort() };
-  const faults = new FaultHook();
-  const faulty: unknown[] = [];
-  faults.listen((error) => faulty.push(error));
-  const link = await openMulticast(options, (packet, reply) => {
-    if (packet[0] === 1) throw new Error("a bug");
-    reply(packet);
-  }, faults);
-  try {
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const ends = [1, 2].map((number) => link.query(new Uint8Array([number]), () => resolve(), reject));
-    await promise;
-    for (const end of ends) end();
-    equal(faulty.length, 1);
-  } finally {
-    link.close();
-    link.close();
-  }
-});
+Deno.test(
+  needing([LOOPBACK_MULTICAST], "openMulticast() reports an error of a listener, and continues"),
+  async () => {
+    const options = { ...HERE, port: freePort() };
+    const faults = new FaultHook();
+    const faulty: unknown[] = [];
+    faults.listen((error) => faulty.push(error));
+    const link = await openMulticast(options, (packet, reply) => {
+      if (packet[0] === 1) throw new Error("a bug");
+      reply(packet);
+    }, faults);
+    try {
+      const { promise, resolve, reject } = Promise.withResolvers<void>();
+      const ends = [1, 2].map((number) => link.query(new Uint8Array([number]), () => resolve(), reject));
+      await promise;
+      for (const end of ends) end();
+      equal(faulty.length, 1);
+    } finally {
+      link.close();
+      link.close();
+    }
+  },
+);
 
 Deno.test("openMulticast() throws when no group can be joined", async () => {
   const open = (interfaceName: string, groups: string[]) =>

@@ -1,5 +1,6 @@
 import { needingAddresses } from "../../../support/loopback.ts";
 import { deepEqual, equal, ok, rejects } from "../../../support/assert.ts";
+import { needing, PROC } from "../../../support/capabilities.ts";
 import { TransportError } from "../../../../lib/base/errors.ts";
 import { listenStream } from "../../../../lib/platform/net/deno_stream.ts";
 import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
@@ -254,7 +255,7 @@ Deno.test(
   },
 );
 
-Deno.test("dialFirst() throws at its deadline, and when it is canceled", async () => {
+Deno.test(needing([PROC], "dialFirst() throws at its deadline, and when it is canceled"), async () => {
   using listener = await fullListener(HOST);
   await rejects(dialFirst(connect, [HOST], listener.port, 80), {
     kind: "timeout",

@@ -1,4 +1,5 @@
 import { deepEqual, equal, match } from "../../../support/assert.ts";
+import { needing, PROC } from "../../../support/capabilities.ts";
 import { hasAddress } from "../../../support/loopback.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { connect } from "../../../../lib/platform/net/deno_tcp.ts";
@@ -83,7 +84,7 @@ class Scene {
 const never = () => new Promise(() => {});
 const PATH = `127\\.0\\.0\\.1:\\d+->${HOST}:\\d+`;
 
-Deno.test("ExchangeClient: a connection attempt without an answer times out", async () => {
+Deno.test(needing([PROC], "ExchangeClient: a connection attempt without an answer times out"), async () => {
   using listener = await fullListener(HOST);
   const scene = new Scene(never);
   const peer = Address.fromHost(HOST, listener.port);

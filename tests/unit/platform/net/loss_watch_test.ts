@@ -1,4 +1,5 @@
 import { equal, ok } from "../../../support/assert.ts";
+import { IPV6, needing, PROC } from "../../../support/capabilities.ts";
 import { ReceiveBuffer } from "../../../../lib/platform/process/c_sockets.ts";
 import { SystemClock } from "../../../../lib/platform/system_clock.ts";
 import { DenoTransport } from "../../../../lib/platform/net/deno_transport.ts";
@@ -20,8 +21,10 @@ async function burst(to: Deno.NetAddr, count: number, bytes: number): Promise<vo
 
 for (const host of ["127.0.0.1", "::1", "0.0.0.0"]) {
   Deno.test({
-    name: `DenoTransport: a thousand packets at once to ${host} all arrive, if net.core.rmem_max allows it`,
-    ignore: !isLinux,
+    ...needing(
+      host === "::1" ? [PROC, IPV6] : [PROC],
+      `DenoTransport: a thousand packets at once to ${host} all arrive, if net.core.rmem_max allows it`,
+    ),
     fn: async () => {
       const settingBytes = Number(await Deno.readTextFile("/proc/sys/net/core/rmem_max"));
       // Linux's usual setting of 212 992 bytes has room for 512 packets, the usual buffer for 256.

@@ -1,5 +1,6 @@
 import { deepEqual, equal, ok } from "../../../support/assert.ts";
-import { hasAddress } from "../../../support/loopback.ts";
+import { datagramsOf, IPV6, needing } from "../../../support/capabilities.ts";
+import { DUAL_STACK, hasAddress } from "../../../support/loopback.ts";
 import { Address } from "../../../../lib/base/address.ts";
 import { TransportCounters } from "../../../../lib/base/transport_counters.ts";
 import { FaultHook } from "../../../../lib/platform/faults.ts";
@@ -106,23 +107,29 @@ Deno.test("UdpSocket continues after failed receives, without a busy loop", asyn
   socket.close();
 });
 
-Deno.test("UdpSocket transfers datagrams of 0 and 65507 bytes in both directions", async () => {
-  const a = new World("127.0.0.1");
-  const b = new World("127.0.0.1");
-  try {
-    for (const length of [0, 65_507]) {
-      const bytes = new Uint8Array(length).map((_, i) => i % 251);
-      equal(a.transport.sendPacket(b.transport.bound, bytes), true);
-      await until(() => b.sink.packets.length === 1, `${length} bytes`);
-      deepEqual(b.sink.packets.pop()!.bytes, bytes);
+Deno.test(
+  needing(
+    [await datagramsOf(65_507)],
+    "UdpSocket transfers datagrams of 0 and 65507 bytes in both directions",
+  ),
+  async () => {
+    const a = new World("127.0.0.1");
+    const b = new World("127.0.0.1");
+    try {
+      for (const length of [0, 65_507]) {
+        const bytes = new Uint8Array(length).map((_, i) => i % 251);
+        equal(a.transport.sendPacket(b.transport.bound, bytes), true);
+        await until(() => b.sink.packets.length === 1, `${length} bytes`);
+        deepEqual(b.sink.packets.pop()!.bytes, bytes);
+      }
+      equal(a.transport.counters.packetsSent, 2);
+      equal(b.transport.counters.packetsReceived, 2);
+    } finally {
+      await a.close();
+      await b.close();
     }
-    equal(a.transport.counters.packetsSent, 2);
-    equal(b.transport.counters.packetsReceived, 2);
-  } finally {
-    await a.close();
-    await b.close();
-  }
-});
+  },
+);
 
 Deno.test("UdpSocket returns the same Address object for all packets of a sender", async () => {
   const a = new World("127.0.0.1");
@@ -172,27 +179,33 @@ Deno.test("UdpSocket reports the right sender for each packet of a flood with fo
   socket.close();
 });
 
-Deno.test("DenoTransport: a wildcard address serves IPv4 and IPv6 peers, with plain addresses", async () => {
-  const wild = new World("0.0.0.0");
-  const v4 = new World("127.0.0.1");
-  const v6 = new World("::1");
-  try {
-    const { port } = wild.transport.bound;
-    equal(wild.transport.bound.toString(), `0.0.0.0:${port}`);
-    v4.transport.sendPacket(
-      Address.fromHost(hasAddress("127.0.0.2") ? "127.0.0.2" : "127.0.0.1", port),
-      Uint8Array.of(4),
-    );
-    v6.transport.sendPacket(Address.fromHost("::1", port), Uint8Array.of(6));
-    await until(() => wild.sink.packets.length === 2, "both packets");
-    const senders = wild.sink.packets.map(({ from }) => from.toString()).sort();
-    deepEqual(senders, [v4.transport.bound.toString(), v6.transport.bound.toString()].sort());
-    for (const { from } of wild.sink.packets) wild.transport.sendPacket(from, Uint8Array.of(1));
-    await until(() => v4.sink.packets.length === 1 && v6.sink.packets.length === 1, "both answers");
-  } finally {
-    for (const world of [wild, v4, v6]) await world.close();
-  }
-});
+Deno.test(
+  needing(
+    [IPV6, DUAL_STACK],
+    "DenoTransport: a wildcard address serves IPv4 and IPv6 peers, with plain addresses",
+  ),
+  async () => {
+    const wild = new World("0.0.0.0");
+    const v4 = new World("127.0.0.1");
+    const v6 = new World("::1");
+    try {
+      const { port } = wild.transport.bound;
+      equal(wild.transport.bound.toString(), `0.0.0.0:${port}`);
+      v4.transport.sendPacket(
+        Address.fromHost(hasAddress("127.0.0.2") ? "127.0.0.2" : "127.0.0.1", port),
+        Uint8Array.of(4),
+      );
+      v6.transport.sendPacket(Address.fromHost("::1", port), Uint8Array.of(6));
+      await until(() => wild.sink.packets.length === 2, "both packets");
+      const senders = wild.sink.packets.map(({ from }) => from.toString()).sort();
+      deepEqual(senders, [v4.transport.bound.toString(), v6.transport.bound.toString()].sort());
+      for (const { from } of wild.sink.packets) wild.transport.sendPacket(from, Uint8Array.of(1));
+      await until(() => v4.sink.packets.length === 1 && v6.sink.packets.length === 1, "both answers");
+    } finally {
+      for (const world of [wild, v4, v6]) await world.close();
+    }
+  },
+);
 
 Deno.test("UdpSocket reports an error of a packet's handler, and delivers the next packet", async () => {
   const a = new World("127.0.0.1");

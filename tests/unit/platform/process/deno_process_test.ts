@@ -1,4 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "../../../support/assert.ts";
+import { needing, PROC } from "../../../support/capabilities.ts";
+import process from "node:process";
+import { attempt } from "../../../../lib/base/attempt.ts";
 import { runScript } from "../../../../lib/platform/process/deno_process.ts";
 import { eventually, PATIENCE_MS } from "../../../lab/agents.ts";
 import { decodeText, encodeText } from "../../../../lib/wire/text.ts";
@@ -92,7 +95,7 @@ testShell("runScript() returns Go's text for a failed script", async () => {
 
 testShell("runScript() throws Go's text when a script cannot be started", async () => {
   await rejects(run("true", "", { A: "\0" }), { message: "exec: environment variable contains NUL" });
-  await rejects(run("#".repeat(300_000)), { message: "fork/exec /bin/sh: argument list too long" });
+  await rejects(run("#".repeat(3_000_000)), { message: "fork/exec /bin/sh: argument list too long" });
 });
 
 testShell("runScript() does not wait for input that the script does not read", async () => {
@@ -158,7 +161,12 @@ testShell("runScript() names the Windows line ends of a script that the shell do
   await Deno.writeTextFile(path, "#!/bin/sh\r\necho x\r\n", { mode: 0o700 });
   await Deno.chmod(path, 0o700);
   const { failure } = await run(`${path} argument`);
-  equal(failure, `exit status 127: ${path} has the line ends of Windows. Run: sed -i 's/\\r$//' '${path}'`);
+  // dash exits with 127, but bash before 5.2, which is /bin/sh on macOS, exits with 126.
+  const { code } = await new Deno.Command("/bin/sh", { args: ["-c", path] }).output();
+  equal(
+    failure,
+    `exit status ${code}: ${path} has Windows line endings. Run: sed -i 's/\\r$//' '${path}'`,
+  );
   equal((await run("/none")).failure, "exit status 127");
   await Deno.remove(path);
 });
@@ -179,6 +187,10 @@ testShell("runScript() passes the output of background processes until they clos
 });
 
 testShell("runScript() runs the script in its own process group", async () => {
+  equal((await run("kill -s 0 -- -$$")).failure, undefined);
+});
+
+Deno.test(needing([PROC], "runScript() runs the script in its own session"), async () => {
   const { output } = await run("cut -d' ' -f1,5,6 /proc/$$/stat; echo $$");
   const [stat, pid] = output.trim().split("\n");
   deepEqual(stat!.split(" "), [pid, pid, pid], "pid, process group, session");
@@ -194,13 +206,10 @@ testShell("runScript() ends all processes of an aborted script, also those that 
   abort.abort();
   equal((await running).failure, "signal: terminated");
   ok(hasFile(`${directory}/term`));
-  const stat = `/proc/${Deno.readTextFileSync(`${directory}/alive`).trim()}/stat`;
-  // It is a zombie until the first process of the system has noticed its end.
-  await eventually(
-    "it has ended",
-    PATIENCE_MS,
-    () => Deno.readTextFile(stat).then((text) => / Z /.test(text), () => true),
-  );
+  const pid = Number(Deno.readTextFileSync(`${directory}/alive`));
+  // In a container, the init process may never reap it.
+  const isZombie = () => attempt(() => Deno.readTextFileSync(`/proc/${pid}/stat`))?.includes(" Z ");
+  await eventually("it has ended", PATIENCE_MS, () => !attempt(() => process.kill(pid, 0)) || isZombie());
   await Deno.remove(directory, { recursive: true });
 });
 

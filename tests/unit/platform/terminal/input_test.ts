@@ -42,7 +42,9 @@ Deno.test("readInputUntil() reads no further than it must, and at most 1 MiB", a
   equal(await readInputUntil(isWhole, inputOf("a\n", "b")), "a\nb");
   const filler = "x".repeat((1 << 20) - 3);
   equal((await readInputUntil(isWhole, inputOf(filler, "end"))).length, 1 << 20);
-  await rejects(readInputUntil(isWhole, inputOf(filler, "xend")), { message: "the first 1 MiB has none" });
+  await rejects(readInputUntil(isWhole, inputOf(filler, "xend")), {
+    message: "not found in the first 1 MiB",
+  });
 });
 
 Deno.test("readPayload() reads all bytes of a small file", async () => {
