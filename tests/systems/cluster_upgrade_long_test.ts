@@ -16,7 +16,11 @@ const MOTD = { command: "cat >>/var/lib/serf/motd", events: ["user:motd"], retai
 const SERVED =
   "for page in index.html password; do busybox wget -qO- http://127.0.0.1:8080/$page; echo; done | xargs";
 
-for (const released of ["1.6.0", "1.7.0"]) {
+/** The releases that support signed applications. */
+const SIGNING = ["1.8.0"];
+
+for (const released of ["1.6.0", "1.7.0", ...SIGNING]) {
+  const isSigned = SIGNING.includes(released);
   testServices(
     `a ${released} cluster is upgraded by a rollout and rolled back, and nothing is lost or runs again`,
     3,
@@ -24,21 +28,24 @@ for (const released of ["1.6.0", "1.7.0"]) {
       const [lb, web1, web2] = hosts;
       const served = () => Promise.all([web1, web2].map(async (host) => (await host.run(SERVED)).trim()));
       await startCluster(hosts, shared, released);
-      await deploy(lb, "v1", "one", "-retain");
-      await deploy(lb, "v2", "two", "-retain");
-      await deploy(lb, "v3", "three", "-node=web2");
+      await deploy(lb, "v1", "one", "-retain", isSigned);
+      await deploy(lb, "v2", "two", "-retain", isSigned);
+      await deploy(lb, "v3", "three", "-node=web2", isSigned);
       await lb.run(installing("released.deb", "old"));
 
       await replaceAgents(hosts, installing("ours.deb", "new"), RELEASE);
       match(await lb.run("serf rollback -observe=0 shop"), /^Taking back v3/m);
       deepEqual(await served(), ["v2 two", "v2 two"]);
       await pack(lb, { Procfile: PROCFILE, "index.html": "v4" });
-      await lb.run(`${ROLLOUT} -retain -keep-files -file=app.tar.gz shop v4 && rm app.tar.gz`);
+      const signature = isSigned ? await sign(lb, "v4", "two") : "";
+      await lb.run(`${ROLLOUT} -retain -keep-files -file=app.tar.gz ${signature} shop v4 && rm app.tar.gz`);
       deepEqual(await served(), ["v4 two", "v4 two"]);
+      if (isSigned) match(await lb.run("serf deployed -log=web1 shop"), /^Signed by release$/m);
 
       await replaceAgents(hosts, "serf rollback -observe=0 upgrade", released);
       await lb.run("serf rollback -observe=0 shop");
       deepEqual(await served(), ["v2 two", "v2 two"]);
+      if (isSigned) match(await lb.run("serf deployed -log=web1 shop"), /^Signed by release$/m);
       const first = "build v1 release v1 one build v2 release v2 two";
       const last = "build v4 release v4 two";
       equal(await web1.run(`xargs <${ROOT}/data/runs`), `${first} ${last}\n`);
@@ -56,16 +63,15 @@ async function startCluster(hosts: readonly BootedDebian[], shared: string, rele
   const init = (host, command) =>
     host.run(`dpkg -i /shared/released.deb && ${command} && systemctl restart serf`);
   const [secret] = /^serf\d:.*/m.exec(await init(lb, "serf init -access=group"));
-  for (const host of webs) {
-    await init(host, `echo ${secret} | serf init -join=-`);
-    await host.run("serf app add shop web=8080/ worker");
-  }
+  for (const host of webs) await init(host, `echo ${secret} | serf init -join=-`);
   await lb.run(`cd /root; ssh-keygen -q -t ed25519 -N '' -f release_key
     echo "release $(cat release_key.pub)" >allowed_signers`);
   for (const host of hosts) {
     await copy("/root/allowed_signers", lb, host, "/etc/serf/allowed_signers");
     await host.run(`echo '${JSON.stringify({ event_handlers: [MOTD] })}' >/etc/serf/motd.json`);
   }
+  const signers = SIGNING.includes(released) ? "-signers=/etc/serf/allowed_signers" : "";
+  for (const host of webs) await host.run(`serf app add shop web=8080/ worker ${signers}`);
   await new Reader(hosts).follow(UPGRADE_HANDLER);
   await lb.untilSucceeds("serf status | grep '3 members: 3 alive'");
   await lb.run("serf event -retain motd hello");
@@ -73,10 +79,25 @@ async function startCluster(hosts: readonly BootedDebian[], shared: string, rele
 }
 
 /** The files are deleted afterwards, so that only the agents have them. */
-async function deploy(lb: BootedDebian, version: string, password: string, flag: string): Promise<void> {
+async function deploy(
+  lb: BootedDebian,
+  version: string,
+  password: string,
+  flag: string,
+  isSigned: boolean,
+): Promise<void> {
   await pack(lb, { Procfile: PROCFILE, "index.html": version });
+  const signature = isSigned ? await sign(lb, version, password) : "";
   await lb.run(`echo PASSWORD=${password} >/root/.env
-    ${ROLLOUT} ${flag} -file=app.tar.gz -file=.env shop ${version} && rm app.tar.gz .env`);
+    ${ROLLOUT} ${flag} ${signature} -file=app.tar.gz -file=.env shop ${version} && rm app.tar.gz .env`);
+}
+
+/** Signs the archive together with an `.env` that has this password. @returns the flag that sends the signature. */
+async function sign(lb: BootedDebian, version: string, password: string): Promise<string> {
+  await lb.run(`set -e; cd /root; echo PASSWORD=${password} >.env
+    echo ${version} | sha256sum - app.tar.gz .env >serf.sig; rm .env
+    ssh-keygen -Y sign -f release_key -n shop@serf <serf.sig >>serf.sig`);
+  return "-file=serf.sig";
 }
 
 /** The command that signs a package, and rolls it out. */
