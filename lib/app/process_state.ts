@@ -181,7 +181,7 @@ function failedUnitEnd(result: string): Omit<End, "atMs"> | undefined {
 }
 
 function restartsText(count: number): string {
-  if (count === 0) return "This was its first exit";
+  if (count === 0) return "It had not exited before";
   return `systemd has restarted it ${count === 1 ? "once" : `${count} times`}`;
 }
 

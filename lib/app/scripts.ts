@@ -1,7 +1,7 @@
 /** Generates an application's shell scripts, which are run by the agent and by the application's systemd units. */
 import { restartNotice } from "../base/restart_notice.ts";
 import { TAKEN_PORT_TEXT } from "../base/taken_port.ts";
-import { SHORT_UPTIME_TEXT, UPTIME_S_MIN } from "../base/worker_start.ts";
+import { NOT_RUNNING_TEXT, SHORT_UPTIME_TEXT, UPTIME_S_MIN } from "../base/worker_start.ts";
 import { type App, killedLink, publicLink, publicPortOf, RUNTIME_PARENT, stateDirectory } from "./app.ts";
 import { REACH_FUNCTION } from "./listeners.ts";
 import { processScripts } from "./process_scripts.ts";
@@ -43,7 +43,7 @@ function checkScript(app: string): string {
 started=/run/${RUNTIME_PARENT}/${app}-$1/started
 # The application can replace it, so this neither follows a link nor enters a directory.
 is_started() { test -n "$(find -P "$started" -maxdepth 0 -type f "$@" 2>/dev/null)"; }
-is_started || { echo "the process does not run"; exit 1; }
+is_started || { echo "${NOT_RUNNING_TEXT}"; exit 1; }
 is_started '(' ! -newermt '${UPTIME_S_MIN} seconds ago' -o -newermt now ')' && exit
 echo "${SHORT_UPTIME_TEXT}"
 exit 1

@@ -4,6 +4,7 @@
 // match them too, so they must not change.
 export const NO_LIVE_MEMBER = "There is no live member";
 export const TOO_MANY = "too many";
+export const queryLimitText = (limit: number | string): string => `More than ${limit} queries`;
 export const RESPONSE_TOO_LARGE = "response exceeds limit";
 export const PAYLOAD_TOO_LARGE = "A payload of";
 export const AFTER_SHUTDOWN = "after Shutdown";

@@ -54,7 +54,7 @@ export function uncheckedAgents(
     `${listNames(overdue)} did not report in time, so problems there may have been missed. ` +
       "Check again, or run `serf doctor` there.",
     missing.length > 0 &&
-    `The services, event handlers, disks and pauses of ${listNames(missing.sort())} were not checked. ` +
+    `Services, event handlers, disks and agent pauses on ${listNames(missing.sort())} were not checked. ` +
       "Their agents were not asked, could not be reached, or are HashiCorp's, which send no reports.",
     older.length > 0 &&
     `Slow disks and failed reloads on ${

@@ -137,7 +137,7 @@ export async function runScriptFor(
       fail(abort.signal.aborted ? failure : explainFailure(failure, output.bytes(), script));
     } else if (bytes !== undefined && !isStopped()) respond(event, bytes, log);
     else if (event.type === "query" && output.total > LONG_MESSAGE_BYTES_MAX) {
-      event.reportUnsent?.(`its handler printed more than ${LONG_MESSAGE_BYTES_MAX} bytes`);
+      event.reportUnsent?.(`${RequestFault.tooMuchOutput} ${LONG_MESSAGE_BYTES_MAX} bytes`);
     }
   };
   if (outputEnd === undefined || failure !== "") {

@@ -1,4 +1,5 @@
 /** Turns the cluster history into readable sentences. Each module in `sentences/` describes one kind of incident. */
+import { ROLLOUT_DONE } from "../base/deploy_texts.ts";
 import type { ClusterHistory, Incident } from "./schema.ts";
 import { tellChanges } from "./sentences/changes.ts";
 import { tellChecks } from "./sentences/checks.ts";
@@ -46,7 +47,7 @@ function tellRollout(incident: Incident): Sentence {
   return sentenceOf(
     [incident],
     `${subjectOf(incident)} rolled out \`${about}\`. ${detail}.`,
-    !detail.startsWith("Done"),
+    !detail.startsWith(ROLLOUT_DONE),
   );
 }
 

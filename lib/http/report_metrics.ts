@@ -49,7 +49,7 @@ export function reportMetrics(
     serf_members: ["The number of members by status.", { by: "status", values: statuses }],
     serf_health_score: ["The health score of this agent (Lifeguard). 0 is healthy.", healthScore],
     serf_encryption: [
-      "1 for this agent's encryption state: none (no key), not_enforced (it accepts or sends unencrypted messages) or enforced.",
+      "This agent's encryption state: none (no key), not_enforced (it accepts or sends unencrypted messages) or enforced. The current state has the value 1.",
       encryptionStates(report),
     ],
     serf_queue_messages: ["The number of messages waiting to be sent to other members.", {

@@ -67,7 +67,7 @@ export class AgentQueries {
       if (isHandlerFailure(why)) continue;
       this.#logger.log(
         LogLevel.warn,
-        `library: ${LOST_RESPONSE} from ${member} to the query ${name}: ${why}`,
+        `library: ${LOST_RESPONSE} from ${member} for query ${name}: ${why}`,
       );
     }
     this.#running.delete(results);

@@ -6,6 +6,7 @@ import {
   AFTER_SHUTDOWN,
   NO_LIVE_MEMBER,
   PAYLOAD_TOO_LARGE,
+  queryLimitText,
   RESPONSE_TOO_LARGE,
   SHUT_DOWN,
   TOO_MANY,
@@ -19,7 +20,7 @@ const CODES: readonly (readonly [RegExp, SerfErrorCode])[] = [
   [new RegExp(`^${NO_LIVE_MEMBER} `), "SERF_UNKNOWN_MEMBER"],
   [/exceeds .*limit of/, "SERF_TOO_LARGE"],
   [new RegExp(`^${TOO_MANY}`), "SERF_BUSY"],
-  [/^More than \d+ queries/, "SERF_BUSY"],
+  [new RegExp(`^${queryLimitText("\\d+")}`), "SERF_BUSY"],
   [/^timeout/, "SERF_TIMEOUT"],
   [new RegExp(`(?:${SHUT_DOWN}|${AFTER_SHUTDOWN}|${AFTER_LEAVE})$`), "SERF_CLOSED"],
 ];
@@ -34,7 +35,7 @@ const REASONS: readonly (readonly [string, SerfErrorCode])[] = [
   [RequestFault.declined, "SERF_DECLINED"],
   [RequestFault.busy, "SERF_BUSY"],
   [RESPONSE_TOO_LARGE, "SERF_TOO_LARGE"],
-  ["its handler printed more than", "SERF_TOO_LARGE"],
+  [RequestFault.tooMuchOutput, "SERF_TOO_LARGE"],
   [PAYLOAD_TOO_LARGE, "SERF_TOO_LARGE"],
 ];
 

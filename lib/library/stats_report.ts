@@ -72,7 +72,7 @@ function whyAlone(others: readonly Pick<MemberInfo, "status">[], hints: Hints): 
   }
   if (/: EOF\b/.test(joinFault)) return alone("rejected", "The other side rejected the join");
   if (others.some(({ status }) => status === "failed")) {
-    return alone("failed", "All other members have stopped responding");
+    return alone("failed", "No other member is responding");
   }
   if (others.length > 0) return alone("left", "The other members have left");
   if (hasMetOtherKey) {

@@ -1,4 +1,5 @@
 /** Handles the RPC commands for user events, queries and encryption keys. */
+import { queryLimitText } from "../base/recognized_texts.ts";
 import { isLiteral } from "../support/regex/re2_engine.ts";
 import { errorText } from "../base/error_text.ts";
 import type { KeyResult } from "../serf/keys/key_manager.ts";
@@ -54,7 +55,7 @@ function startQuery(
 ): string {
   const params = { ...filters, timeoutMs: Number(timeoutNs) / NS_PER_MS };
   return errorOf(() => {
-    if (session.queries.size >= QUERIES_MAX) throw new Error(`More than ${QUERIES_MAX} queries`);
+    if (session.queries.size >= QUERIES_MAX) throw new Error(queryLimitText(QUERIES_MAX));
     const onEnd = (ended: QueryStream) => session.queries.delete(ended);
     const stream = new QueryStream(seq, session.outbox, session.context.clock, progress, onEnd);
     // Outbox.compose() ensures that the reply to this request is sent before any query results.

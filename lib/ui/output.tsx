@@ -1,5 +1,6 @@
 /** Shows an expandable excerpt of the output from a failed handler or health check. */
 import { useState } from "preact/hooks";
+import { outputToShow } from "../base/failure_output.ts";
 import type { FailedRun } from "../deploy/model/inventory.ts";
 import { excerptOf } from "../deploy/model/log_lines.ts";
 
@@ -31,10 +32,9 @@ export function Output({ lines }: { lines: readonly string[] }) {
 export function RunOutput(
   { failure, output, explanation }: Pick<FailedRun, "failure" | "output" | "explanation">,
 ) {
-  const isTold = output.length === 1 && failure.endsWith(output[0]!);
   return (
     <>
-      <Output lines={isTold ? [] : output} />
+      <Output lines={outputToShow(failure, output)} />
       <Output lines={explanation} />
     </>
   );

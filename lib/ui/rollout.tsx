@@ -1,5 +1,6 @@
 /** Shows a running or failed rollout, with the current step, elapsed time and last line of output for each host. */
 import { useState } from "preact/hooks";
+import { outputToShow } from "../base/failure_output.ts";
 import type { FailedRun } from "../deploy/model/inventory.ts";
 import type { HostResult, RolloutView, RunningHost } from "../deploy/model/progress.ts";
 import { requesterText, versionText } from "../deploy/model/run_text.ts";
@@ -151,7 +152,7 @@ function Host({ row, onMember }: { row: HostRow } & OnMember) {
       <MemberLink name={member} onMember={onMember} />
       <span class="step">{step}</span>
       <span class="time">{durationMs !== undefined && `${Math.round(durationMs / 1000)} s`}</span>
-      {!failure.endsWith(lastLine) && <samp title={lastLine}>{lastLine}</samp>}
+      {outputToShow(failure, [lastLine]).length > 0 && <samp title={lastLine}>{lastLine}</samp>}
       {failure !== "" && (
         <p>
           <Sentence text={failure} />

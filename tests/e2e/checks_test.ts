@@ -69,7 +69,7 @@ testOurs(
     const bad = {
       dead: [{ http: "http://127.0.39.1:9/" }, /connection refused/],
       deadTls: [{ http: "https://127.0.39.1:9/" }, /connection refused/],
-      moved: [{ http: `http://${at}/moved` }, /^HTTP status 302: a check follows no redirect/],
+      moved: [{ http: `http://${at}/moved` }, /^HTTP status 302: health checks don't follow redirects/],
       wrong: [{ http: `http://a:secret@${at}/private` }, /^HTTP status 401$/],
       name: [{ http: `https://127.0.0.1:${tls}/` }, /certificate/],
       notTls: [{ http: `https://${at}/`, tls_skip_verify: true }, /^TLS: /],
@@ -207,7 +207,7 @@ testOurs(
       deepEqual(await runCommand(ours, ["drain", `-rpc-addr=${second.rpc}`, "-off"]), {
         code: 0,
         stdout: "The agent is not drained\n",
-        stderr: "The check 'web' fails, so its tags stay away: HTTP status 500\n",
+        stderr: "The check 'web' is failing, so its tags are not published: HTTP status 500\n",
       });
       await hasTags(ours, other, "db");
     });

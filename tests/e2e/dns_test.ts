@@ -107,7 +107,7 @@ test(
     match(faults, /:4: dns_ttl: Invalid dns_ttl: 500ms. Use 1s to 1h/);
     match(
       await validate({ dns_addr: "0.0.0.0:53", rpc_auth_file: "" }),
-      /^0 .*warning: dns_addr: DNS has no tokens/,
+      /^0 .*warning: dns_addr: DNS does not use tokens/,
     );
     match(
       await validate({ dns_addr: "0.0.0.0:53", allowed_networks: ["127.0.0.0/8"] }),

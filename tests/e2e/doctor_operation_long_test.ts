@@ -63,12 +63,12 @@ testFleet("a broken file, and then a valid edit, were never reloaded", {}, async
   await fleet.write("web3", "etc/more.json", { tags: { rack: "2" } });
   match(
     await fleet.sh("web2", "serf doctor"),
-    /^No problems found.*An edit of tags waits for 'serf reload' on web3/s,
+    /^No problems found.*A change to tags is waiting for 'serf reload' on web3/s,
   );
   await fleet.sh("web3", "serf reload");
   match(
     await fleet.sh("web2", "serf doctor"),
-    /^No problems found.\nNote \(key-readable\): Every user of web1, web2 and web3 .*\n$/,
+    /^No problems found.\nNote \(key-readable\): Any user on web1, web2 and web3 .*\n$/,
   );
 });
 

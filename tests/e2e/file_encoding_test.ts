@@ -7,7 +7,7 @@ import { inFolder } from "../support/installation.ts";
 const TAGS = '{\n"city": "Z\u00fcrich"}';
 const CONFIG = `{\n"tags": ${TAGS}}`;
 const WARNING =
-  "a character is lost, because it is not in UTF-8, but perhaps in Windows-1252. Save the file as UTF-8";
+  "a character cannot be read, because it is not valid UTF-8 (it may be Windows-1252). Save the file as UTF-8";
 
 function windows1252(text: string): Uint8Array {
   return Uint8Array.from(text, (char) => char.charCodeAt(0));

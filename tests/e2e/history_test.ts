@@ -31,7 +31,7 @@ testOurs("e2e: after a restart of all agents, history tells what happened before
     // The wording depends on whether it starts within a second of the report of its failure.
     await tells(
       "127.0.84.3",
-      /as web1, web2 and web3 saw it:\n[^]* The agent on web3 (ended unexpectedly, and started again|started again after it had ended unexpectedly)/,
+      /as web1, web2 and web3 saw it:\n[^]* The agent on web3 (exited unexpectedly, and started again|started again after exiting unexpectedly)/,
     );
     match(await historyOf("127.0.84.3"), /The agents on web1 and web2 restarted, from [\d:]+ until /);
     const found = JSON.parse(await historyOf("127.0.84.2", "-format=json", "-member=web3"));
@@ -66,7 +66,7 @@ testOurs(
 
       const second = await start(spec);
       const told = await commandAt(ours, second, "history", "-since=5min");
-      match(told, /The user event `deploy` arrived 2 times until /);
+      match(told, /The user event `deploy` arrived 2 times \(last at /);
       match(told, /A reload of the configuration failed on web1: \S+a\.json:1: retry_jion: unknown key/);
       match(told, /The agent on web1 restarted, which took /);
       match(await commandAt(ours, second, "history", "-member=wbe1"), /^No such member: /);

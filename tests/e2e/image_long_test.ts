@@ -78,7 +78,7 @@ testImage("a new member runs no old event, is not drained, and catches up", asyn
   await hosts.run("cp -a 2 3; cp -a 2 4");
   const agent = await hosts.boot(3, "three", "3", WEB);
   equal(await hosts.notesOf(3, "three"), "before");
-  match(agent.stdout, /comes from an image of the host 'original'.* discards /);
+  match(agent.stdout, /comes from an image of the host 'original'.* Discarding that host's drains/);
   await hosts.until("serf members -name=three -tag web=up | grep three");
   match(await hosts.ask(3, "deployed"), /deploy +v1 .*three/);
   equal(await hosts.run("cat 3/deployed"), "v1\n");
@@ -118,6 +118,6 @@ testImage("a clone under the old name announces no leave", async (hosts) => {
   ok(await clone.until("Node name conflicts"));
   await hosts.ask(3, "leave");
   await clone.ended();
-  match(clone.stdout, /No leave is announced, because the node at 127\.0\.0\.2:7946 has the same name/);
+  match(clone.stdout, /Not announcing the leave, because the node at 127\.0\.0\.2:7946 has the same name/);
   match(await hosts.run("serf members -name=original"), /127\.0\.0\.2:7946 +alive/);
 });

@@ -92,7 +92,7 @@ testInit("three hosts become a cluster with a label and a profile, in any order"
   const early = await two.run(join(secret, "-node=web -tag role=web"));
   match(
     early,
-    /^Warning: 192\.168\.7\.1:7946 refuses the connection\..*\nWarning: No member has accepted the key/,
+    /^Warning: 192\.168\.7\.1:7946 refused the connection\..*\nWarning: No member accepted the key/,
   );
   deepEqual(JSON.parse(await two.run("cat d/cluster.json")), {
     node_name: "web",
@@ -132,19 +132,22 @@ testInit("a second run changes nothing, and another key is refused", async (one,
   const other = secretIn(await two.run("serf init -dir=d"));
   await one.refuses(
     join(other),
-    /^This host has another key in \S+keyring\. .* remove that file and \S+cluster\.json/,
+    /^This host already has a different key in \S+keyring\. .* remove that file and \S+cluster\.json/,
   );
   await one.run(`rm d/cluster.json`);
-  await one.refuses(join(other), /keyring exists, but the configuration does not use it\. Move it away/);
+  await one.refuses(
+    join(other),
+    /keyring exists, but the configuration does not use it\. Move the existing file elsewhere/,
+  );
   await one.run(`rm d/keyring; ${join(other)}`);
 
   await two.run(`rm d/*; echo '{"encrypt_key": "${decodeSecret(other).key}"}' >d/own.json`);
   match(await two.run(join(other)), /^This host has this key in 'encrypt_key'/);
-  await two.refuses(join(secret), /^This host has another key in 'encrypt_key'/);
+  await two.refuses(join(secret), /^This host already has a different key in 'encrypt_key'/);
   await two.run('echo \'{"log_level": "info"}\' >d/own.json');
   await two.startAgent(`serf agent -config-dir=d -encrypt=${decodeSecret(other).key}`);
   match(await two.run(join(other)), /^This host has this key in the agent at 127\.0\.0\.1:7373/);
-  await two.refuses(join(secret), /^This host has another key in the agent/);
+  await two.refuses(join(secret), /^This host already has a different key in the agent/);
 });
 
 testInit("a secret that is damaged or in the wrong place is refused, and not shown", async (one, two) => {
@@ -153,17 +156,17 @@ testInit("a secret that is damaged or in the wrong place is refused, and not sho
   const cases: readonly (readonly [string, RegExp])[] = [
     [join(secret.slice(0, 60)), /^The secret is incomplete or damaged/],
     [join(secret.replace(":W", ":X")), /^The secret is incomplete or damaged/],
-    [join(secret.slice(3)), /^The input has no secret/],
-    [join(decodeSecret(secret).key), /^The input has no secret/],
-    ["serf init -dir=d -join=- </dev/null", /^The input has no secret/],
-    [`serf init -dir=d -join=${secret}`, /^Every user of this host can see a secret in an argument/],
-    [`serf init -dir=d -join=- ${secret}`, /^Every user of this host can see a secret in an argument/],
+    [join(secret.slice(3)), /^No join secret found in the input/],
+    [join(decodeSecret(secret).key), /^No join secret found in the input/],
+    ["serf init -dir=d -join=- </dev/null", /^No join secret found in the input/],
+    [`serf init -dir=d -join=${secret}`, /^Do not pass the secret as an argument, where any user/],
+    [`serf init -dir=d -join=- ${secret}`, /^Do not pass the secret as an argument, where any user/],
     [`serf init -dir=d -join=${body}`, /^Error reading the secret: open <hidden>: no such file/],
     ["serf init -dir=d -join=192.168.7.1", /^Error reading the secret: .* -join=- and paste the secret/],
     ["serf init -dir=d -join=", /^-join has no value/],
-    ["serf init -dir=d join", /^'serf init' has only flags/],
-    [join(secret, "-label=x"), /^-label does not go with -join/],
-    ["serf init -dir=d -print -tag a=b", /^-tag does not go with -print/],
+    ["serf init -dir=d join", /^'serf init' takes no positional arguments/],
+    [join(secret, "-label=x"), /^-label cannot be used with -join/],
+    ["serf init -dir=d -print -tag a=b", /^-tag cannot be used with -print/],
     ["serf init -dir=d -cluster=", /^-cluster has no value/],
     ["serf init -dir=d -cluster=../x", /^The name of a cluster has 1 to 32/],
     ["serf init -dir=d -port=70000", /^-port must be between/],
@@ -180,18 +183,24 @@ testInit("after a change of the key, only the newly printed secret works", async
   await one.startAgent();
   await one.run(`serf keygen >new; serf keys -install=- <new; serf keys -use=- <new`);
   await one.run(`echo ${decodeSecret(old).key} | serf keys -remove=-`);
-  await two.refuses(join(old), /^The agent at 192\.168\.7\.1:7946 has another key, .* 'serf init -print'/);
+  await two.refuses(
+    join(old),
+    /^The agent at 192\.168\.7\.1:7946 uses a different key, .* 'serf init -print'/,
+  );
 
-  await one.refuses(join(old), /^This host has another key in \S+\. The secret may be outdated: /);
+  await one.refuses(
+    join(old),
+    /^This host already has a different key in \S+\. The secret may be outdated: /,
+  );
 
   const printed = decodeSecret(await one.run("serf init -print"));
   equal(decodeSecret(await one.run("serf init -dir=d -print")).key, printed.key);
   equal(`${printed.key}\n`, await one.run("cat new"));
   const mislabelled = await two.run(`${join(encodeSecret({ ...printed, label: "old" }))}; rm -r d`);
-  match(mislabelled, /^Warning: 192\.168\.7\.1:7946 has closed the connection\. Compare its 'label'/);
+  match(mislabelled, /^Warning: 192\.168\.7\.1:7946 closed the connection\. Make sure that its 'label'/);
   const addresses = ["192.168.9.9:7946", ...printed.addresses];
   const partly = await two.run(join(encodeSecret({ ...printed, addresses })));
-  match(partly, /accepts the key\.\nWarning: 192\.168\.9\.9:7946 does not answer\./);
+  match(partly, /accepts the key\.\nWarning: 192\.168\.9\.9:7946 is not responding\./);
   ok(!partly.includes("No member"), partly);
 });
 
@@ -207,7 +216,7 @@ testInit("only those who may list the keys get the secret", async (one, two) => 
   const [, remedy] = /^Warning: Every user .* run: (.+)$/m.exec(await two.run("serf init -dir=d"))!;
   match(
     await two.run(remedy!),
-    /^Wrote \S+\/d\/access\.json\. .*\n.*\nThis takes effect when the agent starts again/,
+    /^Wrote \S+\/d\/access\.json\. .*\n.*\nRestart the agent to apply this change/,
   );
   match(await two.run(remedy!), /Nothing was changed/);
   const closed = await two.run(`rm d/*; echo '{"rpc_addr": "unix:rpc.sock"}' >d/rpc.json; serf init -dir=d`);
@@ -216,16 +225,19 @@ testInit("only those who may list the keys get the secret", async (one, two) => 
 
 testInit("a host in a cluster without a key is refused until it gives that up", async (one, two) => {
   await one.startAgent("serf agent");
-  await one.refuses("serf init -print", /^Error getting the secret: the agent runs without a key/);
+  await one.refuses(
+    "serf init -print",
+    /^Error getting the secret: the agent is running without an encryption key/,
+  );
 
   await two.run(
     `mkdir d; echo '{"snapshot_path": "${two.home}/snapshot", "rejoin_after_leave": true}' >d/own.json`,
   );
   const agent = await two.startAgent("serf agent -config-dir=d -join=192.168.7.1");
-  await two.refuses("serf init -dir=d", /in a cluster without a key: the agent at \S+ has other members\./);
+  await two.refuses("serf init -dir=d", /in an unencrypted cluster: the agent at \S+ lists other members\./);
   await two.run("serf leave");
   await agent.ended();
-  await two.refuses("serf init -dir=d", /in a cluster without a key: \S+snapshot has other members\./);
+  await two.refuses("serf init -dir=d", /in an unencrypted cluster: \S+snapshot lists other members\./);
   await two.run("rm snapshot; serf init -dir=d");
   equal(JSON.parse(await two.run("cat d/cluster.json")).snapshot_path, undefined, "it keeps its own path");
 });
@@ -236,14 +248,17 @@ testInit("the whole configuration is checked before anything is written", async 
     match(await one.run(`serf init -dir=d ${flags}`, 1), unwritten);
   }
   await one.refuses("serf init -dir=d -advertise=0.0.0.0", /Other members cannot reach 0\.0\.0\.0/);
-  await one.refuses("serf init -dir=/usr/local/d", /permission denied\. Give -dir a directory of your own/);
+  await one.refuses(
+    "serf init -dir=/usr/local/d",
+    /permission denied\. Set -dir to a directory that you can write to/,
+  );
   equal(await one.run("ls"), "");
   await one.run(`mkdir d; echo '{"tags_file": "tags"}' >d/own.json`);
   match(await one.run("serf init -dir=d -tag a=b", 1), unwritten);
   await one.run(`echo '{"log_levl": "info"}' >d/own.json`);
   match(await one.run("serf init -dir=d", 1), /own\.json.*log_levl/s);
   await one.run(`echo '{"label": "mine"}' >d/own.json`);
-  await one.refuses(join(secretIn(await two.run("serf init -dir=d"))), /has another value for 'label'/);
+  await one.refuses(join(secretIn(await two.run("serf init -dir=d"))), /sets 'label' to a different value/);
 
   // This handler is valid only together with the new snapshot.
   await one.run(
@@ -258,7 +273,10 @@ testInit("a host with several addresses says which one it has chosen", async (on
       ip link add docker0 type bridge; ip link set docker0 up; ip address add 172.17.0.1/16 dev docker0`);
   }
   const output = await one.run("serf init -dir=d");
-  match(output, /This host is 192\.168\.7\.1\.\nIt also has 172\.17\.0\.1 \(docker0\)\. .* set 'advertise'/);
+  match(
+    output,
+    /This host is 192\.168\.7\.1\.\nOther addresses: 172\.17\.0\.1 \(docker0\)\. .* set 'advertise'/,
+  );
   const chosen = await two.run("serf init -dir=d -advertise=172.17.0.1:8000");
   match(chosen, /This host is 172\.17\.0\.1\.\nStart the agent/);
   deepEqual(decodeSecret(chosen).addresses, ["172.17.0.1:8000"]);
@@ -267,7 +285,7 @@ testInit("a host with several addresses says which one it has chosen", async (on
   await one.refuses("serf init -dir=public", /^This host needs -advertise, .* docker0, .*=203\.0\.113\.5/);
   await one.refuses(
     `echo ${secretIn(chosen)} | serf init -dir=public -join=- -advertise=203.0.113.5 -port=8000`,
-    /^The secret has only addresses of this host/,
+    /^The join secret lists only this host's own addresses/,
   );
   await one.asRoot("ip link delete docker0");
   await one.refuses("serf init -dir=public", /use -advertise=203\.0\.113\.5/);
@@ -301,7 +319,7 @@ testInit("-access=group warns of an RPC socket that the group cannot open", asyn
       `mkdir ${mode}; echo '{"rpc_addr": "unix:rpc.sock", "rpc_socket_mode": "${mode}"}' >${mode}/rpc.json
       serf init -dir=${mode} -access=group`,
     );
-  match(await initWith("0600"), /^Warning: The mode of the RPC socket may keep the group out/m);
+  match(await initWith("0600"), /^Warning: The RPC socket's permissions may lock the group out/m);
   ok(!(await initWith("0666")).includes("Warning"));
 });
 
@@ -309,7 +327,7 @@ testInit("options to join can be there before, and a name outlasts the members",
   await one.asRoot("echo 192.168.7.2 seeds.example >>/etc/hosts");
   await one.run(`mkdir d; echo '{"retry_join": ["192.168.7.2"]}' >d/own.json`);
   const first = await one.run("serf init -dir=d -retry-join=seeds.example");
-  match(first, /^Warning: The configuration names hosts to join/m);
+  match(first, /^Warning: The configuration already lists hosts to join/m);
   const secret = secretIn(first);
   deepEqual(decodeSecret(secret).addresses, ["seeds.example", "192.168.7.1:7946"]);
   await two.run(`mkdir d; echo '{"join_command": "echo 192.168.7.1"}' >d/own.json; ${join(secret)}`);
@@ -333,7 +351,7 @@ testInit("a named cluster runs beside another one, and its scripts act on it", a
   await one.run("serf init -dir=plain");
   await one.startAgent("serf agent -config-dir=plain");
   const taken = await one.run("serf init -dir=second -access=group");
-  match(taken, /^Warning: The port 7946 is taken\..*\nWarning: The port 7373 is taken\./);
+  match(taken, /^Warning: Port 7946 is already in use\..*\nWarning: Port 7373 is already in use\./);
 
   const output = await one.run("serf init -dir=d -cluster=cache -access=group");
   ok(!output.includes("Warning"), output);

@@ -75,7 +75,7 @@ for (const rejoins of [false, true]) {
           !rejoins,
         );
         equal(
-          /web skipped the user events that were sent after the leave/.test(await seed.run("history")),
+          /web skipped the user events sent since leaving the cluster/.test(await seed.run("history")),
           !rejoins,
         );
         const { stdout } = await runCommand(ours, ["doctor", "-format=json", `-rpc-addr=${web.agent.rpc}`]);

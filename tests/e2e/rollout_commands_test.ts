@@ -62,7 +62,7 @@ Deno.test({
 async function filters(operator: Operator): Promise<void> {
   equal(
     await operator.type("serf rollout -tag env=prod deploy v0", 1),
-    "Error planning the roll-out: -tag env=prod also matches preprod. Write 'env=^prod$' for whole values, or 'env=.*prod' for parts too\n",
+    "Error planning the rollout: -tag env=prod also matches preprod. Use 'env=^prod$' for an exact match, or 'env=.*prod' to allow partial matches\n",
   );
   match(
     await operator.type("serf rollout -tag 'env=staging|prod' deploy v0", 1),
@@ -70,12 +70,12 @@ async function filters(operator: Operator): Promise<void> {
   );
   equal(
     await operator.type("serf rollout -tag role=WEB deploy v0", 1),
-    "-tag role=WEB selects no member. Choose among the values 'web'\n",
+    "-tag role=WEB selects no members. Available values: 'web'\n",
   );
   await operator.type("serf rollout -node= deploy v0", 1);
   match(
     await operator.type("serf rollout -dry-run -tag env=pre deploy"),
-    /^Warning: .* only a part of preprod.*\nweb2\nPlan/,
+    /^Warning: .* only partially matches preprod.*\nweb2\nPlan/,
   );
   match(await operator.type("serf rollout -dry-run -tag 'env=^prod$' deploy"), /^web1\nPlan/);
   match(await operator.type("serf rollout -dry-run -tag 'env=.*prod' deploy"), /^web2\nweb1\nPlan/);
@@ -138,7 +138,7 @@ async function goBack(operator: Operator): Promise<void> {
   match(await operator.type("serf deployed"), /^deploy +bad +web2 +FAILED .*\ndeploy +v2 beta +web1 /);
   match(
     await operator.type("serf rollout -watch deploy", 1, operator.other),
-    /^None runs[^]*\nStopped: 0 ok, 1 failed/,
+    /^No rollout of 'deploy' is running[^]*\nStopped: 0 ok, 1 failed/,
   );
   const advice = /To go back, run: (.*)/.exec(output)![1]!;
   match(

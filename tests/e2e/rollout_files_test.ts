@@ -70,19 +70,25 @@ testOurs(
         const [line, error] of [
           ["serf rollout -file=none deploy v3", /open none: no such file or directory/],
           ["serf rollout -file=build deploy v3", /build is a directory\. Pack it/],
-          ["serf rollout -file=build/* deploy v3", /-file takes no pattern\. Repeat it for each file/],
-          ["serf rollout -file=app=build/* deploy v3", /no such file or directory\. -file takes no pattern/],
-          ["serf rollout -file=~/app deploy v3", /has not expanded the ~\. Write \$HOME/],
+          [
+            "serf rollout -file=build/* deploy v3",
+            /-file does not support wildcards\. Repeat it for each file/,
+          ],
+          [
+            "serf rollout -file=app=build/* deploy v3",
+            /no such file or directory\. -file does not support wildcards/,
+          ],
+          ["serf rollout -file=~/app deploy v3", /did not expand the ~\. Use \$HOME/],
           [
             "serf rollout -dry-run deploy v3",
             /No live member has the files of v3, so it would fail on web2 and web3/,
           ],
           ["serf rollout -file= deploy v3", /-file has no path/],
-          ["serf rollout -file=- deploy v3", /needs a name\. Write -file=NAME=-/],
+          ["serf rollout -file=- deploy v3", /needs a name\. Use -file=NAME=-/],
           ["true | serf rollout -file=app=- deploy v3", /the pipe for app is empty/],
           ["serf rollout -file=a=- -payload-file=- deploy", /Standard input can be read only once/],
-          ["serf rollout -file=..=config deploy v3", /'\.\.' cannot be the name of a file/],
-          ["serf rollout -file=config -file=./config deploy v3", /two files have the name 'config'/],
+          ["serf rollout -file=..=config deploy v3", /'\.\.' is not a valid file name/],
+          ["serf rollout -file=config -file=./config deploy v3", /two files are named 'config'/],
           [
             "serf rollout -file=build/app -file=b=build/app deploy v3",
             /more than 4000000 bytes.*files_size_limit/,
@@ -100,7 +106,7 @@ testOurs(
       match(await type("serf rollout -file config empty deploy v3", 1), /-file takes one path/);
       match(
         await type("bash -c 'serf rollout -dry-run -file=<(echo 1) -file=b=<(echo 2) deploy v3'"),
-        /^Warning: .* named '\d+'\. To name it, write -file=NAME=<\(COMMAND\).*\n(?!Warning)/,
+        /^Warning: .* named '\d+'\. To choose a name, use -file=NAME=<\(COMMAND\).*\n(?!Warning)/,
       );
       await type("serf rollout -dry-run deploy v1");
       // The agent has taken the first file when the command reads the pipe. It must not have stored it.
@@ -115,7 +121,7 @@ testOurs(
             "serf rollout -file=a=- -file=changing deploy v3",
           1,
         ),
-        /changing has changed while it was read/,
+        /changing changed while it was being read/,
       );
 
       equal(await type("find *.snapshot.files tmp/* -perm /077 -path '*files*'"), "");

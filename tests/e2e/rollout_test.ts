@@ -161,7 +161,7 @@ testOurs(
         else {await eventually(
             "the command has stopped it",
             PATIENCE_MS,
-            () => command.stderr.includes("No further host starts"),
+            () => command.stderr.includes("No more hosts will start deploying"),
           );}
         mayEnd.resolve();
         ok(await command.ended() !== 0);
@@ -179,7 +179,7 @@ testOurs(
       const none = await rollout(front, "restart");
       deepEqual([none.code, (none.stdout + none.stderr).trim()], [
         1,
-        "No selected member has a handler for 'user:restart'. Check the name, and reload the agents after a change of their handlers",
+        "No selected member has a handler for 'user:restart'. Check the name. If you changed the handlers, reload the agents",
       ]);
     }),
 );
@@ -219,7 +219,7 @@ testOurs(
       await eventually("it serves", PATIENCE_MS, async () =>
         await commandAt(OURS!, agent, "services") === "web  1 of 1\n");
       const outage =
-        "Warning: no host may be left to serve web during a drain. To avoid that, keep a further host healthy\n";
+        "Warning: no host may be left to serve web during a drain. To avoid downtime, run the service on a second host\n";
       equal(notes(await rollout(agent, "deploy", "v2")), outage);
       const back = await rollout(agent, "deploy", "v1");
       equal(back.code, 0);

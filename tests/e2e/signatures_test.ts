@@ -68,6 +68,7 @@ testOurs(
       for (const [line, cause] of REFUSED) {
         const output = await signingShell(farm, agent, line);
         match(output, new RegExp(`^web1 +FAILED .*${cause.source}`, "m"), `${line}\n${output}`);
+        ok(!/^ +Refused: /m.test(output), output);
         ok(!/[0-9a-f]{64}/.test(output + agent.output), output);
       }
       equal(await Deno.readTextFile(`${farm.directory}/runs`), "");

@@ -25,7 +25,7 @@ testOurs(
         screens.replace(/\s+/g, " "),
         /`shop v1` was refused on web1.* Sign it with a listed key\. The running version is unchanged/,
       );
-      ok(!/taken back|serf rollback/i.test(screens), screens);
+      ok(!/(?:taken|rolled) back|serf rollback/i.test(screens), screens);
 
       const secret = `echo A=2 >.env; ${V2}; roll -retain -keep-files -file=.env -file=serf.sig shop v2`;
       match(await shell(secret), /^Done: 1 ok\. Retained$/m);

@@ -102,7 +102,7 @@ testOnDisk(
           snapshot: "event-clock: 1",
           history: "witness",
           keyring: NEW_KEY,
-          log: "has answered after",
+          log: "responded after",
         };
         for (const [file, text] of Object.entries(written)) {
           await eventually(
@@ -161,7 +161,7 @@ testOnDisk("members of the library with a frozen disk answer, on each runtime", 
       equal(await child.ended(), 0);
       match(
         child.stderr,
-        /^(serf-agent: The last changes of \S+ can be lost: its disk has not answered for 5.0 s\n){1,3}$/,
+        /^(serf-agent: The latest changes to \S+ may be lost: the disk has not responded for 5.0 s\n){1,3}$/,
       );
     }
   });

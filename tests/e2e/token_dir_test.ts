@@ -80,7 +80,7 @@ testHost("the modes of the files decide who may do what", async (host) => {
   match(await host.run(second, 1), /the agent at 127\.0\.0\.1:7373 uses \/run\/serf/);
   match(
     await host.run(`mkdir -m 777 open; ${second} -token-dir=open`, 1),
-    /another user can write in this directory/,
+    /another user can write to this directory/,
   );
   await host.start(
     `echo '{"read_tokens": {"a": "b"}}' >tokens.json; ${second} -token-dir=own -config-file=tokens.json`,

@@ -73,7 +73,7 @@ testFaults(
         return Math.abs(Number(ms) - 600) < 100;
       }, 2_000);
       const [finding] = await doctor.finds(HEALTHY, ["network-slow o01"]);
-      match(finding!.text, /probe timeout of the profile `lan` is 500 ms/);
+      match(finding!.text, /probe timeout of the `lan` profile is 500 ms/);
     });
 
     await step("two clusters that are merged by accident", async () => {
@@ -86,7 +86,7 @@ testFaults(
         async () => await statusAt(cluster, "o09") === "alive",
       );
       const [finding] = await doctor.comesToFind(HEALTHY, ["clusters-merged o08,o09"]);
-      ok(finding!.evidence.includes(`o08 joined ${address} then.`), JSON.stringify(finding));
+      ok(finding!.evidence.includes(`o08 joined ${address} at that time.`), JSON.stringify(finding));
     });
   },
   CAN_FILTER && CAN_FAKE_TIME,

@@ -24,7 +24,7 @@ const DEBUG = { args: ["-log-level=debug"] };
 const OBSERVE_MS = 7_000;
 /** The number of idle connections that each of our agents keeps to other members. */
 const HELD = 3;
-const STREAM_LOST = /^.*Connection to (\S+) has ended without a goodbye.*$/gm;
+const STREAM_LOST = /^.*Connection to (\S+) closed unexpectedly.*$/gm;
 const PROCESS_ENDED = /^.*Marking (\S+) as failed: its process has ended.*$/gm;
 
 /** The member with a firewall that rejects TCP. */

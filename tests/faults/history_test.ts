@@ -25,7 +25,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     for (const side of [LEFT, RIGHT]) {
       await cluster.agree(undefined, side, (name) => side.includes(name) ? "alive" : "failed");
     }
-    match(await doctor.ask("o01", "history"), / failed, or the network to them is cut\./);
+    match(await doctor.ask("o01", "history"), / failed, or a network partition cut them off\./);
     lab.setAll({});
     await cluster.agree();
     for (const asker of ["o03", "o06"]) {

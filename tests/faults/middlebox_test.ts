@@ -42,7 +42,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     async () => {
       // An MTU of 1280 leaves 1260 bytes for the header and the payload of UDP.
       await using tunnel = await Firewall.drop(lab, host, { input: "udp length > 1260" });
-      match(await doctorsAdvice(cluster), /Set the MTU .* set the option packet_size to 1200 on all agents/);
+      match(await doctorsAdvice(cluster), /Set the MTU .* set 'packet_size' to 1200 on all agents/);
       for (const name of MEMBERS) {
         const { config } = cluster.agent(name).spec;
         await cluster.agent(name).stop("SIGTERM");

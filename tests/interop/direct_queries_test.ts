@@ -55,7 +55,7 @@ testMixed(
     );
     try {
       await Array.fromAsync(asker!.query("huge", "", { nodes: ["o2"], timeoutMs: 60_000 }));
-      match(logged.join(), /Lost the response of o2 to the query huge/);
+      match(logged.join(), /Lost the response from o2 for query huge/);
       const reply = crypto.getRandomValues(new Uint8Array(20_000));
       answerer!.answer("dump", () => reply);
       // The agent handles the requests of a client in order, so it has the subscription after this one.

@@ -28,8 +28,8 @@ testMixed(
       match(
         doctor.stdout,
         name === "o1"
-          ? /^No problems found\.\n.* of h1 and h2 were not checked\./
-          : /^No problems found\.\nLittle was checked/,
+          ? /^No problems found\.\n.* on h1 and h2 were not checked\./
+          : /^No problems found\.\nOnly member failures and query responses were checked/,
       );
       equal(doctor.code, 0);
     }

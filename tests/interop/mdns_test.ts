@@ -19,9 +19,7 @@ Deno.test({
       ],
       [
         [`-discover=${"x".repeat(70)}`],
-        `Error starting mDNS listener: the name of the cluster does not fit into a DNS name: ${
-          "x".repeat(70)
-        }`,
+        `Error starting mDNS listener: the cluster name does not fit in a DNS name: ${"x".repeat(70)}`,
       ],
     ];
     for (const [args, line] of cases) {

@@ -93,7 +93,7 @@ Deno.test("the command of a package that npm has not built says what to do", () 
     );
     const { code, stderr } = await runCommand("node", [`${folder}/packaging/npm/serf.js`], { env: ENV });
     equal(code, 1);
-    match(stderr, /^serf: npm has not built this package: .*--ignore-scripts=false.*\n$/);
+    match(stderr, /^serf: npm did not build this package: .*--ignore-scripts=false.*\n$/);
   }));
 
 Deno.test("'deno install' installs main.ts from a URL, and no debugger stays open after SIGUSR1", () =>

@@ -29,7 +29,7 @@ testReleased(
       const refused = await runCommand(ours, ["drain", `-rpc-addr=${old.rpc}`]);
       match(
         refused.stdout + refused.stderr,
-        /^Error draining: this agent has neither checks nor this command/,
+        /^Error draining: this agent does not support health checks or draining/,
       );
       await old.signal("SIGTERM");
       ok(!old.output.includes(directory), `no warning names a file: ${old.output}`);

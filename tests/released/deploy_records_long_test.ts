@@ -40,7 +40,7 @@ const GROUPS = {
   "the targets": ({ name }) => name !== LEADER,
 };
 
-/** The hosts that run 1.8.0 at first, and those that run it for the last command. */
+/** Which hosts run 1.8.0 at the start, and which run it for the last command. */
 const MIXES = [
   ["the leader", "the leader", COMMON_ROWS],
   ["no host", "all hosts", COMMON_ROWS],

@@ -35,7 +35,10 @@ Deno.test({
         /^web1 +ok .* code1;key;$/m,
       );
       const line = "rollout -retain -keep-files -file=app=code2 deploy v2";
-      match(await type(older, line), /^This agent is older than 1\.6\.0, and lacks -keep-files\..*\n$/);
+      match(
+        await type(older, line),
+        /^This agent is older than 1\.6\.0 and does not support -keep-files\..*\n$/,
+      );
       match(
         await type(ours, line),
         /^web1 +ok .* code2;key;\nKept from v1@\w{8}: key\nDone: 1 ok\. Retained$/m,

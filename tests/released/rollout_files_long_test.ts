@@ -38,10 +38,10 @@ Deno.test({
 
       match(
         await type(older, "rollout", "-file=app", "deploy", "v1"),
-        /this agent is older than 1\.5\.0, and has done nothing/,
+        /this agent is older than 1\.5\.0, so nothing was done/,
       );
       const first = await type(ours, "rollout", "-retain", "-file=app", "deploy", "v1");
-      match(first, /^Warning: the payload goes without the files to web1/);
+      match(first, /^Warning: the files will not be sent with the payload to web1/);
       match(first, /^web1 +ok .* v1\nweb2 +ok .* content\nDone: 2 ok\. Retained$/m);
       match(
         await type(older, "rollout", "-retain", "deploy", "v1"),

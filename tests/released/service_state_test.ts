@@ -31,7 +31,7 @@ testReleased(
       const doctor = await runCommand(ours, ["doctor", `-rpc-addr=${viewer.rpc}`]);
       match(
         doctor.stdout,
-        /No copy of the service `web` passes\. It fails on web3[^]*\n {2}\| {3}KeyError\n/,
+        /No copy of the service `web` is passing\. It is failing on web3[^]*\n {2}\| {3}KeyError\n/,
       );
 
       // Older members learn of this tag together with the failed run.

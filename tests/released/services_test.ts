@@ -39,7 +39,7 @@ testReleased(
         runCommand(ours, [name, `-rpc-addr=${agent.rpc}`, ...args]);
       match(
         (await at("services")).stderr,
-        /^2 members cannot report copies that do not pass: web1 and web2\./,
+        /^2 members cannot report copies that are not passing: web1 and web2\./,
       );
       for (const { code, stdout, stderr } of [await at("drain", older, "web"), await at("services", older)]) {
         equal(code, 1);
@@ -47,7 +47,7 @@ testReleased(
       }
       match(await commandAt(theirs, older, "members", "-name=web2"), /web=8080/);
       const retain = await at("event", older, "-retain", "motd", "a");
-      match(retain.stdout + retain.stderr, /older than 1\.3\.0, and has done nothing/);
+      match(retain.stdout + retain.stderr, /older than 1\.3\.0, so nothing was done/);
       await commandAt(ours, host, "event", "-retain", "motd", "b");
       for (const agent of [hub, older]) {
         await eventually("the plain event", PATIENCE_MS, () =>

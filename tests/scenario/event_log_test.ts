@@ -65,7 +65,7 @@ Deno.test("event log: a gap holds later events back for 5 s, is then reported, a
   deepEqual([heard(c!), gaps], [[], []]);
   cluster.runFor(1_700);
   deepEqual([heard(c!), gaps], [["second0"], [{ sender: "n0", count: 1 }]]);
-  equal(c!.logger.lines.filter((line) => line.includes("Missed 1 user event of n0")).length, 1);
+  equal(c!.logger.lines.filter((line) => line.includes("Missed 1 user event from n0")).length, 1);
   faults.heal();
   cluster.runFor(10_000);
   deepEqual(heard(c!), ["second0", "first0"]);

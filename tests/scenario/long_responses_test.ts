@@ -53,7 +53,7 @@ Deno.test("long response: on a slow link, the asker gets each one or learns that
   for (const { answers, lost } of results) {
     deepEqual(lost, "n1" in answers ? undefined : { n1: "it did not arrive before the end of the query" });
   }
-  ok(cluster.node(0).logger.count(/Lost the response of n1 to the query 2000/) > 0);
+  ok(cluster.node(0).logger.count(/Lost the response from n1 for query 2000/) > 0);
   ok(cluster.node(1).logger.count(/response to n0: it did not get its turn before the deadline/) > 0);
 });
 

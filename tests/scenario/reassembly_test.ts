@@ -31,7 +31,7 @@ Deno.test("reassembly: the first host rejoins when its network comes up late, an
   b.agent.userEvent("notify", new TextEncoder().encode("missed"), false);
   site.start(a);
   await run(20_000);
-  equal(statusOf(a), "n0 cannot reach its earlier members: run 'serf doctor'.");
+  equal(statusOf(a), "n0 cannot reach any previously known member: run 'serf doctor'.");
   const { findings } = await site.until(a.agent.diagnose(false));
   deepEqual(findings.map(({ code }) => code), ["rejoin-failed"]);
   match(findings[0].advice, /`serf force-leave n2; serf force-leave n1`/);

@@ -63,7 +63,7 @@ Deno.test("After a failed roll-out, another member's status says so at once, wit
   match(reportMetrics(reportOf(lb), true), /^serf_retained_failed_members\{name="deploy"\} 1$/m);
   // A diagnosis in a large cluster has no report of most members.
   deepEqual(diagnoseWithoutLinks(reportOf(lb)).map(({ text }) => text), [
-    "The service `web` fails on h1.",
+    "The service `web` is failing on h1.",
     "The last run of the event `deploy` has failed on h1.",
   ]);
 });
@@ -181,7 +181,7 @@ Deno.test("If all checks of a service fail, one finding says that it is down", a
   const { findings } = await doctor(fleet, lb);
   deepEqual(findings.map(({ code, text, members }) => [code, text, members]), [[
     "service-down",
-    "No copy of the service `web` passes. It fails on h1, h2 and h3: exit status 3.",
+    "No copy of the service `web` is passing. It is failing on h1, h2 and h3: exit status 3.",
     ["h1", "h2", "h3"],
   ]]);
   match(status(lb), /The service web is down\./);
@@ -207,7 +207,7 @@ Deno.test("A service that has never passed is only a note, until its retained ha
   const { findings, remarks } = await doctor(fleet, lb);
   deepEqual([findings, remarks], [[], [{
     code: "service-undeployed",
-    text: "The service web on h1 and h2 waits for the first roll-out of 'deploy'.",
+    text: "The service web on h1 and h2 is waiting for the first rollout of 'deploy'.",
     members: ["h1", "h2"],
   }]]);
   await fleet.rollOut(lb, "v1");
@@ -233,7 +233,10 @@ Deno.test("A service that vanishes while a roll-out reboots its host is noted", 
     h1.configure({ checks: [{ ...CHECK, tags: { db: "5432" } }] }).restart("host", 5_000, lb);
   h1.behave = () => ({ ms: 1_000, outcome: "works", atEnd: () => h1.after(500, reboot) });
   await fleet.rollOut(lb, "v1", { filterNodes: ["h1"] });
-  match(h1.log.join(), /The service web had a check before this start, and has none now/);
+  match(
+    h1.log.join(),
+    /The service web had a health check before the agent restarted, but no longer has one/,
+  );
 });
 
 Deno.test("The watch of the status shows the services, and a broken one in colour", async () => {

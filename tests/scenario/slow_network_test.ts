@@ -29,7 +29,7 @@ for (const [roundTripMs, jitterMs, size] of [[600, 0, 2], [600, 0, 5], [550, 0, 
     equal(lines.length, 1, lines.join("\n"));
     match(
       lines[0]!,
-      /Round trips to most members take up to [5-7][0-9]{2} ms, but the probe timeout is 500 ms: use the profile wan /,
+      /Round trips to most members take up to [5-7][0-9]{2} ms, but the probe timeout is 500 ms: use the wan profile /,
     );
     equal(cluster.countEvents("member-failed"), 0);
   });

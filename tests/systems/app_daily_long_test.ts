@@ -44,7 +44,10 @@ async function upgrade(host: BootedDebian, shared: string): Promise<void> {
 async function variables(host: BootedDebian): Promise<void> {
   const print = `${RUN} sh -c 'printf "%s|" "\${A-}" "\${B-}"'`;
   equal(await host.run("serf app env shop 2>/dev/null"), `A="it's\\nnew"\nB='two'\n`);
-  match(await host.run("serf app env shop 2>&1 >/dev/null"), /^Note: an earlier Serf installed this version/);
+  match(
+    await host.run("serf app env shop 2>&1 >/dev/null"),
+    /^Note: an older Serf release installed this version/,
+  );
 
   const { text } = codeBlocks(await readDocument("docs/apps.md")).find(({ text }) =>
     text.includes("app env")
@@ -98,7 +101,7 @@ async function privateTmp(host: BootedDebian): Promise<void> {
   const errorsOf = (command: string) => host.run(`${RUN} ${command} 2>&1 >/dev/null`);
   match(
     await errorsOf("tar -cf /tmp/backup.tar Procfile"),
-    /^Warning: \/tmp\/backup\.tar is deleted now.* \S+\/data instead\n$/,
+    /^Warning: \/tmp\/backup\.tar will be deleted.* \S+\/data instead\n$/,
   );
   match(await errorsOf("tar --file=/var/tmp/backup.tar -c Procfile"), /^Warning: \/var\/tmp\/backup\.tar /);
   equal(await errorsOf("mktemp") + await errorsOf("sh -c 'touch /tmp/a; rm /tmp/a'"), "");

@@ -161,6 +161,6 @@ async function kills(web1: BootedDebian, web2: BootedDebian): Promise<void> {
     explanation[0],
     /^serf: the process was killed by SIGKILL at \S+ systemd has restarted it (2|3) times$/,
   );
-  match(advice, /^Find what kills it on web2\./);
+  match(advice, /^Find out what is killing the process on web2\./);
   ok(!advice.includes("rollout"));
 }

@@ -82,7 +82,7 @@ async function fullDisk(host: BootedDebian): Promise<void> {
     await pack(host, { Procfile: WEB }, `head -c 20M /dev/${source} >large`);
     match(
       await failure(host, `${ROLLOUT} shop large`),
-      /FAILED .*The disk of \S+ is too full for this version/,
+      /FAILED .*Not enough disk space in \S+ for this version/,
     );
     equal(await host.run(`find ${ROOT}/versions -size +100k`), "");
   }
@@ -146,7 +146,7 @@ async function removedAndAdded(host: BootedDebian): Promise<void> {
   const untold = await host.run(
     `systemctl stop serf; serf app remove shop; rm -r ${ROOT}; systemctl start serf`,
   );
-  match(untold, /^Warning: the agent was not told/);
+  match(untold, /^Warning: could not notify the agent/);
   await addAgain();
   await host.run(`systemctl stop shop-web; rm -r ${ROOT}`);
   await addAgain();

@@ -27,9 +27,12 @@ testHost(
 
 async function openAgent(host: BootedDebian): Promise<void> {
   await startStrictAgent(host, "true");
-  match(await failure(host, "serf app add shop web"), /^The agent has no key.*'serf init -access=group'/);
+  match(
+    await failure(host, "serf app add shop web"),
+    /^The agent has no encryption key.*'serf init -access=group'/,
+  );
   await host.run("serf init && systemctl restart serf");
-  match(await failure(host, "serf app add shop web"), /^Every user of this host can get .* -access=group/);
+  match(await failure(host, "serf app add shop web"), /^Any user on this host can read .* -access=group/);
   await host.run("serf init -access=group");
   match(await failure(host, "serf app add shop web"), /and 'systemctl restart serf'\n$/);
   await host.run("systemctl restart serf");
@@ -97,7 +100,7 @@ async function craftedArchives(host: BootedDebian): Promise<void> {
     await host.run(
       `cd /root/source; tar -czPf ../app.tar.gz --transform='s|^planted|${name}|' Procfile link planted`,
     );
-    match(await failure(host, rollout), /FAILED .*tar has ended with/);
+    match(await failure(host, rollout), /FAILED .*tar failed with/);
   }
   equal(await host.run(`ls ${blog}`), "");
   await pack(host, { Procfile: WEB, "index.html": "v2" }, "cp /bin/sh rootsh; chmod 6777 rootsh .");
@@ -200,11 +203,11 @@ async function collisions(host: BootedDebian): Promise<void> {
   const before = await host.run(files);
   const many = Array.from({ length: 20 }, (_, index) => `process_with_a_long_name_${index}`).join(" ");
   const refusals = [
-    ["systemd logind", /This host has a unit systemd-logind\.service already/],
-    ["wiki web", /This host has a user app-wiki already/],
-    ["mine web", /This host has a file \/etc\/serf\/app-mine\.json already/],
-    ["blog web=8080", /The application shop has the port 8080/],
-    ["blog web=9000", /Another program has the port 9000/],
+    ["systemd logind", /This host already has a unit systemd-logind\.service/],
+    ["wiki web", /This host already has a user app-wiki/],
+    ["mine web", /This host already has a file \/etc\/serf\/app-mine\.json/],
+    ["blog web=8080", /The application shop is already using port 8080/],
+    ["blog web=9000", /Another program is already using port 9000/],
     [`blog ${many}`, /512/],
     [`shop ${many}`, /512/],
   ];
@@ -239,7 +242,7 @@ async function removal(host: BootedDebian): Promise<void> {
   const left =
     "find /etc /run/serf-apps -name '*shop*' -o -name '*blog*'; pgrep -u app-shop; systemctl -q --failed";
   equal(await host.run(left), "/etc/systemd/system/shop-web.service.d\n");
-  match(await failure(host, "serf app remove shop"), /This host has no application shop/);
+  match(await failure(host, "serf app remove shop"), /This host has no application named shop/);
   await host.run("serf app add shop web=8080/");
   await host.untilSucceeds("busybox wget -qO- http://127.0.0.1:8080 | grep -x v2");
   equal(await host.run(`cat ${ROOT}/data/upload`), "kept\n");

@@ -113,7 +113,7 @@ async function firstDeployments(lb: BootedDebian, reader: Reader): Promise<void>
   await reader.follow(ADD_BLOG);
   await lb.untilSucceeds("test $(serf services shop-web | grep -c '| not deployed yet') = 2");
   const doctor = (await lb.try("serf doctor")).stdout;
-  match(doctor, /The service blog-web on web1 and web2 waits for the first roll-out of 'blog'/);
+  match(doctor, /The service blog-web on web1 and web2 is waiting for the first rollout of 'blog'/);
   ok(!doctor.includes("No copy"), doctor);
   await packVersion(lb, "v1");
   await reader.follow(DEPLOY);
@@ -176,11 +176,11 @@ async function failedPreparations(lb: BootedDebian, web1: BootedDebian): Promise
   const build = await failure(lb, `${ROLLOUT} -file=.env shop v2`);
   match(
     build,
-    /web1 +FAILED .*build has ended with exit status 1: .*No module named vnev[^]*^Stopped: 0 ok, 1 failed/m,
+    /web1 +FAILED .*build failed with exit status 1: .*No module named vnev[^]*^Stopped: 0 ok, 1 failed/m,
   );
   await packVersion(lb, "v2", { "migrate.py": MIGRATE.replace("create", "craete") });
   const migration = await failure(lb, `${ROLLOUT} -file=.env shop v2`);
-  match(migration, /web1 +FAILED .*release has ended with exit status 1: .*"craete": syntax error/);
+  match(migration, /web1 +FAILED .*release failed with exit status 1: .*"craete": syntax error/);
   equal(await web1.run(state), before);
 }
 

@@ -53,7 +53,7 @@ testHost(
 
 async function django(host: BootedDebian): Promise<void> {
   await startStrictAgent(host, "serf init -access=group");
-  match(await failure(host, `${RUN} true`), /^This host has no application shop/);
+  match(await failure(host, `${RUN} true`), /^This host has no application named shop/);
   await host.run("serf app add shop web=8080/health");
   equal(await failure(host, `${RUN} true`), "shop is not deployed on this host yet\n");
   await pack(host, DJANGO);

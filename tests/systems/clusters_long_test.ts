@@ -43,11 +43,14 @@ async function warnsAndRefuses(host: BootedDebian): Promise<void> {
   await fails(
     host,
     "serf init -cluster=a -port=7946",
-    /^The port 7946 is taken by another program\. .* -port\n$/,
+    /^Port 7946 is already in use by another program\. .* -port\n$/,
   );
   const output = await host.run("serf init -cluster=a -port=8000");
-  match(output, /^Warning: The plain agent runs without a key.* systemctl disable --now serf$/m);
-  await fails(host, "serf init -cluster=b -port=8000", /^The port 8000 is taken by the cluster 'a'/);
+  match(
+    output,
+    /^Warning: The default cluster's agent is running as the same user and has no key.* systemctl disable --now serf$/m,
+  );
+  await fails(host, "serf init -cluster=b -port=8000", /^Port 8000 is already in use by the cluster 'a'/);
   await fails(host, `echo ${quoted(output)} | /shared/released init -dir=/root/d -join=-`, /later version/);
 
   // This cluster has no tokens, and yet commands find it.
@@ -114,10 +117,14 @@ async function explains({ web1, cache1 }: Site): Promise<void> {
     "serf members -cluster=cahce",
     /^This host has no cluster 'cahce'\. .*: default, cache\n$/,
   );
-  await fails(web1, "serf members -cluster=cache -rpc-addr=127.0.0.1:7373", /does not go with/);
+  await fails(web1, "serf members -cluster=cache -rpc-addr=127.0.0.1:7373", /cannot be used with/);
   await fails(web1, "serf event deploy -cluster=", /-cluster has no value/);
   await fails(web1, "SERF_CLUSTER=cache SERF_RPC_ADDR=127.0.0.1:7373 serf members", /name different agents/);
-  await fails(cache1, "serf members", /^No agent runs at 127\.0\.0\.1:7373\. .* run here: cache, sites$/m);
+  await fails(
+    cache1,
+    "serf members",
+    /^No agent is running at 127\.0\.0\.1:7373\. .* running on this host: cache, sites$/m,
+  );
   match(await web1.run("serf validate -cluster=cache"), /^4 files read/);
   match(
     await web1.run("SERF_CLUSTER=cache serf handlers test member-join"),

@@ -53,8 +53,8 @@ async function mkdirWithoutSetgid(host: BootedDebian): Promise<void> {
 async function wrongGroup(host: BootedDebian): Promise<void> {
   await host.run(`printf '[Service]\\nExecStartPre=+/bin/chmod g-s /run/serf/write\\n' >${DROP_IN}
     systemctl daemon-reload; systemctl restart serf`);
-  match((await host.run("serf doctor")).replace(/\s+/g, " "), /the token there has another group/);
-  await host.untilSucceeds("journalctl -u serf | grep 'the group of /run/serf/write cannot deploy'");
+  match((await host.run("serf doctor")).replace(/\s+/g, " "), /the token file belongs to a different group/);
+  await host.untilSucceeds("journalctl -u serf | grep 'the group that owns /run/serf/write cannot deploy'");
   await host.run(
     `rm ${DROP_IN}; systemctl daemon-reload; systemctl restart serf; ! serf doctor | grep token`,
   );

@@ -12,18 +12,29 @@ testServices("serf init makes two packaged services an encrypted cluster", 2, as
   const [one, two] = hosts as [BootedDebian, BootedDebian];
   await one.connect([two]);
   await one.run("dpkg-deb --extract /shared/ours.deb /root/unpacked");
-  await fails(one, "/root/unpacked/usr/bin/serf init", /^This host has no user _serf, .* -dir\n$/);
+  await fails(
+    one,
+    "/root/unpacked/usr/bin/serf init",
+    /^The service is not installed: this host has no _serf user\. .* -dir\n$/,
+  );
   for (const [name, host] of Object.entries({ one, two })) await host.run(`hostname ${name}; ${INSTALL}`);
   await refuseOpenCluster(one, two);
-  await fails(one, `${AS_NOBODY} serf init`, /keyring\.json: permission denied\. Use sudo, or -dir\n$/);
+  await fails(
+    one,
+    `${AS_NOBODY} serf init`,
+    /keyring\.json: permission denied\. Use sudo, or choose another directory with -dir\n$/,
+  );
 
   const secret = await initFirst(one);
   await fails(two, `echo ${secret.slice(0, -1)} | serf init -join=-`, /^The secret is incomplete or damaged/);
-  await fails(two, `serf init -join=${secret}`, /^Every user of this host can see a secret in an argument/);
+  await fails(two, `serf init -join=${secret}`, /^Do not pass the secret as an argument, where any user/);
   // As after an installation from an archive, the service has not yet made its directories.
   await two.run("systemctl stop serf && rm -r /etc/serf /var/lib/serf");
   const join = `umask 077; echo ${secret} | serf init -join=-`;
-  match(await two.run(join), /^Warning: 10\.0\.0\.1:7946 runs without a key\. Restart its agent/m);
+  match(
+    await two.run(join),
+    /^Warning: 10\.0\.0\.1:7946 is running without a key\. If you already ran 'serf init' there, restart its agent/m,
+  );
   await checkFiles(two);
   for (const host of hosts) await host.run("systemctl restart serf");
   await one.untilSucceeds("serf members -status=alive | grep '^two .*10.0.0.2:7946'");
@@ -42,7 +53,7 @@ testServices("serf init makes two packaged services an encrypted cluster", 2, as
 
 async function refuseOpenCluster(one: BootedDebian, two: BootedDebian): Promise<void> {
   await two.run("serf join 10.0.0.1");
-  await fails(two, "serf init", /^This host is in a cluster without a key: .* run 'serf leave'/);
+  await fails(two, "serf init", /^This host is already in an unencrypted cluster: .* run 'serf leave'/);
   await two.run("serf leave");
   await two.untilService("inactive");
   await one.untilSucceeds("serf members -status=left | grep two");
@@ -53,7 +64,10 @@ async function initFirst(host: BootedDebian): Promise<string> {
   const [warning, wrote, start, further, secret, ...rest] = (await host.run("umask 077; serf init")).split(
     "\n",
   );
-  match(warning!, /^Warning: Every user of this host can get the key .* run: sudo serf init -access=group$/);
+  match(
+    warning!,
+    /^Warning: Any user on this host can deploy, and can get the encryption key .* run: sudo serf init -access=group$/,
+  );
   equal(wrote, "Wrote /etc/serf/cluster.json and /var/lib/serf/keyring.json. This host is 10.0.0.1.");
   equal(start, "Start the agent: systemctl restart serf");
   equal(further, "On each further host, run `sudo serf init -join=-` and paste this secret:");
@@ -67,7 +81,11 @@ async function initAfterPurge(host: BootedDebian, secret: string): Promise<void>
   const join = `echo ${secret} | serf init -join=-`;
   const dropIns = "/etc/systemd/system/serf.service.d";
   await host.run(`apt-get purge -y serf && ${INSTALL}`);
-  await fails(host, join, /^\/etc\/serf\/cluster\.json exists, but \S+keyring\.json does not\. Move it away/);
+  await fails(
+    host,
+    join,
+    /^\/etc\/serf\/cluster\.json exists, but \S+keyring\.json does not\. Move the existing file elsewhere/,
+  );
   await host.run(`set -e
     rm /etc/serf/cluster.json
     mkdir ${dropIns}; cp /usr/share/doc/serf/serf.service.d/10-strict.conf ${dropIns}

@@ -62,7 +62,7 @@ async function refusesTakenPort(host: BootedDebian): Promise<void> {
   await host.run(`set -e; rm /etc/serf/new.json; systemctl stop serf; ${setService("")}
     systemd-run --quiet --unit=swarm /shared/hashicorp-serf agent -rpc-addr=127.0.0.1:7000`);
   await host.untilSucceeds("serf members -rpc-addr=127.0.0.1:7000");
-  match((await host.try("serf init")).stdout, /^The port 7946 is taken by another program/);
+  match((await host.try("serf init")).stdout, /^Port 7946 is already in use by another program/);
   match(await host.run("serf init -port=8000 && systemctl start serf && serf members"), /:8000 +alive/);
 }
 
@@ -78,7 +78,7 @@ async function purges(host: BootedDebian): Promise<void> {
     ${setService("Nice=1")}`);
   match(
     await host.run("dpkg --purge serf"),
-    /^serf: \/var\/lib\/serf was not removed, because it has other files/m,
+    /^serf: \/var\/lib\/serf was not removed, because it contains files that are not the agent's/m,
   );
   const rest = await host.run(
     `umount /var/lib/serf@cache; rm -r /var/lib/serf@cache; find /srv /var/lib/serf* ${DROP_INS} ! -type d | sort`,

@@ -20,10 +20,10 @@ testServices("the first host rejoins after a reboot in which its network comes u
   await two.run("ip link set port0 nomaster");
   await one.bootAgain();
   await one.untilSucceeds("journalctl -b -u serf | grep 'Failed to re-join any previously known node'");
-  match((await one.try("serf status")).stdout, /one cannot reach its earlier members/);
+  match((await one.try("serf status")).stdout, /one cannot reach any previously known member/);
   match(
     (await one.try("serf doctor")).stdout,
-    /WARNING: one .* is alone: it cannot reach its earlier members/,
+    /WARNING: one .* is alone: it cannot reach any previously known member/,
   );
   equal(await one.run("serf force-leave three"), "");
   await two.run("ip link set port0 master eth0");

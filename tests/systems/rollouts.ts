@@ -74,13 +74,13 @@ async function rollingReboot({ lb, web1, web2, reader }: Site): Promise<void> {
     for (const [name, host] of Object.entries({ web1, web2 })) {
       await host.untilRebooting();
       const stdout = await lb.run("serf doctor");
-      ok(stdout.includes(`${name} restarts for the roll-out of 'reboot'`), stdout);
+      ok(stdout.includes(`${name} is restarting for the rollout of 'reboot'`), stdout);
       match(stdout, /^No problems found/);
       await host.bootAgain();
     }
   };
   await Promise.all([reader.follow(REBOOT!), attend()]);
-  match(await lb.run("serf history"), /web1.* expected to restart for the roll-out of .?reboot/);
+  match(await lb.run("serf history"), /web1.* expected to restart for the rollout of .?reboot/);
 }
 
 /** The reboot ends the command. The other web server needs no reboot. */
@@ -88,11 +88,11 @@ async function leaderReboots({ lb, web1, web2 }: Site): Promise<void> {
   const agent = await web2.run(AGENT);
   await web1.run(`${NEED_REBOOT}; ${inBackground(`${ROLLOUT} -retain reboot monthly`)}`);
   await web1.untilRebooting();
-  match(await lb.run("serf doctor"), /web1 restarts for the roll-out of 'reboot'/);
+  match(await lb.run("serf doctor"), /web1 is restarting for the rollout of 'reboot'/);
   await lb.run(inBackground("serf rollout -watch reboot"));
   await lb.untilSucceeds("grep 'Waiting for the leader web1, which restarts' /root/job");
   await web1.bootAgain();
-  match(await web1.run("cat /root/job"), /`serf rollout -watch reboot` shows its result/);
+  match(await web1.run("cat /root/job"), /To see the result, run `serf rollout -watch reboot`/);
   match(await jobOutput(lb), /^Done: 1 ok, 1 skipped\. Not needed: web2\. Retained\nexit 0\n$/m);
   match(
     await web1.run("serf rollout -watch reboot"),
@@ -139,7 +139,7 @@ async function hostStaysAway({ lb, web1, web2 }: Site): Promise<void> {
   match(output, /^web1 +UNKNOWN .* it has not returned from its restart within 10s$/m);
   match(output, /^Stopped: 0 ok, 1 unknown, 1 not started\nNot started: web2\. Bring web1 back .*\nexit 1$/m);
   await web2.run("rm /run/reboot-required");
-  await lb.untilSucceeds("! serf doctor | grep 'restarts for'");
+  await lb.untilSucceeds("! serf doctor | grep 'is restarting for'");
   await web1.bootAgain();
 }
 

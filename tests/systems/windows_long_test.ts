@@ -96,7 +96,7 @@ Deno.test({
 
 async function makeCluster(one: Host, two: Host): Promise<void> {
   const refused = await runCommand(one.serf, ["init"], { timeoutMs: LIMIT_MS });
-  equal(refused.stdout, "Name a directory for the agent's files with -dir\n");
+  equal(refused.stdout, "Use -dir to specify a directory for the agent's files\n");
   const output = await one.setUp();
   ok(output.includes(`Start the agent: serf agent -config-dir "${one.directory}"\n`), output);
   ok(!/sudo|systemctl|service/.test(output), output);
@@ -132,7 +132,7 @@ async function deploy(one: Host, two: Host): Promise<void> {
     "deploy",
     "v2",
   );
-  await one.expect(1, /The check `web` has failed on two/, "doctor");
+  await one.expect(1, /The check `web` has been failing on two/, "doctor");
 
   // The records and the files must survive a restart.
   await two.expect(0, /^Graceful leave complete/, "leave");
@@ -143,5 +143,5 @@ async function deploy(one: Host, two: Host): Promise<void> {
   await one.expect(0, /^deploy +v1 +one, two /, "deployed");
 
   const device = `-file=nul=${one.directory}\\new`;
-  await one.expect(1, /Windows allows no file with the name 'nul'/, "rollout", device, "deploy", "v3");
+  await one.expect(1, /Windows does not allow the file name 'nul'/, "rollout", device, "deploy", "v3");
 }

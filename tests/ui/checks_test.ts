@@ -72,7 +72,7 @@ Deno.test({
             Object.assign(diagnosis, { findings: findings.filter(({ code }) => code === "check-failing") });
             const { name, address } = report.members[0]!;
             const atMs = report.writtenAtMs;
-            const text = page.getByText(/The check web has failed on .* for 4 min: HTTP status 503\./);
+            const text = page.getByText(/The check web has been failing on .* for 4 min: HTTP status 503\./);
             source.emit({ event: "member-update", atMs, members: [{ name, address, tags: {} }] });
             await runUntilShown(page, page.locator(".timeline li").getByText(/removed the tag dc/));
             equal(await text.count(), 0);

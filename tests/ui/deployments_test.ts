@@ -19,7 +19,11 @@ const FAKE_AGENT = `{
     return { ok: status === 200, status, json: async () => body };
   };
 }`;
-const END = { summary: "Stopped: 1 failed", fault: "Its command has ended", exitCode: 1 };
+const END = {
+  summary: "Stopped: 1 failed",
+  fault: "The command that started this rollout exited",
+  exitCode: 1,
+};
 
 Deno.test({
   name: "dashboard: versions and roll-outs",
@@ -67,7 +71,7 @@ async function followRollout(page: Page, deployed: Deployed): Promise<void> {
   await page.clock.runFor(1_000);
   await shows(
     page,
-    /Failed rollout .* 1 failed Its command has ended db failed 3 s exit status 3: full To roll back, run serf rollback deploy Versions of/,
+    /Failed rollout .* 1 failed The command that started this rollout exited db failed 3 s exit status 3: full To roll back, run serf rollback deploy Versions of/,
   );
   for (const reason of ["isRepair", "isFirst"]) {
     await change({ running: [], results: [failed], end: { ...END, [reason]: true } });
@@ -77,7 +81,7 @@ async function followRollout(page: Page, deployed: Deployed): Promise<void> {
   // No host has begun this version, so a rollback would take back another one.
   await change({ version: "unused", results: [], end: END });
   await page.clock.runFor(5_000);
-  await shows(page, /Its command has ended Versions of/);
+  await shows(page, /The command that started this rollout exited Versions of/);
   await change({ end: { ...END, exitCode: 2 } });
   equal(await requestsIn(page, 10_000), 2);
   equal(await page.locator(".rollout").count(), 0);

@@ -177,7 +177,9 @@ function addedText(
 ): string {
   const services = listNames(processes.map((process) => serviceOf(name, process.name)));
   return [
-    ...stopped.length === 0 ? [] : [`Stopped and removed ${listNames(stopped)}, which you did not list.`],
+    ...stopped.length === 0
+      ? []
+      : [`Stopped and removed ${listNames(stopped)}, which this command does not name.`],
     ...enabled.map((service) =>
       `Enabled and started ${service}, which was disabled. To remove it, leave it out of this command.`
     ),
@@ -209,7 +211,7 @@ export async function remove(context: Context, name: string): Promise<number> {
     });
   }
   platform.ui.out(
-    `Removed ${name} from this host. Its data remains in ${root}/data. Its versions and their secrets were also kept.\n` +
+    `Removed ${name} from this host. Its data stays in ${root}/data, beside its versions with their secrets.\n` +
       `To delete all that: rm -r ${root} && userdel ${userOf(name)}\n` +
       "The agent deletes its own copies of the versions, with their .env, within 7 days.\n",
   );

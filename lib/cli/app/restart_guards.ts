@@ -34,7 +34,7 @@ export function commonRun({ name, hosts }: AppState, plan: RolloutPlan): RunGrou
   );
 }
 
-/** @param plan that of the rollout with `-keep-files`. @throws {CommandFailure} */
+/** @param plan the plan of a rollout with `-keep-files`. @throws {CommandFailure} */
 export function requireRepair(run: RunGroup, plan: RolloutPlan): void {
   if (plan.isRepair && plan.kept?.from.split("@").at(-1) === run.files) return;
   const cause = printable`${versionText(run)} failed, was rolled back or is outdated on a selected host`;

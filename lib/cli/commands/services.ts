@@ -2,6 +2,7 @@
 import { joinHostPort } from "../../base/address.ts";
 import { printableLine } from "../../base/printable.ts";
 import { DEFAULT_WEIGHT } from "../../base/service_copy.ts";
+import { isShortUptime, SHORT_UPTIME_TEXT } from "../../base/worker_start.ts";
 import { failedRunsText, partOf, stateOf, textOf } from "../../report/service_state.ts";
 import type { FailedRuns, ListedCopy, Services } from "../../report/services.ts";
 import { listNames } from "../../base/human_text.ts";
@@ -82,6 +83,7 @@ function copyLines({ services, absent = [], failedRuns = [] }: Services, paint: 
 
 /** @returns one cell, or none. */
 function causeOf({ isAtWork, reason }: ListedCopy): string[] {
+  if (isAtWork && isShortUptime(reason ?? "")) reason = SHORT_UPTIME_TEXT;
   const parts = [...isAtWork ? ["while it deploys"] : [], ...reason === undefined ? [] : [reason]];
   return parts.length === 0 ? [] : [parts.join(": ")];
 }

@@ -53,7 +53,9 @@ function headText(view: RolloutView): string {
     }${what}\n`;
   }
   const kind = isAutomatic ? "automatic rollback to" : "rollout of";
-  return printable`No rollout is running. The ${kind} ${what} ended ${ageText(view.ageMs)}\n`;
+  return printable`No rollout of '${view.name}' is running. The ${kind} ${what} ended ${
+    ageText(view.ageMs)
+  }\n`;
 }
 
 /** Shows the steps of a rollout, and then its summary. @returns like {@linkcode follow}. */

@@ -52,14 +52,15 @@ export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): str
 export function planWarnings(plan: RolloutPlan, name: string): string[] {
   const { withOnce, interrupted, failing, batch } = plan;
   const once = `Rollouts skip handlers that set 'once'. To run them on ${listNames(withOnce)}, send an event`;
+  const secondHost = failing.length > 0
+    ? "make sure that a second host is healthy"
+    : "run the service on a second host";
   const outage = `Warning: no host may be left to serve ${listNames(interrupted)} during a drain` +
     (failing.length > 0 ? ", unless a failing host recovers first" : "") +
-    `. To avoid downtime, ${
-      batch > 1 ? "keep -batch below the number of healthy hosts" : "run the service on a second host"
-    }`;
+    `. To avoid downtime, ${batch > 1 ? "keep -batch below the number of healthy hosts" : secondHost}`;
   const restart =
-    "The agent that leads this rollout restarts last. If that kills this command, the rollout continues, and " +
-    `\`${shellCommand("serf rollout -watch", { name })}\` shows its result`;
+    "The agent leading this rollout restarts last. The restart may kill this command, but the rollout will continue. " +
+    `To see the result, run \`${shellCommand("serf rollout -watch", { name })}\``;
   return [
     ...plan.warnings.map((text) => `Warning: ${text}`),
     ...withOnce.length > 0 ? [once] : [],

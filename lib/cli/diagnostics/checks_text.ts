@@ -1,5 +1,6 @@
 /** Formats an agent's health checks and drain status for `serf status`. */
 import { printableLine } from "../../base/printable.ts";
+import { isShortUptime, startingText } from "../../base/worker_start.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { type CheckStatus, drainTexts, flapText, HOLD_TEXT } from "../../report/service_checks.ts";
 import { durationText } from "../../base/human_text.ts";
@@ -31,7 +32,9 @@ export function checkLines(report: AgentReport, width: number, paint: Paint): st
   const rows = Object.entries(COLOURS).flatMap(([status, colour]) =>
     serviceChecks.filter((check) => check.status === status).flatMap((check) => {
       const tags = Object.entries(check.tags).map(([key, value]) => `${key}=${value}`).join(",");
-      const why = check.delayMs === 0 ? check.reason : `${check.reason}. ${flapText(check.delayMs)}`;
+      const mayBeStarting = check.isStarting || check.isExcused && report.isHeld;
+      const reason = mayBeStarting && isShortUptime(check.reason) ? startingText() : check.reason;
+      const why = check.delayMs === 0 ? reason : `${check.reason}. ${flapText(check.delayMs)}`;
       return [
         row(
           check.name,

@@ -221,7 +221,9 @@ class SetUp {
     }
     const differing = firstDifferingFlag(this.#context.flags, this.#flagged, present);
     if (differing !== undefined) {
-      this.#report.warn(`'${differing}' was not changed. Edit it in ${this.#places.directory}`);
+      this.#report.warn(
+        `'${differing}' was not changed, because this host is already set up. To change it, edit the configuration in ${this.#places.directory}`,
+      );
     }
     const added = this.#accessFiles(present);
     if (added.length > 0) {

@@ -51,8 +51,8 @@ function findOverlap(settings: readonly Setting[]): FileFinding[] {
     const { file, key } = earlier.setting;
     return warning(
       setting,
-      `for user events and queries, different commands can run at the same time, such as this one and ${key}` +
-        `${file === setting.file ? "" : ` in ${file}`}. HashiCorp's agent runs one at a time`,
+      `this handler and ${key}${file === setting.file ? "" : ` in ${file}`} can run at the same time ` +
+        "for user events and queries. HashiCorp's agent runs one handler at a time",
       "If they change the same files, serialize them with flock",
     );
   }

@@ -125,7 +125,7 @@ export class FileDistribution {
     const nowMs = this.#endedMs ?? this.#cluster.clock.nowMs();
     if (failure !== "") return failure.slice(0, 512);
     if (idleMs >= STALL_MS) return "it has received no data for a minute";
-    return nowMs - heardAtMs >= SILENT_MS ? "it does not answer" : "";
+    return nowMs - heardAtMs >= SILENT_MS ? "it is not responding" : "";
   }
 
   async #ask(members: readonly string[]): Promise<void> {

@@ -4,6 +4,7 @@
  * up on a missed deployment.
  */
 import { formatGoDuration } from "../../base/go_duration.ts";
+import { isNormalStart, startingText } from "../../base/worker_start.ts";
 import type { EventHandler } from "../../handlers/event_handler.ts";
 import { UNVERIFIED_TEXT } from "../../handlers/prepare_failure.ts";
 import type { UserEvent } from "../../serf/events.ts";
@@ -316,7 +317,8 @@ export class RunSteps {
   async #verify(limitMs: number): Promise<Failure | undefined> {
     const { clock, services } = this.#host;
     const run = this.#run;
-    const endMs = clock.nowMs() + limitMs;
+    const startMs = clock.nowMs();
+    const endMs = startMs + limitMs;
     let explainMs = clock.nowMs() + EXPLAIN_MS;
     let fault = "a check has no result";
     let failed: CheckResult | undefined;
@@ -333,13 +335,16 @@ export class RunSteps {
       if ((results.length > 0 || lost !== undefined) && this.#isReplaced()) {
         return failureOf("another deployment started before its checks passed", "replaced");
       }
-      failed = results.find(({ failure }) => failure !== "");
+      const failing = results.filter(({ failure }) => failure !== "");
+      const broken = failing.find(({ failure }) => !isNormalStart(failure, beganMs - startMs));
+      failed = broken ?? failing[0];
       passes = failed === undefined && lost === undefined ? passes + 1 : 0;
       if (passes > 0 && results.every(({ threshold }) => passes >= threshold)) return undefined;
       this.#returns.count(results);
       if (lost !== undefined) fault = lostServiceText(lost);
       if (failed !== undefined) fault = `${LEGACY_TEXTS.check} '${failed.name}' fails: ${failed.failure}`;
-      run.waitForCheck(passes === 0 ? failureOf(fault) : undefined);
+      const progress = failed !== undefined && broken === undefined ? startingText(failed.name) : fault;
+      run.waitForCheck(passes === 0 ? failureOf(progress) : undefined);
       if (clock.nowMs() >= explainMs) {
         explainMs = clock.nowMs() + EXPLAIN_MS;
         void this.#explanations.fetch(run);

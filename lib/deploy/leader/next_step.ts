@@ -310,13 +310,13 @@ export function healthOf({ presence, isSilent, checks, seen, failure, isBusy }: 
   if (presence === "left") return { is: "gone" };
   if (presence === "failed") return { is: "failing", why: "its agent has failed" };
   if (checks.length === 0) return { is: "well" };
-  if (isSilent) return { is: "hidden", why: "its agent does not answer" };
+  if (isSilent) return { is: "hidden", why: "its agent is not responding" };
   if (failure !== "" && !isBusy) return { is: "failing", why: failure };
   const unseen = checks.filter((service) => !seen.includes(service));
   if (failure === "" && unseen.length === 0) return { is: "well" };
   const why = isBusy
-    ? "another deployment runs on it"
-    : `gossip has not brought its tag ${listNames(unseen)} back`;
+    ? "another deployment is running on it"
+    : `its tag ${listNames(unseen)} has not reappeared in gossip`;
   return { is: "hidden", why };
 }
 

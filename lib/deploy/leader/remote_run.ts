@@ -171,7 +171,7 @@ export class RemoteRun {
     return this.#calls.retryWhileAlive(
       ask,
       limitMs,
-      () => this.#show("running", "its agent does not answer; -wait limits this"),
+      () => this.#show("running", "its agent is not responding. Waiting until -wait expires"),
     );
   }
 

@@ -215,7 +215,10 @@ export const ROLLOUT_VIEW = objectOf({
       FLAG,
       "True if none of the targets that it changes had successfully deployed another version. Otherwise missing.",
     ),
-    isRepair: described(FLAG, "True if it did not change any target's good version. Otherwise missing."),
+    isRepair: described(
+      FLAG,
+      "True if the rollout was only a repair: no target's last known good version changed. Otherwise missing.",
+    ),
   }, ["isSignatureRejected", "isFirst", "isRepair"]),
   rollback: described(
     oneOf("requested", "automatic"),

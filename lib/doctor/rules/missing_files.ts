@@ -2,6 +2,7 @@
  * Finds hosts that cannot download the files they need to catch up on a deployment. Also finds files that no longer
  * exist on any host.
  */
+import { NO_FILE_SOURCE } from "../../base/deploy_texts.ts";
 import { advise } from "../advice.ts";
 import { installationOn } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";
@@ -40,7 +41,7 @@ export function missingFiles(facts: ReportIndex): Finding[] {
 }
 
 function awaitedAdvice(member: string, failure: string): string {
-  return failure.startsWith("no live member")
+  return failure.startsWith(NO_FILE_SOURCE)
     ? "Start a host that has the files, or roll out again with `-retain -file`."
     : advise`Free up space on ${member}, or repair its disk. It will then catch up automatically.`;
 }

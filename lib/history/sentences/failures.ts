@@ -130,7 +130,7 @@ function lastFailures(failures: readonly Incident[]): Incident[] {
 function tellLost(loner: string, failures: readonly Incident[]): Sentence {
   const text =
     `${loner} lost contact with ${namesText(failures.map(subjectOf))}, and now cannot reach any member: ` +
-    "its network is down, or they have all failed.";
+    "it is cut off from them, or they have all failed.";
   return sentenceOf(failures, text, true);
 }
 

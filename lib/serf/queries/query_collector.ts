@@ -228,7 +228,7 @@ export class QueryCollector {
     for (const [from, why] of isRequest ? [] : missing) {
       if (isHandlerFailure(why)) continue;
       this.#metrics.counter("serf.query_lost_responses", 1);
-      this.#warn(`${LOST_RESPONSE} from ${from} to the query ${name}: ${why}`);
+      this.#warn(`${LOST_RESPONSE} from ${from} for query ${name}: ${why}`);
     }
     sink.onDone(missing.size === 0 ? undefined : missing);
   }

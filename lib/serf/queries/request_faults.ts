@@ -6,6 +6,7 @@ export const RequestFault = {
   noHandler: "it has no handler",
   busy: "too many queries wait for its handler",
   failed: "its handler has failed",
+  tooMuchOutput: "its handler printed more than",
   declined: "its handler has given no answer",
 } as const;
 

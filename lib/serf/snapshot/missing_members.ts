@@ -24,7 +24,7 @@ export class MissingMembers {
     return this.#engine.options.reconnectTimeoutMs;
   }
 
-  /** Lists the members that were alive, and then those that had failed. In each group, the newest entry comes first. */
+  /** Lists the members that were alive before the failed ones. In each group, the newest entry comes first. */
   list(): PingTarget[] {
     const { alive, failed, abandoned } = this.#snapshot.state;
     // An entry with this node's address is this node under an earlier name.

@@ -38,7 +38,7 @@ Deno.test("history: its judge calls a sentence false if the cause, the member, t
     "n4 was cut off from the other members for 9 s.",
     split("n3, n4, n5 and n6", "n1 and n2"),
     split("n4 and n5", "n1, n2, n3 and n6"),
-    "The user event `deploy` arrived 3 times until 9 s.",
+    "The user event `deploy` arrived 3 times (last at 9 s).",
     "Something else happened to n1.",
   ];
   for (const text of wrong) deepEqual(verdict(text), "false", text);
@@ -53,7 +53,8 @@ Deno.test("history: its judge calls a count false if it is too high, and the inc
     const { told, falseClaims } = judge([claimOf(1_000, text)], truths, 0);
     return [told.length, falseClaims.length];
   };
-  const crashed = (times: number) => verdict(`The agent on n1 ended unexpectedly ${times} times until 9 s.`);
+  const crashed = (times: number) =>
+    verdict(`The agent on n1 exited unexpectedly ${times} times (last at 9 s).`);
   deepEqual([3, 4, 5].map(crashed), [[0, 0], [1, 0], [0, 1]]);
-  deepEqual(verdict("n1 failed 5 times until 9 s, and returned each time."), [0, 1]);
+  deepEqual(verdict("n1 failed 5 times (last at 9 s), and returned each time."), [0, 1]);
 });

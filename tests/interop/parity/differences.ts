@@ -105,7 +105,7 @@ const COMMANDS: readonly Difference[] = [
   ["Only ours warns about arguments without effect, and about an unknown member.", /^Warning: .*\n/gm, ""],
   [
     "Only ours says what to do.",
-    /^(?:No agent runs at|Remove the quotes|The agent requires a|The agent does not know the) .*\n/gm,
+    /^(?:No agent is running at|Remove the quotes|The agent requires a|The agent does not know the) .*\n/gm,
     "",
   ],
   [

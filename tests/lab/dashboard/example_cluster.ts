@@ -122,7 +122,7 @@ export function exampleFindings({ members }: AgentReport): readonly Finding[] {
     {
       code: "udp-inbound-blocked",
       severity: "error",
-      text: `${failed.name} gets no packets over UDP at ${failed.address}.`,
+      text: `${failed.name} receives no UDP packets on port 7946.`,
       evidence: [
         "6 of 6 members got no answer over UDP.",
         "6 of 6 members got an answer over TCP.",
@@ -134,9 +134,9 @@ export function exampleFindings({ members }: AgentReport): readonly Finding[] {
     {
       code: "process-paused",
       severity: "warning",
-      text: `${flapping.name} did not run 7 times in the last hour, for up to 12 s.`,
+      text: `The agent on ${flapping.name} paused 7 times in the last hour, for up to 12 s.`,
       evidence: ["Its clock jumped by 12 s.", "Four members suspected it within these periods."],
-      advice: "Give the host more processor time, or find what pauses it.",
+      advice: "Give the host more CPU time, or find what pauses it.",
       members: [flapping.name],
     },
   ];

@@ -27,7 +27,7 @@ const ALTERNATIVE = /, or |\bIf it |, and that /;
 export function contradictionsOf({ findings, links }: Pick<Diagnosis, "findings" | "links">): Finding[] {
   return findings.filter(({ code, text, evidence, advice, members }) => {
     const hasReported = members.some((name) => Object.hasOwn(links, name));
-    const isCalledDead = code === "process-ended" || evidence.some((line) => line.includes("does not run"));
+    const isCalledDead = code === "process-ended" || evidence.some((line) => line.includes("is not running"));
     return hasReported && isCalledDead ||
       SILENT.includes(code) && evidence.some((line) => ANSWER.test(line)) ||
       AMBIGUOUS.includes(code) && !ALTERNATIVE.test(`${text} ${advice}`);

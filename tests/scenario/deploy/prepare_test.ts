@@ -162,7 +162,7 @@ Deno.test("After a failed prepare, a check that fails is not explained, and a co
     typed,
     () => ({ refusal: "no way" }),
   );
-  match(advice, /^To go on, roll out a corrected version, or repair h1 and repeat the roll-out$/m);
+  match(advice, /^To continue, roll out a corrected version, or repair h1 and rerun the rollout$/m);
 });
 
 Deno.test("An automatic rollback says so if no host has begun the version", async () => {

@@ -72,12 +72,12 @@ Deno.test("A host that never returns is expected at first, and then stops the ro
   await fleet.pass(40_000);
   const { findings, notes = [], remarks } = await fleet.until(h2.agent.diagnose(false));
   deepEqual([findings, notes, remarks.map(({ text }) => text)], [[], [], [
-    "h1 restarts for the roll-out of 'deploy'.",
+    "h1 is restarting for the rollout of 'deploy'.",
   ]]);
   const history = await fleet.until(h2.agent.findHistory({ beginAgeMs: 3_600_000, endAgeMs: 0, member: "" }));
   match(
     tellHistory(history, () => "").map(({ text }) => text).join(),
-    /h1 was expected to restart for the roll-out/,
+    /h1 was expected to restart for the rollout/,
   );
   deepEqual(await fleet.finish(rollout), ["h1 unknown it has not returned from its restart within 2m0s"]);
   deepEqual((await fleet.until(h2.agent.diagnose(false))).findings[0].members, ["h1"]);

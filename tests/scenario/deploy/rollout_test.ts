@@ -211,7 +211,7 @@ Deno.test("A check counts unless all its tags are drained, and 'serf drain -off'
   const rollout = await fleet.plan(leader, "v1");
   rollout.start();
   await fleet.pass(1_000);
-  match((await fleet.until(h1.agent.hostServices.drain(false)))[0]!, /^A roll-out or a catch-up has drained/);
+  match((await fleet.until(h1.agent.hostServices.drain(false)))[0]!, /^A rollout or a catch-up has drained/);
   await fleet.until(h1.agent.hostServices.drain(true, ["admin"]));
   match((await fleet.finish(rollout)).join(), /^h1 failed .* the check 'web,admin' fails[^,]*$/);
 });

@@ -136,7 +136,7 @@ Deno.test("cluster: the doctor names the members that it has not asked", async (
   const { cluster, reporters } = reportingCluster(1, 20);
   match(
     (await diagnosisOf(cluster, reporters.get("n0")!, 1)).unchecked!,
-    /pauses of n\d+, n\d+ and n\d+ were not checked/,
+    /pauses on n\d+, n\d+ and n\d+ were not checked/,
   );
 });
 

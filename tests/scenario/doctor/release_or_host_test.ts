@@ -36,7 +36,7 @@ visit(
     await world.pass(8_000);
     const { advice, evidence } = await onlyFinding(world, "check-failing w2");
     match(evidence, /is passing on w1, but it is too early to tell/);
-    match(advice, /^Fix the service on w2.* If another host fails too, roll back/);
+    match(advice, /^Fix the service on w2.* If another host fails too, roll back: `serf rollback /);
   },
 );
 

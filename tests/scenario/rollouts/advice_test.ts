@@ -3,7 +3,7 @@ import { DEPLOY, REBOOT } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { CRASHES, retain, scenario, versionsOf, webHosts } from "./fleets.ts";
 
-const GO_ON = /^To go on, repair w1 and repeat the roll-out, or roll out a corrected version$/m;
+const GO_ON = /^To continue, repair w1 and rerun the rollout, or roll out a corrected version$/m;
 
 /** What the dashboard knows of the last roll-out. */
 async function lastEnd(world, lb) {
@@ -30,7 +30,7 @@ for (const [what, earlier] of [["first", 0], ["second", 1]]) {
       if (earlier > 0) equal((await reboot()).exitCode, 0);
       w1.application.doomed.add("web");
       const failed = await reboot();
-      match(failed.output, /^To go on, repair w1 and repeat the roll-out$/m);
+      match(failed.output, /^To continue, repair w1 and rerun the rollout$/m);
       equal(failed.advice, undefined);
       w1.application.doomed.clear();
       deepEqual([(await reboot()).summary, lb.resolve("web").length], ["Done: 2 ok", 2]);

@@ -47,7 +47,7 @@ releaseScenario(
     await fleet.rollOut("v1", fleet.file("v1"));
     await fleet.rollOut("v2", fleet.file("v2"));
     const { output } = await fleet.finish(fleet.world.type(fleet.lb, "rollout deploy"));
-    match(output, /To go on, add a version, and its files with -file$/);
+    match(output, /To continue, specify a version and send its files with -file$/);
     ok(!/repair|rollback/.test(output), output);
   },
 );

@@ -103,5 +103,5 @@ Deno.test("a reload can neither remove token_dir, nor put it in the place of the
 Deno.test("token_dir is refused on Windows", () => {
   const platform = new FakePlatform();
   Object.assign(platform.runtime, { os: "windows" });
-  throws(() => readSettings({ tokenDir: "run" }, platform, () => {}), /protects nothing on Windows/);
+  throws(() => readSettings({ tokenDir: "run" }, platform, () => {}), /is not supported on Windows/);
 });

@@ -133,7 +133,7 @@ Deno.test("losses: missed events are in metrics, history and findings, until the
     "serf_user_events_missed_total 2",
     'serf_recent_losses{kind="events-missed",sender="a"} 2',
   ]);
-  deepEqual(await c.history(), ["The agent on c missed 2 user events of a."]);
+  deepEqual(await c.history(), ["The agent on c missed 2 user events from a."]);
   const [finding] = (await c.doctor()).findings;
   equal(finding?.text, "The agent on c (10.1.0.3:7946) has missed 2 user events.");
   equal(finding.evidence[1], "2 of the events came from a.");
@@ -142,10 +142,10 @@ Deno.test("losses: missed events are in metrics, history and findings, until the
   // For a minute, the doctor can also mention the pings that were lost with the events.
   await run(70_000);
   deepEqual(await c.raised(), ["serf_user_events_missed_total 2", "serf_user_events_late_total 2"]);
-  deepEqual(await a.history(), ["The agent on c missed 2 user events of a. All of them arrived late."]);
+  deepEqual(await a.history(), ["The agent on c missed 2 user events from a. All of them arrived late."]);
   deepEqual(await a.doctor(), {
     findings: [],
-    notes: ["User events arrived late, and so out of order, at c."],
+    notes: ["User events arrived late and out of order at c."],
   });
 });
 
@@ -190,7 +190,7 @@ Deno.test("losses: a Client that reads too slowly sees each gap at its place, an
     `serf_recent_losses{kind="stream-dropped",sender="a"} ${lost}`,
   ]);
   deepEqual(await a.history(), [
-    `The agent on c dropped ${lost} events of a until TIME, because RPC clients read too slowly.`,
+    `The agent on c dropped ${lost} events from a (last at TIME), because RPC clients read too slowly.`,
   ]);
   deepEqual((await a.doctor()).findings.map(({ code, members }) => [code, members]), [["stream-dropped", [
     "c",
@@ -218,7 +218,7 @@ Deno.test("losses: dropped runs of a handler are counted by sender", async () =>
   equal(lines.length, 2);
   ok(
     lines.includes(
-      "The agent on c dropped 2 runs of event handlers for events of b: `deploy.sh` did not keep up.",
+      "The agent on c dropped 2 runs of event handlers for events from b: `deploy.sh` did not keep up.",
     ),
   );
 });
@@ -230,7 +230,7 @@ Deno.test("losses: runs that the end of an agent drops are in its history after 
   c.agent.shutdown();
   const again = new Host(await Agent.create(c.agent.config, c.platform), c.platform);
   deepEqual(await again.history(), [
-    "The agent on c dropped 3 runs of event handlers for events of a: `deploy.sh` had not started when the agent stopped.",
+    "The agent on c dropped 3 runs of event handlers for events from a: `deploy.sh` had not started when the agent stopped.",
   ]);
 });
 

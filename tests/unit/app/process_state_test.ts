@@ -22,7 +22,7 @@ function told(entries, records = {}, nowS = 101): string {
 }
 
 Deno.test("the state of a process tells how it has ended, and how often it has restarted", () => {
-  const first = `${AT}. This was its first exit`;
+  const first = `${AT}. It had not exited before`;
   equal(told([STARTED, exited("3"), failed("exit-code")]), `exited: exited with code 3 ${first}`);
   equal(told([STARTED, SUCCEEDED]), `exited: exited with code 0 ${first}`);
   equal(told([STARTED, exited("139"), failed("exit-code")]), `exited: was killed by signal 11 ${first}`);

@@ -26,8 +26,8 @@ Deno.test("serf validate says what is wrong with a check", async () => {
     [{ tags, command: " " }, /'command' must be a string/],
     [{ ...WEB, intervall: "1s" }, /unknown key 'intervall'. Did you mean 'interval'\?/],
     [{ ...WEB, interval: "25h" }, /'interval' must be a duration such as "1s", from 100ms to 24h/],
-    [{ ...WEB, interval: 5 }, /'interval' must be a duration, and its unit is missing. Write "5s"/],
-    [{ ...WEB, interval: "30" }, /its unit is missing. Write "30s"/],
+    [{ ...WEB, interval: 5 }, /'interval' must be a duration with a unit. Write "5s"/],
+    [{ ...WEB, interval: "30" }, /a duration with a unit. Write "30s"/],
     [{ ...WEB, weight: 0 }, /'weight' must be an integer from 1 to 255/],
     [{ ...WEB, headers: { A: "b" } }, /'headers' needs 'http'/],
     [
@@ -43,7 +43,10 @@ Deno.test("serf validate says what is wrong with a check", async () => {
     [{ tags, http: "https://a/", tls_ca_file: "/c.json" }, /contains no PEM certificate/],
     [{ tags, http: "http:///health" }, /warning: checks\[0\]: the URL has no host/],
     ...["8080 ", ":8080", "8080/tcp", "127.0.0.1:8080", "08080", "8080,8081"].map((web) =>
-      [{ ...WEB, tags: { web } }, /warning: .* is no port, so it gets no SRV record. Write '8080'$/] as const
+      [
+        { ...WEB, tags: { web } },
+        /warning: .* is not a port, so it gets no SRV record. Write '8080'$/,
+      ] as const
     ),
     [{ ...WEB, timeout: "0s" }, /'timeout' must be a duration/],
     [{ ...WEB, threshold: 1.5 }, /'threshold' must be an integer/],
@@ -84,14 +87,17 @@ Deno.test("A check without a name is named after its tags", () => {
 
 Deno.test("serf validate warns of handlers that depend on a check, of states without room, and of DNS ports", async () => {
   const handler = { command: "true", events: ["user:repair"], tags: { web: "8080" } };
-  match(await validate({ checks: [WEB], event_handlers: [handler] }), /does not run while that check fails/);
+  match(
+    await validate({ checks: [WEB], event_handlers: [handler] }),
+    /does not run while that check is failing/,
+  );
   equal(await validate({ checks: [WEB], event_handlers: [{ ...handler, once: true }] }), "");
   equal(await validate({ checks: [WEB, { ...WEB, tags: { web: "8081", version: "1.2" } }] }), "");
   match(
     await validate({ checks: [WEB], tags: { x: "x".repeat(494) } }),
-    /warning: .*states of the services do not fit/,
+    /warning: .*tags leave no room for service states/,
   );
   match(await validate({ dns_addr: "8600" }), /Write it as "127.0.0.1:8600"$/);
-  match(await validate({ dns_addr: ":7946" }), /Invalid DNS address: gossip uses the port 7946/);
+  match(await validate({ dns_addr: ":7946" }), /Invalid DNS address: port 7946 is already used for gossip/);
   equal(await validate({ bind: "10.1.0.1", dns_addr: ":7946" }), "");
 });

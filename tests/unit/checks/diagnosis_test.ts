@@ -51,8 +51,8 @@ Deno.test("The doctor and the history of another member name a failing check, bu
   const [a, b] = await startPair();
   const { findings } = await ended(b, b.agent.diagnose(false));
   deepEqual(findings.map(({ code, members }) => [code, members]), [["service-down", ["a"]]]);
-  equal(findings[0]!.text, "No copy of the service `web` passes. It fails on a: exit status 1.");
-  match(findings[0]!.evidence.at(-1)!, /^The first copy began to fail 6\d s ago\.$/);
+  equal(findings[0]!.text, "No copy of the service `web` is passing. It is failing on a: exit status 1.");
+  match(findings[0]!.evidence.at(-1)!, /^The first copy started failing 6\d s ago\.$/);
   deepEqual(await story(b), ["The check `web` failed on a: exit status 1."]);
 
   await ended(a, a.agent.hostServices.drain(true));
@@ -88,7 +88,7 @@ Deno.test("A check that flaps says so, and has one sentence in the history", asy
     status(host, Infinity),
     /exit status 1\. It is flapping, so it must pass for 5\.0 s before its tags return/,
   );
-  deepEqual(await story(host), ["The check `web` failed on a 3 times until TIME: exit status 1."]);
+  deepEqual(await story(host), ["The check `web` failed on a 3 times (last at TIME): exit status 1."]);
 });
 
 Deno.test("The largest checks fit into a report for another agent, and their names stay text", async () => {

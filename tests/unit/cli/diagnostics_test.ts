@@ -203,8 +203,8 @@ Deno.test("status calls an agent healthy only if its report shows no problem of 
     [{}, "a is healthy."],
     [{ joinFault }, "a has not been able to join its cluster: run 'serf doctor'."],
     [{ joinFault, members: REPORT.members }, "a is healthy."],
-    [{ members: [fakeMemberReport("a"), FAILED] }, "a reaches no other member: run 'serf doctor'."],
-    [{ startedAtMs: 0 }, "a knows no other member."],
+    [{ members: [fakeMemberReport("a"), FAILED] }, "a cannot reach any other member: run 'serf doctor'."],
+    [{ startedAtMs: 0 }, "a knows of no other members."],
     [
       { reloadFailedAtMs: NOW_MS, snapshot: { path: "/s", error: "disk full", failedAtMs: NOW_MS } },
       "a cannot write its snapshot and could not reload its configuration: run 'serf doctor'.",

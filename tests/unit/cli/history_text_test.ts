@@ -35,7 +35,7 @@ Deno.test("history: a time of another day has its date", () => {
   const incidents = [13, 12.9, 12.8, 11.9, 5, 1].map((hours) => failed("b", NOON - hours * HOUR));
   match(
     textOf({ incidents }),
-    /23:00:00 {2}b failed 6 times until 2026-12-24 11:00:00, and did not return the last time\./,
+    /23:00:00 {2}b failed 6 times \(last at 2026-12-24 11:00:00\), and did not return the last time\./,
   );
 });
 

@@ -16,7 +16,7 @@ async function run(handlers, { signers = `ci ${KEY}`, os = "linux", args = ["val
 Deno.test("validate refuses signers where it could not protect the handler", async () => {
   equal(await run([SIGNED]), "0 The configuration is valid.\n");
   match(await run([{ ...SIGNED, files: false }]), /^1 .*'signers' needs 'files'/);
-  match(await run([{ ...SIGNED, only_if: "true" }]), /^1 .*'signers' does not go with 'only_if'/);
+  match(await run([{ ...SIGNED, only_if: "true" }]), /^1 .*'signers' cannot be used with 'only_if'/);
   for (const signers of ["", " ", false, ["/signers"]]) {
     match(await run([{ ...SIGNED, signers }]), /^1 .*signers/);
   }

@@ -97,8 +97,11 @@ Deno.test("The capability of a version without a number follows from its answer"
 });
 
 Deno.test("The command refuses an option that the leader would ignore, unless it is turned off", () => {
-  throws(() => checkOptions({ autoRollback: true }, 2), /older than 1\.5\.0, and lacks -auto-rollback/);
-  throws(() => checkOptions({ observe: "5000ms" }, 1), /older than 1\.4\.0, and lacks -observe/);
+  throws(
+    () => checkOptions({ autoRollback: true }, 2),
+    /older than 1\.5\.0 and does not support -auto-rollback/,
+  );
+  throws(() => checkOptions({ observe: "5000ms" }, 1), /older than 1\.4\.0 and does not support -observe/);
   checkOptions({ observe: "0ms", minHealthy: "0", retain: true, autoRollback: false }, 1);
   checkOptions({ skipCurrent: true }, 2);
 });

@@ -224,7 +224,7 @@ Deno.test("no file of events is created beside a file that is not a snapshot", a
   const life = await Life.start(X, new Map([["/s", disk]]));
   await life.send(["0"]);
   deepEqual([life.running, life.stop().has("/s.events")], [["0"], false]);
-  equal(life.logged(/The snapshot is not used/).length, 1);
+  equal(life.logged(/Ignoring the snapshot/).length, 1);
 });
 
 Deno.test("the saved runs survive a power failure that empties the snapshot", async () => {

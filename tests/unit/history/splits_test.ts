@@ -83,7 +83,7 @@ Deno.test("history: while the network is cut, one side does not claim that the o
     "10: x, y and z failed, or a network partition cut them off.",
   ]);
   deepEqual(tell(witness("a", failures)), [
-    "10: a lost contact with x, y and z, and now cannot reach any member: its network is down, or they have all failed.",
+    "10: a lost contact with x, y and z, and now cannot reach any member: it is cut off from them, or they have all failed.",
   ]);
 });
 

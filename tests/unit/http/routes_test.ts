@@ -264,12 +264,12 @@ Deno.test("HTTP API: a query ends when its client is gone", async () => {
 Deno.test("HTTP API: an invalid body is refused with one sentence", async () => {
   await withServer({}, async ({ url }, source) => {
     const faults: [unknown, string][] = [
-      [{}, "The body needs the field 'name'."],
-      [{ name: 3 }, "'name' must be of the type string."],
-      [{ name: "x", nodes: ["a", 1] }, "'nodes'[] must be of the type string."],
-      [{ name: "x", tags: { role: null } }, "'role' must be of the type string."],
+      [{}, "The body is missing the field 'name'."],
+      [{ name: 3 }, "'name' must be of type string."],
+      [{ name: "x", nodes: ["a", 1] }, "'nodes'[] must be of type string."],
+      [{ name: "x", tags: { role: null } }, "'role' must be of type string."],
       [{ name: "x", timeoutMs: -1 }, "'timeoutMs' must be between 0 and 600000."],
-      [{ name: "x", colour: "red" }, "The body has the unknown field 'colour'."],
+      [{ name: "x", colour: "red" }, "The body has an unknown field 'colour'."],
       [{ name: "x", payload: "?" }, "'payload' is not valid base64: illegal base64 data at input byte 0."],
       [[], "The body must be a JSON object."],
       [7, "The body must be a JSON object."],

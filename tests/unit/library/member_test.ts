@@ -161,7 +161,7 @@ Deno.test("Member: an answer that is too long is printed at both ends, but a lat
   });
   equal(lines.length, 2, lines.join("\n"));
   match(lines[0]!, /"long": .*exceeds limit/);
-  match(lines[1]!, /^serf-agent: Lost the response from a to the query long: .*exceeds limit/);
+  match(lines[1]!, /^serf-agent: Lost the response from a for query long: .*exceeds limit/);
 });
 
 Deno.test("Member: an answer that throws is printed, unless the program has a log", async () => {

@@ -32,5 +32,5 @@ Deno.test("the finding about a long queue names the sender and the event, as far
   match(known!.text, / c sent 5000 of them, such as "deploy"\.$/);
   match(known!.advice, / on c that sends these events/);
   deepEqual(notes, []);
-  match(unknown!.text, / Members that do not name themselves sent 5000 of them, such as "deploy"\.$/);
+  match(unknown!.text, / Unidentified members sent 5000 of them, such as "deploy"\.$/);
 });

@@ -137,7 +137,7 @@ test("a directory that was opened to its group is restricted again", async ({ sh
   equal(await sh("stat -c %a data"), "700");
   for (const line of ["chmod 1777 data", "chmod 00770 data; touch data/foreign"]) {
     const mode = await sh(`${line}; stat -c %a data`);
-    await rejects(deploy(await open()), /another user can write in this directory/);
+    await rejects(deploy(await open()), /another user can write to this directory/);
     equal(await sh("stat -c %a data"), mode);
   }
 });

@@ -9,9 +9,10 @@ import { deploymentsOf } from "./rest_rules.ts";
 /** The present set, the retained one, and two good ones. */
 const KEPT_MAX = 4;
 /** What the logs say after the faults that the checker must have caused. */
+/** Also matches the wording of versions before 1.9.0. */
 const NOTICED = {
-  "noticed: a damaged piece from a peer": /A piece of the files .* is damaged/,
-  "noticed: a damaged kept copy": /The kept files .* are damaged/,
+  "noticed: a damaged piece from a peer": /A piece of (?:file set|the files) .* is damaged/,
+  "noticed: a damaged kept copy": /Stored file set .* is damaged|The kept files .* are damaged/,
   "noticed: no room": /the files need .* on its disk/,
   "noticed: lost files": /no live member has/,
 };

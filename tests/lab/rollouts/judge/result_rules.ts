@@ -124,7 +124,12 @@ export class ResultRules {
     const sawAll = command.host.up.always(Math.min(startMs, ...deaths) - 1, endMs) &&
       isCalm(world, live, Math.min(startMs, ...deaths), endMs);
     if (!isPlain || !summary.startsWith("Done") || !areApart || !sawAll) return;
-    verdicts.expect("not-retained", !/out of reach/.test(command.output), endMs, `${label}: ${summary}`);
+    verdicts.expect(
+      "not-retained",
+      !/unreachable members outnumber|out of reach/.test(command.output),
+      endMs,
+      `${label}: ${summary}`,
+    );
   }
 
   /** A roll-out whose version another one has replaced starts and retains nothing. */

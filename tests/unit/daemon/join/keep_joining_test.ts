@@ -47,8 +47,8 @@ Deno.test("after 15 minutes, IP addresses are no longer joined, and the doctor n
   deepEqual(await findingsOf(site, agents[1]!), [{
     code: "clusters-separate",
     severity: "warning",
-    text: "An agent that is no member answers at 10.1.0.3:7946, in retry_join of b.",
-    evidence: ["c runs at 10.1.0.3:7946, in a cluster of 2."],
+    text: "An agent outside this cluster answers at 10.1.0.3:7946, listed in retry_join on b.",
+    evidence: ["c is running at 10.1.0.3:7946, in a cluster of 2."],
     advice: "If they belong together, run `serf join 10.1.0.3:7946`. If not, correct retry_join.",
     members: ["10.1.0.3:7946"],
   }]);
@@ -71,7 +71,7 @@ Deno.test("the doctor names a member of the library in another cluster, but no a
   await site.member("program", "10.1.0.3");
   await site.agent("staging", "10.1.0.4", { label: "staging" });
   deepEqual((await findingsOf(site, a)).map(({ evidence }) => evidence), [[
-    "The agent at 10.1.0.3:7946 does not tell its name.",
+    "The agent at 10.1.0.3:7946 does not report its name.",
   ]]);
 });
 

@@ -29,8 +29,8 @@ Deno.test("validate warns once of commands that can overlap, and names both", as
     "b.json": { event_handlers: ["user:deploy=deploy", "query=load"] },
   };
   deepEqual(await warnings(files), [
-    "/d/b.json:1: warning: event_handlers[0]: for user events and queries, different commands can run at the same time, " +
-    "such as this one and event_handlers[0] in /d/a.json. HashiCorp's agent runs one at a time. If they change the " +
+    "/d/b.json:1: warning: event_handlers[0]: this handler and event_handlers[0] in /d/a.json can run at the same time " +
+    "for user events and queries. HashiCorp's agent runs one handler at a time. If they change the " +
     "same files, serialize them with flock",
   ]);
   deepEqual(await placesOf({ event_handlers: ["all", "member-join=add"] }), ["event_handlers[1]"]);
