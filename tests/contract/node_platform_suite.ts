@@ -4,6 +4,7 @@ import { createServer, type Server } from "node:net";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { deepEqual, equal, ok, rejects } from "../support/assert.ts";
+import { IPV6, needing } from "../support/capabilities.ts";
 import { Address } from "../../lib/base/address.ts";
 import type { LibraryPlatform } from "../../lib/library/library_platform.ts";
 import { createNodePlatform } from "../../lib/platform/node/node_platform.ts";
@@ -15,26 +16,29 @@ import { nextTurn, PATIENCE_MS } from "../lab/waiting.ts";
 const OPTIONS = { tcpTimeoutMs: 1000 };
 const platform: LibraryPlatform = createNodePlatform();
 
-Deno.test("Node.js: a wildcard address serves IPv4 and IPv6 peers, with plain addresses", async () => {
-  const hosts = ["0.0.0.0", "127.0.0.1", "::1"];
-  const world = realWorld(() => platform.bindGossip(hosts.shift()!, 0, OPTIONS));
-  try {
-    const wild = await start(world);
-    const v4 = await start(world);
-    const v6 = await start(world);
-    const { port } = wild.address;
-    equal(wild.address.host, "0.0.0.0");
-    v4.transport.sendPacket(Address.fromHost("127.0.0.1", port), Uint8Array.of(4));
-    v6.transport.sendPacket(Address.fromHost("::1", port), Uint8Array.of(6));
-    await world.until(() => wild.sink.packets.length === 2);
-    const senders = wild.sink.packets.map(({ from }) => from).sort();
-    deepEqual(senders, [`${v4.address}`, `${v6.address}`].sort());
-    for (const { address } of [v4, v6]) wild.transport.sendPacket(address, Uint8Array.of(1));
-    await world.until(() => v4.sink.packets.length === 1 && v6.sink.packets.length === 1);
-  } finally {
-    world.close();
-  }
-});
+Deno.test(
+  needing([IPV6], "Node.js: a wildcard address serves IPv4 and IPv6 peers, with plain addresses"),
+  async () => {
+    const hosts = ["0.0.0.0", "127.0.0.1", "::1"];
+    const world = realWorld(() => platform.bindGossip(hosts.shift()!, 0, OPTIONS));
+    try {
+      const wild = await start(world);
+      const v4 = await start(world);
+      const v6 = await start(world);
+      const { port } = wild.address;
+      equal(wild.address.host, "0.0.0.0");
+      v4.transport.sendPacket(Address.fromHost("127.0.0.1", port), Uint8Array.of(4));
+      v6.transport.sendPacket(Address.fromHost("::1", port), Uint8Array.of(6));
+      await world.until(() => wild.sink.packets.length === 2);
+      const senders = wild.sink.packets.map(({ from }) => from).sort();
+      deepEqual(senders, [`${v4.address}`, `${v6.address}`].sort());
+      for (const { address } of [v4, v6]) wild.transport.sendPacket(address, Uint8Array.of(1));
+      await world.until(() => v4.sink.packets.length === 1 && v6.sink.packets.length === 1);
+    } finally {
+      world.close();
+    }
+  },
+);
 
 Deno.test("Node.js: errors have Go's texts", async () => {
   const taken = await platform.bindGossip("127.0.0.1", 0, OPTIONS);

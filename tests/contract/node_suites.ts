@@ -5,6 +5,7 @@ import type { Storage } from "../../lib/base/ports.ts";
 import { FileStorage } from "../../lib/platform/files/file_storage.ts";
 import { nodeDisk } from "../../lib/platform/node/node_disk.ts";
 import { createNodePlatform } from "../../lib/platform/node/node_platform.ts";
+import { IPV6 } from "../support/capabilities.ts";
 import { clockContract } from "./clock_contract.ts";
 import "./node_platform_suite.ts";
 import { realClockWorld, realWorld } from "./real_world.ts";
@@ -15,10 +16,10 @@ import { FaultHook } from "../../lib/platform/faults.ts";
 
 clockContract("Node.js", () => realClockWorld(createNodePlatform().clock));
 
-for (const [family, host] of [["IPv4", "127.0.0.1"], ["IPv6", "::1"]] as const) {
+for (const [family, host, needs] of [["IPv4", "127.0.0.1", []], ["IPv6", "::1", [IPV6]]] as const) {
   transportContract(`Node.js over ${family}`, () => {
     return realWorld((clock) => bindGossip(host, 0, { tcpTimeoutMs: 1000 }, clock, new FaultHook()));
-  });
+  }, needs);
 }
 
 storageContract("Node.js", () => {

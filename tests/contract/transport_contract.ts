@@ -1,11 +1,14 @@
 /** The tests that every Transport must pass. They run on the simulated network and on real sockets. */
 import { Buffer } from "node:buffer";
 import { deepEqual, equal, ok } from "../support/assert.ts";
+import { type Capability, datagramsOf, needing } from "../support/capabilities.ts";
 import { Address } from "../../lib/base/address.ts";
 import type { Transport, TransportSink } from "../../lib/base/ports.ts";
 import { idleStreamContract } from "./idle_stream_contract.ts";
 import { framed, Outcome, start } from "./transport_fakes.ts";
 import { nextTurn } from "../lab/waiting.ts";
+
+const LARGE_DATAGRAM_BYTES = (await datagramsOf(60_000)).isPresent() ? 60_000 : 9_000;
 
 /** A transport with the methods that both implementations share. */
 export interface ContractTransport extends Transport {
@@ -34,9 +37,13 @@ export interface TransportWorld {
  * @param name the implementation's name, for the titles.
  * @param makeWorld called for each test.
  */
-export function transportContract(name: string, makeWorld: () => TransportWorld): void {
+export function transportContract(
+  name: string,
+  makeWorld: () => TransportWorld,
+  needs: readonly Capability[] = [],
+): void {
   const test = (what: string, body: (world: TransportWorld) => Promise<void>) => {
-    Deno.test(`Transport contract: ${name}: ${what}`, async () => {
+    Deno.test(needing(needs, `Transport contract: ${name}: ${what}`), async () => {
       const world = makeWorld();
       try {
         await body(world);
@@ -94,10 +101,10 @@ function packetContract(test: Register): void {
     await world.until(() => a.sink.packets.length === 1);
   });
 
-  test("a datagram of 60000 bytes arrives, a datagram of 65508 bytes is refused at once", async (world) => {
+  test(`a datagram of ${LARGE_DATAGRAM_BYTES} bytes arrives, a datagram of 65508 bytes is refused at once`, async (world) => {
     const a = await start(world);
     const b = await start(world);
-    const large = new Uint8Array(60_000).map((_, i) => i * 7);
+    const large = new Uint8Array(LARGE_DATAGRAM_BYTES).map((_, i) => i * 7);
     equal(a.transport.sendPacket(b.address, large), true);
     await world.until(() => b.sink.packets.length === 1);
     deepEqual(b.sink.packets[0]!.bytes, large);

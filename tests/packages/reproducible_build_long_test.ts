@@ -15,7 +15,7 @@ testOurs(
         !BUILT.includes(name)
       );
       await execute("cp", ["-r", ...sources, directory], ROOT);
-      await execute(Deno.execPath(), ["task", "--quiet", "build"], directory);
+      await execute(Deno.execPath(), ["task", "--quiet", "build", "--strict"], directory);
       const [first, second] = await Promise.all([ours, `${directory}/dist/serf`].map(sha256));
       equal(second, first, `another build of this commit differs from ${ours}`);
     } finally {

@@ -75,6 +75,8 @@ async function isInUse(path: string): Promise<boolean> {
     return true;
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return false;
+    // For a file that is not a socket, macOS reports ENOTSOCK, while Linux refuses the connection.
+    if (error instanceof Error && error.message.includes("non-socket")) return true;
     if (!(error instanceof Deno.errors.ConnectionRefused)) throw error;
     return !Deno.lstatSync(path).isSocket;
   }

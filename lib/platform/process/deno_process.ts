@@ -112,11 +112,12 @@ function failureText({ code, signal }: Deno.CommandStatus, script: string): stri
   if (signal !== null) return `signal: ${SIGNAL_TEXTS[signal] ?? signal}`;
   if (code === 0) return undefined;
   const [file] = script.trim().split(/\s/);
-  return `exit status ${code}${code === NOT_FOUND && hasWindowsLineEnds(file!) ? lineEndsAdvice(file!) : ""}`;
+  const advice = CANNOT_RUN.includes(code) && hasWindowsLineEnds(file!) ? lineEndsAdvice(file!) : "";
+  return `exit status ${code}${advice}`;
 }
 
-/** The exit code of a shell that cannot find a command. */
-const NOT_FOUND = 127;
+/** A shell's exit codes for a missing interpreter: 126 in bash before 5.2, and 127 in other shells. */
+const CANNOT_RUN = [126, 127];
 
 /**
  * True if the first line of a script is `#!/bin/sh` with a carriage return. The system then looks for an interpreter

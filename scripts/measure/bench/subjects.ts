@@ -2,7 +2,8 @@
  * The executables to compare: this project's, HashiCorp's (`peer`), and a program that does nothing (`floor`). The last
  * one shows what the runtime alone costs.
  */
-import { compileExecutable, type Program } from "../../build/executable/compile.ts";
+import { ARM64_LINUX } from "../../build/executable/arm64_runtime.ts";
+import { compileExecutable, largePageCompiler, type Program } from "../../build/executable/compile.ts";
 import { writeDenoWrapper } from "../../build/executable/deno_wrapper.ts";
 import { BuildError, run } from "../../build/executable/run.ts";
 import { isFresh } from "../../build/freshness.ts";
@@ -43,7 +44,9 @@ async function findExecutables(root: string): Promise<{ ours: string; empty: str
   const empty = `${root}/.cache/empty/empty`;
   const flags = await Deno.stat(`${root}/scripts/build/executable/compile.ts`);
   if (!await isFresh(empty, flags.mtime?.getTime() ?? Infinity)) {
-    await compileExecutable(root, await writeEmptyProgram(root), Deno.build.target, empty, true);
+    const program = await writeEmptyProgram(root);
+    await compileExecutable(root, program, Deno.build.target, empty, true);
+    if (Deno.build.target === ARM64_LINUX) await (await largePageCompiler(root))(program, empty);
   }
   return { ours: `${root}/dist/serf`, empty };
 }

@@ -93,7 +93,10 @@ testShell("JoinCommand fails if there is no address", async () => {
   await rejects(joinCommand("true").command.addresses(), NONE);
   const missing = joinCommand("/nowhere/peers --token=s3cret");
   await rejects(missing.command.addresses(), NONE);
-  match(missing.logger.lines[0]!, /join_command '\/nowhere\/peers' failed: exit status 127: .*not found/);
+  match(
+    missing.logger.lines[0]!,
+    /join_command '\/nowhere\/peers' failed: exit status 127: .*(?:not found|No such file or directory)/,
+  );
 });
 
 testShell("JoinCommand logs the error of a command that prints no address and exits with 0", async () => {
