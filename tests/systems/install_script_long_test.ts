@@ -88,7 +88,7 @@ async function refuses(host: BootedDebian): Promise<void> {
     [pretend("getconf", "exit 1"), /such as musl/],
     [pretend("getconf", 'test $1 = LONG_BIT && echo 32 || echo "glibc 2.36"'), /needs a 64-bit system/],
     [pretend("getconf", 'test $1 = LONG_BIT && echo 64 || echo "glibc 2.9"'), /needs glibc 2\.27/],
-    [pretend("uname", "echo armv7l"), /processor armv7l/],
+    [pretend("uname", "echo armv7l"), /Unsupported architecture armv7l/],
     [`runuser -u nobody -- sh ${SCRIPT}`, /needs root/],
     [`${PIPED} -join=-`, /needs a terminal/],
     [`SERF_RELEASE_URL=${URL}/missing sh ${SCRIPT}`, /could not be downloaded.*404/],
