@@ -135,11 +135,23 @@ export class RollbackRules {
         host.specsIn(earlier.startMs, later.endMs).length === 1;
     if (this.#overlapping(earlier).length > 0 || !world.hosts.every(isSteady)) return;
     if (!isCalm(world, world.hosts, earlier.startMs, later.endMs)) return;
-    const moved = this.#runsOf(later).find(({ host, payload }) =>
-      host.skips.length === 0 && lastRunOf(host, later.startMs)?.payload !== payload
+    const moved = this.#runsOf(later).find((run) =>
+      run.host.skips.length === 0 && lastRunOf(run.host, later.startMs)?.payload !== run.payload &&
+      !this.#extendsAutomatic(earlier, run)
     );
     const text = `repeats ${earlier.label}, but sends ${moved?.host.name} to ${moved?.payload}`;
     this.#expect(later, "toggle", moved === undefined, text);
+  }
+
+  /**
+   * An automatic rollback undoes only its own rollout, so a host that `-skip-current` skipped keeps the bad version.
+   * True if `run` takes a skipped host from that version to one that the automatic rollback restored elsewhere.
+   */
+  #extendsAutomatic(rollback: Command, { host, payload }: Run): boolean {
+    const rollout = this.#commands.find(({ sequel }) => sequel === rollback);
+    const kept = lastRunOf(host, rollback.endMs);
+    if (!rollout?.has("skip-current") || kept?.payload !== rollout.payload) return false;
+    return kept.startMs < rollout.startMs && this.#runsOf(rollback).some((run) => run.payload === payload);
   }
 
   /** The new value makes no healthy host change its version by a catch-up. */
