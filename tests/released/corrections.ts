@@ -2,29 +2,36 @@
 import { type Difference, type Differences, RUNS } from "../interop/parity/differences.ts";
 import type { AgentCase } from "../interop/parity/start_runner.ts";
 
-/** Advice and warnings are not stable output (see interfaces.md). Each pair has the released and the new wording. */
+/** Our own errors, warnings and advice are not stable output (see interfaces.md). Each pair has the released and the new wording. */
 function reworded(...pairs: (readonly [before: RegExp, now: string])[]): Difference[] {
   return pairs.map(([before, now]) => ["The message was reworded.", before, now]);
 }
 
+export const REWORDED_COMMANDS = reworded(
+  [/No agent runs at /g, "No agent is running at "],
+  [/'serf agent' starts one, /g, "Start one with 'serf agent', "],
+  [
+    /'systemctl status serf' shows the state of the service, /g,
+    "Check the service with 'systemctl status serf', ",
+  ],
+  [/and -rpc-addr names another address/g, "or use -rpc-addr to connect to another address"],
+  [
+    /Set SERF_RPC_AUTH to it, or SERF_RPC_AUTH_FILE to the path of a file with it/g,
+    "Put it in SERF_RPC_AUTH, set SERF_RPC_AUTH_FILE to a file that contains it",
+  ],
+  [/Error planning the roll-out: /g, "Error planning the rollout: "],
+  [
+    /, and reload the agents after a change of their handlers/g,
+    ". If you changed the handlers, reload the agents",
+  ],
+  [/no member has the name /g, "there is no member named "],
+  [/Write it before the other arguments/g, "Put it before the other arguments"],
+);
+
 export const CORRECTIONS: Differences = {
   commands: [
     ...RUNS.commands,
-    ...reworded(
-      [/No agent runs at /g, "No agent is running at "],
-      [/'serf agent' starts one, /g, "Start one with 'serf agent', "],
-      [
-        /'systemctl status serf' shows the state of the service, /g,
-        "Check the service with 'systemctl status serf', ",
-      ],
-      [/and -rpc-addr names another address/g, "or use -rpc-addr to connect to another address"],
-      [
-        /Set SERF_RPC_AUTH to it, or SERF_RPC_AUTH_FILE to the path of a file with it/g,
-        "Put it in SERF_RPC_AUTH, set SERF_RPC_AUTH_FILE to a file that contains it",
-      ],
-      [/no member has the name /g, "there is no member named "],
-      [/Write it before the other arguments/g, "Put it before the other arguments"],
-    ),
+    ...REWORDED_COMMANDS,
   ],
   starts: [
     ...RUNS.starts,

@@ -1,7 +1,9 @@
 /** A script for `serf rollout` gets the same results with each mix of client, leader and target. */
+import { undone } from "../interop/parity/differences.ts";
 import { runCommand } from "../lab/agents.ts";
 import { deepEqual } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
+import { REWORDED_COMMANDS } from "./corrections.ts";
 import { allPrint } from "./deploy_hosts.ts";
 import { testDeployingReleases } from "./released.ts";
 
@@ -45,7 +47,7 @@ async function play(client: string, leader: ServiceHost, script: Script): Promis
     ]);
     const output = args.includes("json")
       ? JSON.parse(stdout, (key, value) => key === "durationMs" ? typeof value : value)
-      : stdout.replace(/[ \d]{3}\d s\b/g, "   N s");
+      : undone(stdout, REWORDED_COMMANDS).replace(/[ \d]{3}\d s\b/g, "   N s");
     results.push({ args, code, output });
   }
   return results;

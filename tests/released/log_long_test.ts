@@ -24,6 +24,8 @@ const EXPECTED = [
 testReleased("the log has the same lines", async ({ ours, theirs, differences }) => {
   const scenario = async (binary: string, net: string) => {
     const lines = new Set<string>();
+    // An agent logs the leftovers that it deletes from this directory, so it must not share it with other tests.
+    const temporary = await Deno.makeTempDir();
     await withAgents(async (start) => {
       const config = await Deno.makeTempFile({ suffix: ".json" });
       await Deno.writeTextFile(config, '{"reconnect_interval": "1s"}');
@@ -32,6 +34,7 @@ testReleased("the log has the same lines", async ({ ours, theirs, differences })
         binary,
         name: "a",
         host: `${net}.1`,
+        env: { TMPDIR: temporary },
         args: [...args, ...HANDLERS.map((each) => `-event-handler=${each}`)],
       });
       await Deno.remove(config);
@@ -61,7 +64,7 @@ testReleased("the log has the same lines", async ({ ours, theirs, differences })
       for (const line of undone(a.output, differences.starts).split("\n")) {
         lines.add(line.trim().replaceAll(net, "NET").replaceAll(/\d+/g, "N"));
       }
-    });
+    }).finally(() => Deno.remove(temporary, { recursive: true }));
     return lines;
   };
   const before = await scenario(theirs, "127.0.51");
