@@ -213,7 +213,7 @@ testInit("only those who may list the keys get the secret", async (one, two) => 
   match(await one.run("SERF_RPC_AUTH=w serf init -print", 1), /needs a token with the role admin/);
   equal(await one.run("SERF_RPC_AUTH=a serf init -print"), `${secretIn(output)}\n`);
 
-  const [, remedy] = /^Warning: Every user .* run: (.+)$/m.exec(await two.run("serf init -dir=d"))!;
+  const [, remedy] = /^Warning: Any user .* run: (.+)$/m.exec(await two.run("serf init -dir=d"))!;
   match(
     await two.run(remedy!),
     /^Wrote \S+\/d\/access\.json\. .*\n.*\nRestart the agent to apply this change/,
@@ -305,7 +305,7 @@ testInit(
 
     // The pipe has other lines first, and never ends.
     await two.run(`mkfifo pipe; exec 3<>pipe; echo ${quoted(output)} >&3; serf init -dir=d -join=- <&3`);
-    match(await three.run(`echo ${secret} | serf init -dir=d -join=- -access=open`), /^Warning: Every user/m);
+    match(await three.run(`echo ${secret} | serf init -dir=d -join=- -access=open`), /^Warning: Any user/m);
     await three.run(`echo ${secret} | serf init -dir=d -join=-`);
     for (const host of [two, three]) {
       deepEqual(JSON.parse(await host.run("cat d/access.json")), { token_dir: `${host.home}/d/run` });
