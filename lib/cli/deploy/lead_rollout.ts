@@ -102,8 +102,11 @@ async function run(
       if (!plan.warnings.includes(text)) ui.err(`Warning: ${printableLine(text)}\n`);
     }
     const backExitCode = back && await report(context, { ...request, retain: false }, back, follower);
-    // After a failed rollback, the advice to finish it must remain the last line.
-    if (backExitCode !== 1) await warnOfOtherValue(context, request, back?.plan, follower);
+    // After a failed rollback, the advice to finish it must remain the last line. But a rollback that works on every
+    // host also exits with 1 if it cannot replace the bad retained value.
+    const hasOnlyBadValue = back?.plan.wayBack?.keepsBadValue &&
+      back.results.every(({ status }) => status === "ok");
+    if (backExitCode !== 1 || hasOnlyBadValue) await warnOfOtherValue(context, request, back?.plan, follower);
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }

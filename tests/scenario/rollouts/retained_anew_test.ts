@@ -126,9 +126,22 @@ releaseScenario(
     await fleet.leave(w2);
     match(
       (await fleet.failOn(w1, "v1", "-auto-rollback")).sequel.output,
-      /v2 will not be retained, because it may not be meant for w2/,
+      /v2 will not be retained, because it may not be meant for w2[^]*Warning: 'v1' is still retained/,
     );
     await fleet.start(w2);
     await fleet.endsOn({ w1: "v2", w2: "v1" }, "v1");
+  },
+);
+
+releaseScenario(
+  "An automatic rollback that leaves the hosts on different versions warns that the bad one is still retained",
+  webHosts(2),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    await fleet.rollOut("v2", "-node=w1");
+    await fleet.rollOut("v3", "-node=w2");
+    const { sequel } = await fleet.failOn(w1, "v1", "-retain", "-auto-rollback");
+    match(sequel.output, /^Warning: 'v1' is still retained, so new hosts will get it/m);
+    await fleet.endsOn({ w1: "v2", w2: "v3" }, "v1");
   },
 );

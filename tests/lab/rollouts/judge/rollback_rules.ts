@@ -100,7 +100,8 @@ export class RollbackRules {
 
   /**
    * It retains only a version that a host has begun. After a success on all hosts, none has left the retained one. The
-   * exception is a host that has forgotten its run of the retained version, if the command warns of that value.
+   * two exceptions both require a warning about that value: a host has forgotten its run of the retained version, or an
+   * automatic rollback (whose command always fails) leaves the hosts on different versions.
    */
   #value(command: Command): void {
     const { valueBefore, valueBeforeMs, valueAfter, startMs, endMs } = command;
@@ -117,6 +118,8 @@ export class RollbackRules {
     const runs = this.#runsOf(command);
     if (command.exitCode !== 0 || command.hasSelection || valueBefore === "" || runs.length === 0) return;
     const hasWarned = command.output.includes(`'${valueAfter}' is still retained`);
+    const versions = new Set(this.world.hosts.flatMap((host) => lastRunOf(host, endMs)?.payload ?? []));
+    if (hasWarned && versions.size > 1 && this.#commands.some(({ sequel }) => sequel === command)) return;
     const wasLeft = runs.some(({ host, agent }) => {
       const left = lastRunOf(host, startMs);
       return left?.payload === valueAfter && !(hasWarned && isForgotten(left, agent));
