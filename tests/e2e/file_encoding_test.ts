@@ -41,10 +41,10 @@ Deno.test({
       match(await validate(utf16(CONFIG)), /^a\.json:1: .* UTF-16\. Save it as UTF-8\n1 fault\n$/);
 
       equal(await validate(windows1252(CONFIG)), `a.json:3: warning: ${WARNING}\n${valid}`);
-      match(await logOfStart("127.0.49.1"), new RegExp(`a\\.json:3: ${WARNING}`));
+      match(await logOfStart("127.0.49.1"), new RegExp(RegExp.escape(`a.json:3: ${WARNING}`)));
 
       await Deno.writeFile(`${cwd}/tags`, windows1252(TAGS));
-      const ofTags = new RegExp(`/tags:2: ${WARNING}`);
+      const ofTags = new RegExp(RegExp.escape(`/tags:2: ${WARNING}`));
       match(await validate(windows1252(JSON.stringify({ tags_file: `${cwd}/tags` }))), ofTags);
       match(await logOfStart("127.0.49.2"), ofTags);
     }),

@@ -77,7 +77,7 @@ testHost("the modes of the files decide who may do what", async (host) => {
   );
 
   const second = `${AGENT} -bind=127.0.0.1:7947 -rpc-addr=unix:rpc.sock`;
-  match(await host.run(second, 1), /the agent at 127\.0\.0\.1:7373 uses \/run\/serf/);
+  match(await host.run(second, 1), /the agent at 127\.0\.0\.1:7373 is already using \/run\/serf/);
   match(
     await host.run(`mkdir -m 777 open; ${second} -token-dir=open`, 1),
     /another user can write to this directory/,
