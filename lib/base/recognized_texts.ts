@@ -1,4 +1,4 @@
-/** Message fragments that one module writes and another module matches. */
+/** Message fragments that the library, the doctor and the history look for in other modules' messages. */
 
 // The library derives its error codes from these fragments (see library/error_codes.ts). Released versions send and
 // match them too, so they must not change.
@@ -16,3 +16,11 @@ export const LOST_RESPONSE = "Lost the response";
 export const NO_NAME_VOTES = "No member voted on which agent owns the name";
 export const SNAPSHOT_IGNORED = "Ignoring the snapshot";
 export const UNSAVED_CHANGES = "The latest changes to";
+
+// The doctor and the history match these fragments. So do released versions, so they must not change.
+/** Starts the failure message of a host that cannot get a version's files from any other member. */
+export const NO_FILE_SOURCE = "no live member";
+/** Starts the summary of a rollout in which every target succeeded or was skipped. */
+export const ROLLOUT_DONE = "Done";
+/** Starts a finding about the handler for an event. */
+export const HANDLER_PREFIX = "The handler of ";

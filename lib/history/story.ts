@@ -1,5 +1,5 @@
 /** Turns the cluster history into readable sentences. Each module in `sentences/` describes one kind of incident. */
-import { ROLLOUT_DONE } from "../base/deploy_texts.ts";
+import { ROLLOUT_DONE } from "../base/recognized_texts.ts";
 import type { ClusterHistory, Incident } from "./schema.ts";
 import { tellChanges } from "./sentences/changes.ts";
 import { tellChecks } from "./sentences/checks.ts";

@@ -2,7 +2,7 @@
  * Prepares the files for a deployment on this host: determines which files are needed, waits for them to download, and
  * makes a private copy for each handler.
  */
-import { NO_FILE_SOURCE } from "../../base/deploy_texts.ts";
+import { NO_FILE_SOURCE } from "../../base/recognized_texts.ts";
 import { errorText } from "../../base/error_text.ts";
 import type { Clock } from "../../base/ports.ts";
 import { type FileSet, filesText } from "../../transfer/file_set.ts";

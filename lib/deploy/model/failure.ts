@@ -30,6 +30,16 @@ export const LEGACY_TEXTS = {
   relapse: "it has passed at first",
 } as const;
 
+/** Versions 1.3.0 and 1.4.0 don't store or send a cause, so it has to be inferred from the text. */
+const LEGACY_CAUSES: readonly (readonly [Cause, RegExp])[] = [
+  ["ended", new RegExp(`^${LEGACY_TEXTS.ended}$`)],
+  ["away", new RegExp(`^${LEGACY_TEXTS.away}`)],
+  ["killed", new RegExp(`^${LEGACY_TEXTS.killed} (by|from) `)],
+  ["checks", new RegExp(`^${checkTimeoutText("\\S+", LEGACY_TEXTS.check)} `)],
+  ["replaced", new RegExp(`^${LEGACY_TEXTS.replaced}$`)],
+  ["relapse", new RegExp(`^${LEGACY_TEXTS.relapse}`)],
+];
+
 export const AGENT_ENDED: Failure = { cause: "ended", text: LEGACY_TEXTS.ended };
 
 export function failureOf(text: string, cause: Cause = "other"): Failure {
@@ -53,19 +63,5 @@ export function lostServiceText(service: string): string {
 
 /** The cause of a stored or received failure, even if it comes from a version without causes. */
 export function causeOf({ cause, failure }: { readonly cause?: Cause; readonly failure: string }): Cause {
-  return cause ?? legacyCauseOf(failure);
-}
-
-/** Versions 1.3.0 and 1.4.0 don't store or send a cause, so it has to be inferred from the text. */
-function legacyCauseOf(text: string): Cause {
-  const { ended, away, killed, check, replaced, relapse } = LEGACY_TEXTS;
-  const prefixes: readonly (readonly [Cause, string])[] = [
-    ["ended", `${ended}$`],
-    ["away", away],
-    ["killed", `${killed} (by|from) `],
-    ["checks", checkTimeoutText("\\S+", `${check} `)],
-    ["replaced", `${replaced}$`],
-    ["relapse", relapse],
-  ];
-  return prefixes.find(([, prefix]) => new RegExp(`^${prefix}`).test(text))?.[0] ?? "other";
+  return cause ?? LEGACY_CAUSES.find(([, pattern]) => pattern.test(failure))?.[0] ?? "other";
 }

@@ -1,5 +1,5 @@
 /** Summarizes a rollout, as in `Stopped: 1 ok, 1 failed, 5 not started`, and chooses the exit code. */
-import { ROLLOUT_DONE } from "../../base/deploy_texts.ts";
+import { ROLLOUT_DONE } from "../../base/recognized_texts.ts";
 import { listNames } from "../../base/human_text.ts";
 import type { HostResult, RolloutEnd, RolloutPlan, SkippedHost } from "./progress.ts";
 

@@ -1,7 +1,7 @@
 /** Finds failing or slow event handlers. */
 import { advise } from "../advice.ts";
 import { brokenRuns, refusedRuns } from "../causes/host_faults.ts";
-import { HANDLER_PREFIX } from "../handler_prefix.ts";
+import { HANDLER_PREFIX } from "../../base/recognized_texts.ts";
 import type { Finding, Remark } from "../finding.ts";
 import { sharedRemarks } from "../remarks.ts";
 import type { AgentReport, HandlerReport } from "../../report/report.ts";

@@ -2,7 +2,7 @@
  * Finds hosts that cannot download the files they need to catch up on a deployment. Also finds files that no longer
  * exist on any host.
  */
-import { NO_FILE_SOURCE } from "../../base/deploy_texts.ts";
+import { NO_FILE_SOURCE } from "../../base/recognized_texts.ts";
 import { advise } from "../advice.ts";
 import { installationOn } from "../causes/host_faults.ts";
 import type { Finding, Remark } from "../finding.ts";

@@ -2,7 +2,7 @@
  * Describes the problems that `serf doctor` recorded in the history. Repeated reports of the same problem are combined
  * into one sentence, even if they come from different agents.
  */
-import { HANDLER_PREFIX } from "../../doctor/handler_prefix.ts";
+import { HANDLER_PREFIX } from "../../base/recognized_texts.ts";
 import type { FindingCode } from "../../doctor/finding.ts";
 import { durationText } from "../../base/human_text.ts";
 import { type EntryKind, lastMsOf } from "../entry.ts";
