@@ -79,7 +79,7 @@ export class RollbackRules {
   /** It stops the open roll-outs with a common target, and no others. */
   #stop(command: Command, other: Command): void {
     const { world } = this;
-    const isAutomatic = world.rollouts.some(({ sequel }) => sequel === command);
+    const isAutomatic = this.#triggerOf(command) !== undefined;
     if (!other.isRollout || other.isRollback || other.isOld || isAutomatic) return;
     const common = world.hosts.filter((host) => selects(command, host) !== NO && selects(other, host) !== NO);
     const mayBeOthers = world.commands.some((each) =>
@@ -119,7 +119,7 @@ export class RollbackRules {
     if (command.exitCode !== 0 || command.hasSelection || valueBefore === "" || runs.length === 0) return;
     const hasWarned = command.output.includes(`'${valueAfter}' is still retained`);
     const versions = new Set(this.world.hosts.flatMap((host) => lastRunOf(host, endMs)?.payload ?? []));
-    if (hasWarned && versions.size > 1 && this.#commands.some(({ sequel }) => sequel === command)) return;
+    if (hasWarned && versions.size > 1 && this.#triggerOf(command) !== undefined) return;
     const wasLeft = runs.some(({ host, agent }) => {
       const left = lastRunOf(host, startMs);
       return left?.payload === valueAfter && !(hasWarned && isForgotten(left, agent));
@@ -140,21 +140,10 @@ export class RollbackRules {
     if (!isCalm(world, world.hosts, earlier.startMs, later.endMs)) return;
     const moved = this.#runsOf(later).find((run) =>
       run.host.skips.length === 0 && lastRunOf(run.host, later.startMs)?.payload !== run.payload &&
-      !this.#extendsAutomatic(earlier, run)
+      !extendsAutomatic(run, this.#triggerOf(earlier), this.#runsOf(earlier))
     );
     const text = `repeats ${earlier.label}, but sends ${moved?.host.name} to ${moved?.payload}`;
     this.#expect(later, "toggle", moved === undefined, text);
-  }
-
-  /**
-   * An automatic rollback undoes only its own rollout, so a host that `-skip-current` skipped keeps the bad version.
-   * True if `run` takes a skipped host from that version to one that the automatic rollback restored elsewhere.
-   */
-  #extendsAutomatic(rollback: Command, { host, payload }: Run): boolean {
-    const rollout = this.#commands.find(({ sequel }) => sequel === rollback);
-    const kept = lastRunOf(host, rollback.endMs);
-    if (!rollout?.has("skip-current") || kept?.payload !== rollout.payload) return false;
-    return kept.startMs < rollout.startMs && this.#runsOf(rollback).some((run) => run.payload === payload);
   }
 
   /** The new value makes no healthy host change its version by a catch-up. */
@@ -185,6 +174,11 @@ export class RollbackRules {
     return outcome === "ok" && !(wasDown && takesPart(this.world, host, command!));
   }
 
+  /** The rollout whose failure started an automatic rollback, or undefined for a manual rollback. */
+  #triggerOf(rollback: Command): Command | undefined {
+    return this.world.rollouts.find(({ sequel }) => sequel === rollback);
+  }
+
   #runsOf(command: Command): Run[] {
     return this.world.runs.filter((run) => run.name === "deploy" && command.hasFollowed(run));
   }
@@ -202,6 +196,17 @@ export class RollbackRules {
   #expect({ label, endMs }: Command, kind: string, holds: boolean, text: string): void {
     this.verdicts.expect(kind, holds, endMs, `${label} ${text}`);
   }
+}
+
+/**
+ * An automatic rollback undoes only its own rollout, so a host that `-skip-current` skipped keeps the bad version.
+ * True if `run` takes a skipped host from that version to one that the automatic rollback `restored` elsewhere.
+ */
+export function extendsAutomatic(run: Run, rollout: Command | undefined, restored: readonly Run[]): boolean {
+  if (rollout?.sequel === undefined || !rollout.has("skip-current")) return false;
+  const kept = lastRunOf(run.host, rollout.sequel.endMs);
+  return kept?.payload === rollout.payload && kept.startMs < rollout.startMs &&
+    restored.some(({ payload }) => payload === run.payload);
 }
 
 /** The run of `deploy` that the host has begun last before this time. */
