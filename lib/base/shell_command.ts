@@ -41,6 +41,11 @@ export function shellCommand(start: string, operand: Operand): string {
   return `${start} ${looksLikeFlag(name) ? "-- " : ""}${word}`;
 }
 
+/** Returns a command that removes a script's Windows line endings. On macOS, `sed -i` would run the path as its script. */
+export function lineEndsCommand(path: string, os: string): string {
+  return shellCommand(`${os === "darwin" ? "perl -pi -e" : "sed -i"} 's/\\r$//'`, { path });
+}
+
 /** True if this program would take the word for a flag, unless `--` comes before it. */
 export function looksLikeFlag(word: string): boolean {
   return LEADING_DASH().test(word);

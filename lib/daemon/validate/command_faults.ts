@@ -2,7 +2,7 @@
  * Checks in advance that the shell can run the configured scripts. Otherwise, a broken script would go unnoticed until
  * the agent needs it.
  */
-import { shellCommand } from "../../base/shell_command.ts";
+import { lineEndsCommand, shellCommand } from "../../base/shell_command.ts";
 import { type HandlerSpec, parseEventHandler } from "../../agent/config/handler_spec.ts";
 import { type EventHandler, hasTags } from "../../handlers/event_handler.ts";
 import { parseEventFilters } from "../../handlers/event_filter.ts";
@@ -15,15 +15,9 @@ import { type Logger, LogLevel } from "../../base/ports.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FileFinding, Setting } from "./file_faults.ts";
 
-/** Problems that a shell command can fix: the description, and the command without its path. */
-const CURES = {
-  mode: ["is not executable", "chmod +x"],
-  lineEnds: ["has Windows line endings", "sed -i 's/\\r$//'"],
-} as const;
-
 /**
  * Reads the paths of scripts, one in each line. For each faulty script, prints the path, a space, and what is wrong: as
- * a text, or as a key of {@linkcode CURES}. Does not run the scripts.
+ * a text, or as a keyword for {@linkcode faultText}. Does not run the scripts.
  */
 const CHECK = `
 cr=$(printf '\\r') user=
@@ -132,13 +126,14 @@ async function checkScripts(paths: readonly string[], platform: Shell): Promise<
   // If there is no shell, the handlers report the error when they run.
   const run = platform.runScript(CHECK, { env: {}, input, onOutput }).catch(() => {});
   await waitAtMost(platform.clock, run, WAIT_MS);
+  const { os } = platform.runtime;
   return new Map(
-    Array.from(text.matchAll(/^(\S+) (.*)\n/gm), ([, path, fault]) => [path!, faultText(path!, fault!)]),
+    Array.from(text.matchAll(/^(\S+) (.*)\n/gm), ([, path, fault]) => [path!, faultText(path!, fault!, os)]),
   );
 }
 
-function faultText(path: string, fault: string): string {
-  if (fault !== "mode" && fault !== "lineEnds") return `${path} ${fault}`;
-  const [problem, cure] = CURES[fault];
-  return `${path} ${problem}. Run: ${shellCommand(cure, { path })}`;
+function faultText(path: string, fault: string, os: string): string {
+  if (fault === "mode") return `${path} is not executable. Run: ${shellCommand("chmod +x", { path })}`;
+  if (fault === "lineEnds") return `${path} has Windows line endings. Run: ${lineEndsCommand(path, os)}`;
+  return `${path} ${fault}`;
 }

@@ -1,5 +1,5 @@
 /** Runs scripts, such as event handlers and health checks, in a shell. */
-import { shellCommand } from "../../base/shell_command.ts";
+import { lineEndsCommand } from "../../base/shell_command.ts";
 import { encodeText } from "../../base/byte_text.ts";
 import { attempt } from "../../base/attempt.ts";
 import { startFailureText } from "../go_errors.ts";
@@ -133,7 +133,7 @@ function hasWindowsLineEnds(path: string): boolean {
 }
 
 function lineEndsAdvice(path: string): string {
-  return `: ${path} has Windows line endings. Run: ${shellCommand("sed -i 's/\\r$//'", { path })}`;
+  return `: ${path} has Windows line endings. Run: ${lineEndsCommand(path, Deno.build.os)}`;
 }
 
 /** Go's names for the signals that usually end a process. For all others, Deno's name is used. */

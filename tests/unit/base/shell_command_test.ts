@@ -1,7 +1,8 @@
 /** Suggested commands, pasted into real shells. */
 import { printableLine } from "../../../lib/base/printable.ts";
-import { shellCommand } from "../../../lib/base/shell_command.ts";
+import { lineEndsCommand, shellCommand } from "../../../lib/base/shell_command.ts";
 import { deepEqual, equal, ok } from "../../support/assert.ts";
+import { needing, program } from "../../support/capabilities.ts";
 import { fc } from "../../support/property.ts";
 
 const NAMES = [
@@ -67,3 +68,18 @@ Deno.test({
     }
   },
 });
+
+Deno.test(
+  needing([program("perl")], "The macOS command for line endings changes only the named file"),
+  () => {
+    const cwd = Deno.makeTempDirSync();
+    for (const name of ["web.sh", "-e", "touch ran|", ">ran", " a b "]) {
+      Deno.writeTextFileSync(`${cwd}/${name}`, "#!/bin/sh\r\necho error\n");
+      new Deno.Command("sh", { args: ["-c", lineEndsCommand(name, "darwin")], cwd }).outputSync();
+      equal(Deno.readTextFileSync(`${cwd}/${name}`), "#!/bin/sh\necho error\n", name);
+      Deno.removeSync(`${cwd}/${name}`);
+    }
+    deepEqual([...Deno.readDirSync(cwd)], []);
+    Deno.removeSync(cwd);
+  },
+);

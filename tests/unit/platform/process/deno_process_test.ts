@@ -163,10 +163,10 @@ testShell("runScript() names the Windows line ends of a script that the shell do
   const { failure } = await run(`${path} argument`);
   // dash exits with 127, but bash before 5.2, which is /bin/sh on macOS, exits with 126.
   const { code } = await new Deno.Command("/bin/sh", { args: ["-c", path] }).output();
-  equal(
-    failure,
-    `exit status ${code}: ${path} has Windows line endings. Run: sed -i 's/\\r$//' '${path}'`,
-  );
+  const [problem, command] = failure.split(". Run: ");
+  equal(problem, `exit status ${code}: ${path} has Windows line endings`);
+  await run(command);
+  equal(await Deno.readTextFile(path), "#!/bin/sh\necho x\n");
   equal((await run("/none")).failure, "exit status 127");
   await Deno.remove(path);
 });
