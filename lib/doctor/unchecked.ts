@@ -1,4 +1,5 @@
 /** Lists what a diagnosis was unable to check, so that "No problems found" does not give false confidence. */
+import { isRejected } from "./rules/link_results.ts";
 import { uncheckedEncryption } from "./rules/open_encryption.ts";
 import type { Diagnosis, Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "../report/report.ts";
@@ -12,8 +13,8 @@ const START_TRIALS_VERSION = "1.4.0";
 const SERVICES_MAX = 16;
 
 /**
- * The alive agents whose reports the diagnosis needed and did not get. An agent is left out if a finding names it, or if
- * it restarts for a rollout, because its silence is then explained.
+ * The alive agents whose reports the diagnosis needed and did not get. An agent is left out if its silence is explained:
+ * a finding names it, it is restarting for a rollout, or it rejects this agent, which has a finding of its own.
  */
 export function overdueAgents(
   { self, unfinished = [] }: Facts,
@@ -22,6 +23,10 @@ export function overdueAgents(
 ): string[] {
   const restarts = remarks.filter(({ code }) => code === "host-restarts");
   const explained = new Set([...findings, ...restarts].flatMap(({ members }) => members));
+  if (findings.some(({ members }) => members.includes(self.name))) {
+    // An overloaded agent can close a connection too, but it still answers over UDP.
+    for (const test of self.checks) if (isRejected(test) && test.udpMs === undefined) explained.add(test.to);
+  }
   const isAlive = (name: string) =>
     self.members.some((each) => each.name === name && each.status === "alive");
   return unfinished.filter((name) => isAlive(name) && !explained.has(name)).sort();

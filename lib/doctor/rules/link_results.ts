@@ -10,7 +10,7 @@ export const overUdp = ({ udpMs }: TestedLink): boolean => udpMs !== undefined;
 export const overTcp = ({ tcpMs }: TestedLink): boolean => tcpMs !== undefined;
 export const overAny = (test: TestedLink): boolean => overUdp(test) || overTcp(test);
 /** True if the other end has accepted the TCP connection, and has then closed it, or has sent something else than an ack. */
-export const isRejected = ({ tcpError }: TestedLink): boolean =>
+export const isRejected = ({ tcpError }: Pick<TestedLink, "tcpError">): boolean =>
   /EOF$|reset by peer|broken pipe|^remote error|^Unexpected msgType|crypt/.test(tcpError);
 /** True if the host has accepted the TCP connection, and nothing has happened since. */
 export const isUnanswered = (test: TestedLink): boolean =>

@@ -103,6 +103,36 @@ for (const [title, begin] of Object.entries(SILENCES)) {
   });
 }
 
+/** The hosts to reconfigure, and their new options. */
+const REJECTIONS = {
+  "error key-missing n0": ({ lb }: Site) => [[lb], { encrypt_verify_outgoing: false }],
+  "error connection-rejected n0": ({ members }: Site) => [
+    members.slice(1),
+    { allowed_networks: ["10.0.0.2/31", "10.0.0.4/30", "10.0.0.8/32"] },
+  ],
+};
+
+for (const [expected, mistakeOf] of Object.entries(REJECTIONS)) {
+  Deno.test(`doctor: with '${expected}', the members that reject n0 are not reported as late`, async () => {
+    // n0 suspects the others one by one, so it still lists most of them as alive during the diagnosis.
+    const [site] = await Site.start(8, true);
+    const [hosts, options] = mistakeOf(site);
+    for (const host of hosts) host.configure(options);
+    await Promise.all([...hosts.map(({ agent }) => agent.reload()), site.run(500)]);
+    const diagnosis = await site.diagnose();
+    deepEqual([codesOf(diagnosis)[0], diagnosis.isIncomplete], [expected, undefined]);
+    match(diagnosis.unchecked, /^Services, .* were not checked/);
+  });
+}
+
+Deno.test("doctor: an unrelated problem on this host does not excuse a missing report", async () => {
+  const [site, n1] = await Site.start();
+  FAULTS["warning start-would-fail n1"](site, site.lb);
+  editReports(n1, () => undefined);
+  const diagnosis = await site.diagnose();
+  deepEqual([codesOf(diagnosis), diagnosis.isIncomplete], [["warning start-would-fail n0"], true]);
+});
+
 Deno.test("doctor: HashiCorp's agents and those that were not asked leave the result complete", async () => {
   const [site, n1] = await Site.start(19);
   site.replaceByHashicorp(n1);
