@@ -3,7 +3,13 @@ import { encodeBase64 } from "../../base/go_base64.ts";
 import { printableLine } from "../../base/printable.ts";
 import { selectionFlags } from "../../deploy/model/advised_command.ts";
 import { capabilityOf } from "../../deploy/model/capability.ts";
-import { absentTexts, hasNothingToDo, outcomeOf, planExitCode } from "../../deploy/model/outcome.ts";
+import {
+  absentTexts,
+  hasNothingToDo,
+  type Outcome,
+  outcomeOf,
+  planExitCode,
+} from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, UsageFailure } from "../command.ts";
@@ -95,18 +101,19 @@ async function run(
   try {
     const first = await follower.follow(plan);
     const id = first.end?.rollbackId;
-    const exitCode = await report(context, request, first, follower);
+    const { exitCode } = await report(context, request, first, follower);
     const back = id === undefined ? undefined : await follower.follow({ ...first.plan, id });
     // The rollback has its own plan, which may explain why its version is not retained.
     for (const text of back?.plan.warnings ?? []) {
       if (!plan.warnings.includes(text)) ui.err(`Warning: ${printableLine(text)}\n`);
     }
-    const backExitCode = back && await report(context, { ...request, retain: false }, back, follower);
+    const backOutcome = back && await report(context, { ...request, retain: false }, back, follower);
     // After a failed rollback, the advice to finish it must remain the last line. But a rollback that works on every
     // host also exits with 1 if it cannot replace the bad retained value.
-    const hasOnlyBadValue = back?.plan.wayBack?.keepsBadValue &&
-      back.results.every(({ status }) => status === "ok");
-    if (backExitCode !== 1 || hasOnlyBadValue) await warnOfOtherValue(context, request, back?.plan, follower);
+    const hasOnlyBadValue = back?.plan.wayBack?.keepsBadValue && !backOutcome?.hasFailure;
+    if (backOutcome?.exitCode !== 1 || hasOnlyBadValue) {
+      await warnOfOtherValue(context, request, back?.plan, follower);
+    }
     if (readFormat(flags) === "json") {
       ui.out(`${goJson({ ...resultJson(first), ...back && { rollback: resultJson(back) } } as JsonValue)}\n`);
     }
@@ -133,18 +140,19 @@ async function warnOfOtherValue(
     ? [encodeBase64(payload)]
     : [wayBack.to, ...wayBack.others ?? []].map((version) => version.payload);
   const value = await follower.retainedValue(name);
+  if (value === undefined) return;
   // A plan omits a long payload, which may well be the retained one.
-  if (value === undefined || installed.includes(undefined) || installed.includes(value.payload)) return;
-  ui.err(`${stillRetainedText(value)}\n`);
+  const mayBeInstalled = installed.includes(undefined) || installed.includes(value.payload);
+  if (wayBack?.keepsBadValue || !mayBeInstalled) ui.err(`${stillRetainedText(value)}\n`);
 }
 
-/** Prints the summary, and what to do next. @returns the exit code. */
+/** Prints the summary, and what to do next. */
 async function report(
   { flags, platform: { ui } }: CommandContext,
   request: Request,
   { plan, results, end }: Followed,
   follower: RolloutFollower,
-): Promise<number> {
+): Promise<Outcome> {
   const isText = readFormat(flags) === "text";
   const outcome = outcomeOf(plan, results, end, request.retain);
   // A rollout chooses the files to keep when it gets its lease. Without a result, it may never have got one.
@@ -166,7 +174,7 @@ async function report(
     ui.err(`${await failureText(outcome, { plan, end }, typed, () => follower.previewRollback(back))}\n`);
   }
   if (end?.retainFault) ui.err(printable`${end.retainFault}\n`);
-  return outcome.exitCode;
+  return outcome;
 }
 
 function resultJson({ plan, results: all, end }: Followed): object {

@@ -133,15 +133,22 @@ releaseScenario(
   },
 );
 
-releaseScenario(
-  "An automatic rollback that leaves the hosts on different versions warns that the bad one is still retained",
-  webHosts(2),
-  async (fleet, w1) => {
-    await fleet.retain("v1");
-    await fleet.rollOut("v2", "-node=w1");
-    await fleet.rollOut("v3", "-node=w2");
-    const { sequel } = await fleet.failOn(w1, "v1", "-retain", "-auto-rollback");
-    match(sequel.output, /^Warning: 'v1' is still retained, so new hosts will get it/m);
-    await fleet.endsOn({ w1: "v2", w2: "v3" }, "v1");
-  },
-);
+const LARGE_EVENTS = { options: { user_event_size_limit: 2_048 } };
+
+// A plan omits long payloads.
+for (const [what, v2] of [["short", "v2"], ["long", "x".repeat(800)]]) {
+  releaseScenario(
+    `An automatic rollback to different versions warns that the bad one is still retained (${what} payload)`,
+    webHosts(2, LARGE_EVENTS),
+    async (fleet, w1) => {
+      fleet.lb.reconfigure(LARGE_EVENTS);
+      await fleet.world.pass(1_000);
+      await fleet.retain("v1");
+      await fleet.rollOut(v2, "-node=w1");
+      await fleet.rollOut("v3", "-node=w2");
+      const { sequel } = await fleet.failOn(w1, "v1", "-retain", "-auto-rollback");
+      match(sequel.output, /^Warning: 'v1' is still retained, so new hosts will get it/m);
+      await fleet.endsOn({ w1: v2, w2: "v3" }, "v1");
+    },
+  );
+}

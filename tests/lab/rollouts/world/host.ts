@@ -151,7 +151,7 @@ export class Host implements Computer {
   }
 
   /** Changes the configuration, and lets the agent reload it. */
-  reconfigure(change: Partial<Pick<HostSpec, "handlers" | "tags">>): void {
+  reconfigure(change: Partial<Pick<HostSpec, "handlers" | "tags" | "options">>): void {
     this.spec = { ...this.spec, ...change };
     this.specs.push({ spec: this.spec, fromMs: this.#stage.nowMs });
     this.reconfiguredMs = Math.min(this.reconfiguredMs, this.#stage.nowMs);
