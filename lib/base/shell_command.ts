@@ -41,7 +41,7 @@ export function shellCommand(start: string, operand: Operand): string {
   return `${start} ${looksLikeFlag(name) ? "-- " : ""}${word}`;
 }
 
-/** Returns a command that removes a script's Windows line endings. On macOS, `sed -i` would run the path as its script. */
+/** Returns a command that removes Windows line endings. On macOS, `sed -i` would treat the path as its expression. */
 export function lineEndsCommand(path: string, os: string): string {
   return shellCommand(`${os === "darwin" ? "perl -pi -e" : "sed -i"} 's/\\r$//'`, { path });
 }

@@ -3,6 +3,7 @@ import { extendsAutomatic } from "../../lab/rollouts/judge/rollback_rules.ts";
 import { equal } from "../../support/assert.ts";
 
 const SKIPPED = { flag: "skip-current", isAutomatic: true, from: "v2", deployedMs: 5, to: "v1" };
+const FAULTS = [{ flag: "retain" }, { isAutomatic: false }, { from: "v0" }, { deployedMs: 15 }, { to: "v0" }];
 
 /** A rollout of v2 started at 10 ms, and the first rollback restored v1 on another host. */
 function isAllowed({ flag, isAutomatic, from, deployedMs, to }) {
@@ -13,11 +14,7 @@ function isAllowed({ flag, isAutomatic, from, deployedMs, to }) {
 
 Deno.test("A second rollback may move only a skipped host, and only to the restored version", () => {
   equal(isAllowed(SKIPPED), true);
-  for (
-    const change of [{ flag: "retain" }, { isAutomatic: false }, { from: "v0" }, { deployedMs: 15 }, {
-      to: "v0",
-    }]
-  ) {
+  for (const change of FAULTS) {
     equal(isAllowed({ ...SKIPPED, ...change }), false, Object.keys(change)[0]);
   }
 });

@@ -8,7 +8,7 @@ import { deploymentsOf } from "./rest_rules.ts";
 
 /** The present set, the retained one, and two good ones. */
 const KEPT_MAX = 4;
-/** What the logs say after the faults that the checker must have caused, before and since 1.9.0. */
+/** Log messages for the injected faults, in both the current and the pre-1.9.0 wording. */
 const NOTICED = {
   "noticed: a damaged piece from a peer": /A piece of (?:file set|the files) .* is damaged/,
   "noticed: a damaged kept copy": /Stored file set .* is damaged|The kept files .* are damaged/,
