@@ -83,10 +83,16 @@ async function measure(options: BenchOptions): Promise<Row[]> {
       console.error(`left out, because it needs root and /dev/net/tun: ${group.name}`);
       continue;
     }
-    await measureGroup(group, sides, effort, (row) => {
-      rows.push(row);
-      console.error(renderLine(row));
-    });
+    const lacksPeer = VERSION_GROUPS.includes(group) && peer === THEIRS;
+    await measureGroup(
+      group,
+      lacksPeer ? sides.filter(({ role }) => role !== "peer") : sides,
+      effort,
+      (row) => {
+        rows.push(row);
+        console.error(renderLine(row));
+      },
+    );
   }
   return rows;
 }
