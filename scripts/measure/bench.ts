@@ -84,15 +84,11 @@ async function measure(options: BenchOptions): Promise<Row[]> {
       continue;
     }
     const lacksPeer = VERSION_GROUPS.includes(group) && peer === THEIRS;
-    await measureGroup(
-      group,
-      lacksPeer ? sides.filter(({ role }) => role !== "peer") : sides,
-      effort,
-      (row) => {
-        rows.push(row);
-        console.error(renderLine(row));
-      },
-    );
+    const compared = lacksPeer ? sides.filter(({ role }) => role !== "peer") : sides;
+    await measureGroup(group, compared, effort, (row) => {
+      rows.push(row);
+      console.error(renderLine(row));
+    });
   }
   return rows;
 }
