@@ -16,6 +16,7 @@ export const RELEASES = {
   "1.6.0": "f3bf69f2",
   "1.7.0": "01bb437f",
   "1.8.0": "93ea09cb",
+  "1.9.0": "37af2e43",
 } as const;
 
 /** The commit of the latest release. */

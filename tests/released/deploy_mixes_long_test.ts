@@ -3,7 +3,6 @@ import { undone } from "../interop/parity/differences.ts";
 import { runCommand } from "../lab/agents.ts";
 import { deepEqual } from "../support/assert.ts";
 import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
-import { REWORDED_COMMANDS } from "./corrections.ts";
 import { allPrint } from "./deploy_hosts.ts";
 import { testDeployingReleases } from "./released.ts";
 
@@ -31,6 +30,16 @@ const ALL_ALIVE: Script = [
 ];
 const TARGET_DOWN: Script = [["-dry-run deploy v4", 2], ["-retain deploy v4", 2]];
 
+/** Errors are not stable output (see interfaces.md), and version 1.9.0 reworded these. */
+const REWORDED = [
+  [/Error planning the roll-out: /g, "Error planning the rollout: "],
+  [
+    /, and reload the agents after a change of their handlers/g,
+    ". If you changed the handlers, reload the agents",
+  ],
+  [/no member has the name /g, "there is no member named "],
+].map(([before, now]) => ["The message was reworded.", before, now]);
+
 interface Result {
   readonly args: string;
   readonly code: number;
@@ -47,7 +56,7 @@ async function play(client: string, leader: ServiceHost, script: Script): Promis
     ]);
     const output = args.includes("json")
       ? JSON.parse(stdout, (key, value) => key === "durationMs" ? typeof value : value)
-      : undone(stdout, REWORDED_COMMANDS).replace(/[ \d]{3}\d s\b/g, "   N s");
+      : undone(stdout, REWORDED).replace(/[ \d]{3}\d s\b/g, "   N s");
     results.push({ args, code, output });
   }
   return results;

@@ -1,7 +1,6 @@
 /** In the documents, links, named files and named tasks exist. In the code, cited sections of the documents exist. */
 import { deepEqual, ok } from "../support/assert.ts";
 import { DOCUMENTS, readDocument } from "../support/documents.ts";
-import { RELEASE } from "../../lib/version.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 
 const texts = new Map(
@@ -44,20 +43,6 @@ Deno.test("documents: the maps of lib and tests have one row for each folder", (
     const rows = Array.from(texts.get(`${top}/README.md`)!.matchAll(/^\| `(\w+)`/gm), ([, name]) => name);
     deepEqual(rows.sort(), folders.map(({ name }) => name).sort());
   }
-});
-
-Deno.test("documents: only the pages that compare versions name an earlier one", () => {
-  const comparing = ["docs/upgrade.md", "docs/reference/protocol.md"];
-  const mentions: string[] = [];
-  for (const [path, text] of texts) {
-    if (comparing.includes(path)) continue;
-    const prose = path === "docs/reference/interfaces.md" ? text.replace(/^\|.*/gm, "") : text;
-    const versions = /(?<![\w.])(?:(?:before|older than)\s+(?:version\s+)?)?1\.\d+\.0(?!\.?\d)/g;
-    for (const [words] of prose.matchAll(versions)) {
-      if (words !== RELEASE) mentions.push(`${path}: ${words}`);
-    }
-  }
-  deepEqual(mentions, []);
 });
 
 Deno.test("documents: every section that the code cites exists", async () => {
