@@ -11,16 +11,16 @@ import {
 } from "./app.ts";
 import { isLocalIn, LOCAL_FLAG, PROXY_FLAG } from "./scripts.ts";
 
-/** A check or a handler. The keys that the file has for it replace the defaults. */
+/** A health check or handler to generate. Keys that are already in the config file override the defaults. */
 interface Entry {
-  /** Recognises it in the file. */
+  /** True if `present`, an item in the existing config file, corresponds to this entry. */
   matches(present: JsonObject): boolean;
   readonly defaults: JsonObject;
-  /** The keys that follow from the arguments of `serf app add`. An undefined value removes its key. */
+  /** The keys that the arguments of `serf app add` determine. An undefined value removes the key. */
   fixed?(present: JsonObject): JsonObject;
 }
 
-/** The agent's limit for the name of a check. */
+/** The longest check name that the agent accepts. */
 const CHECK_NAME_LENGTH_MAX = 64;
 
 /** @param agentUnit such as `serf` or `serf@cache`. */
@@ -29,8 +29,8 @@ export function configPath(app: string, agentUnit: string): string {
 }
 
 /**
- * @param present what the file has now. It stays, as far as it fits the processes.
- * @param stopped the services that the application loses.
+ * @param present the current contents of the config file. Settings are kept unless they conflict with `app`.
+ * @param stopped the services that are being removed from the application.
  */
 export function configText(app: App, present: JsonObject, stopped: readonly string[]): string {
   const isObsolete = (check: unknown) =>
@@ -44,7 +44,10 @@ export function configText(app: App, present: JsonObject, stopped: readonly stri
   return `${JSON.stringify(config, null, 2)}\n`;
 }
 
-/** The signers file of the handler that deploys the application. @param text the result of {@linkcode configText}. */
+/**
+ * Returns the path of the deployment handler's signers file.
+ * @param text the result of {@linkcode configText}.
+ */
 export function signersIn(text: string): string | undefined {
   const [handler] = listIn(objectIn(JSON.parse(text))["event_handlers"]);
   const { signers } = objectIn(handler);
@@ -52,10 +55,10 @@ export function signersIn(text: string): string | undefined {
 }
 
 /**
- * Recovers the process arguments of the last `serf app add`, such as `web=8080/health`. The config file is the only source
- * that has all their parts, and the only one that a backup contains.
- * @param installed the services that have a unit. Their checks count even if the user has replaced our scripts in them.
- * @param restart the text of the installed `restart` script, which a restored host lacks.
+ * Recovers the process arguments of the last `serf app add`, such as `web=8080/health`. The config file is the only
+ * complete source for them, and the only source that a backup contains.
+ * @param installed the services that have a unit. Their checks are recognized even if they no longer use our scripts.
+ * @param restart the text of the installed `restart` script, which is missing on a host restored from a backup.
  */
 export function processArguments(
   app: string,
@@ -84,13 +87,13 @@ export function processArguments(
   });
 }
 
-/** A check of the user can have the same tag, so those come first that name a script of `serf app`. */
+/** Sorts the items that use a `serf app` script first, because a user-defined check can have the same tag. */
 function generatedFirst(items: readonly unknown[]): JsonObject[] {
   const isGenerated = (item: JsonObject) => Number(JSON.stringify(item).includes(SCRIPTS_PARENT));
   return items.filter(isObject).sort((a, b) => isGenerated(b) - isGenerated(a));
 }
 
-/** @returns the entries with their present keys, and then the other items. */
+/** Merges each entry with its matching item, then appends the remaining items unless they are obsolete. */
 function merge(
   entries: readonly Entry[],
   items: readonly unknown[],
@@ -122,7 +125,7 @@ function mainCheck(app: App, { name, port, path }: Process): Entry {
   };
 }
 
-/** They are those of a proxy that has received the request by HTTPS. */
+/** Returns the headers for an HTTP check. They imitate a proxy that received the request over HTTPS. */
 function headersOf({ host }: App, present: JsonObject): JsonObject {
   return { "X-Forwarded-Proto": "https", ...present, ...host !== undefined && { Host: host || undefined } };
 }

@@ -13,9 +13,9 @@ export class AppError extends Error {
 export interface Process {
   readonly name: string;
   readonly port?: number | undefined;
-  /** The path of its HTTP check. Without it, the check only connects to the port. */
+  /** The URL path for the HTTP health check. Without a path, the check only connects to the port. */
   readonly path?: string | undefined;
-  /** True if it is meant to listen only on loopback. */
+  /** True if the process is meant to listen only on loopback. */
   readonly isLocal?: boolean;
 }
 
@@ -28,22 +28,22 @@ export interface App {
   readonly signers?: string | undefined;
 }
 
-/** What the agent asks of systemd. Each step has a socket, which starts it under a different user than the agent's. */
+/** The steps that the agent asks systemd to run. They are socket-activated, and don't run as the agent's user. */
 export const STEPS = ["prepare", "switch", "logs"] as const;
 export type Step = typeof STEPS[number];
 
-/** The lines of a Procfile that run once for a version. */
+/** The Procfile entries that run once per version. */
 export const ONE_OFF_COMMANDS: readonly string[] = ["build", "release"];
 
 export const UNIT_DIRECTORY = "/etc/systemd/system";
 export const SCRIPTS_PARENT = "/etc/serf-apps";
 export const STATE_PARENT = "/var/lib/serf-apps";
-/** Below /run. */
+/** Relative to /run. */
 export const RUNTIME_PARENT = "serf-apps";
 
-/** With its prefix, the name of the user stays within 32 characters. */
+/** The length limit keeps the user name, including its `app-` prefix, within 32 characters. */
 const APP_NAME = /^[a-z](?:[a-z0-9-]{0,26}[a-z0-9])?$/;
-/** It has no hyphen, so that two applications never have a service of the same name. */
+/** Hyphens are not allowed, so that the service names of two applications can never collide. */
 const PROCESS_NAME = /^[a-z][a-z0-9_]{0,31}$/;
 const PROCESS = /^([^=]*)(?:=(127\.0\.0\.1:)?(\d+)(\/[!-~]*)?)?$/;
 const HOST = /^(?:[\w.-]{1,253}(?::\d{1,5})?)?$/;
@@ -86,7 +86,7 @@ export function parseApp(name: string, processes: readonly string[], host?: stri
 function parseProcess(text: string): Process {
   const [, name, loopback, digits, path] = PROCESS.exec(text) ?? [];
   const port = digits === undefined ? undefined : Number(digits);
-  // A name with these characters is a mistake in the form, such as `web:8080/health`.
+  // These characters suggest a syntax error, such as `web:8080/health`, rather than an invalid name.
   if (name === undefined || /[:/ ]/.test(name) || port !== undefined && (port < 1 || port > PORT_MAX)) {
     throw new AppError(
       `Invalid process '${
@@ -116,18 +116,18 @@ export function userOf(app: string): string {
   return `app-${app}`;
 }
 
-/** The name of the tag, of the check and of the unit. */
+/** Returns the service name, which is shared by the process's tag, health check and systemd unit. */
 export function serviceOf(app: string, process: string): string {
   return `${app}-${process}`;
 }
 
-/** The reverse of {@linkcode serviceOf}; undefined if the service cannot belong to the application. */
+/** The inverse of {@linkcode serviceOf}. Returns undefined if the service cannot belong to the application. */
 export function processIn(service: string, app: string): string | undefined {
   const name = service.slice(app.length + 1);
   return service === serviceOf(app, name) && PROCESS_NAME.test(name) ? name : undefined;
 }
 
-/** This link exists unless the unit of the service is disabled. */
+/** This symlink exists unless the service's unit is disabled. */
 export function bootLink(service: string): string {
   return `${UNIT_DIRECTORY}/multi-user.target.wants/${service}.service`;
 }
@@ -136,17 +136,19 @@ export function logsQueryOf(app: string): string {
   return `${app}-logs`;
 }
 
-/** It belongs to root. */
+/** This directory is owned by root. */
 export function scriptDirectory(app: string): string {
   return `${SCRIPTS_PARENT}/${app}`;
 }
 
-/** It belongs to the application's user, so root must not follow the links in it. */
+/** This directory is owned by the application's user, so root must not follow symlinks in it. */
 export function stateDirectory(app: string): string {
   return `${STATE_PARENT}/${app}`;
 }
 
-/** This link exists if an earlier version of the process has listened beyond loopback, and no rollback has followed. */
+/**
+ * This symlink exists if an earlier version of the process listened on a non-loopback address. A rollback removes it.
+ */
 export function publicLink(root: string, process: string): string {
   return `${root}/public-${process}`;
 }

@@ -9,10 +9,10 @@ import { outputOf } from "./shell.ts";
 
 type Host = Pick<Platform, "files" | "runScript">;
 
-/** The types of file systems that other hosts may use too, as `stat -f` names them. */
+/** The file system types that may be shared with other hosts, as reported by `stat -f`. */
 const SHARED_FILE_SYSTEM = /^(?:nfs|cifs|smb|ceph|fuse|v9fs|gfs|gpfs|ocfs|lustre|(?:k-)?afs)/;
 
-/** @returns a warning, if there is one. */
+/** Creates the user and its directories if they are missing. @returns a warning, if any. */
 export async function provideUser(app: string, host: Host): Promise<string | undefined> {
   const user = userOf(app);
   const root = stateDirectory(app);
@@ -27,16 +27,16 @@ export async function provideUser(app: string, host: Host): Promise<string | und
         `could not make ${user} the owner of all files in ${root}. To list the remaining files: find ${root} ! -user ${user}`;
     });
   }
-  // Others can only see whether the link `current` exists.
+  // The mode only lets other users check whether the `current` symlink exists.
   await outputOf(`install -d -o ${user} -g ${user} -m 751 ${root}`, host);
   await outputOf(asUserOf(app, `mkdir -p -m 750 ${root}/home ${root}/data`), host);
   return warning;
 }
 
 /**
- * Data that was restored before the user existed has the wrong owner. Root can change that only now, while no process of
- * the application can interfere. Symbolic links are not followed. Mounted volumes, network file systems and files with
- * several hard links are left alone, because they may be shared.
+ * Fixes the ownership of data that was restored before the user existed. Root can do this safely only right after
+ * creating the user, while no application process can interfere. Symbolic links are not followed. Mounted volumes,
+ * network file systems and files with several hard links are left alone, because they may be shared.
  */
 async function adoptFiles(app: string, host: Host): Promise<void> {
   const root = stateDirectory(app);
@@ -45,12 +45,13 @@ async function adoptFiles(app: string, host: Host): Promise<void> {
   await outputOf(`chmod go+x ${STATE_PARENT}`, host);
   if (mountPointsIn(Deno.realPathSync(root), Deno.readTextFileSync(MOUNT_TABLE_PATH)).length > 0) return;
   if (SHARED_FILE_SYSTEM.test(await outputOf(`stat -f -c %T ${root}`, host))) return;
-  // With -execdir, the old owner cannot redirect chown by replacing a directory. It refuses a PATH with relative entries.
+  // -execdir prevents the old owner from redirecting chown by replacing a directory. PATH is set because -execdir
+  // rejects a PATH with relative entries.
   const chown = `-execdir chown -h ${userOf(app)}: {} +`;
   await outputOf(`PATH=/usr/bin:/bin find ${root} -depth '(' -type d -o -links 1 ')' ${chown}`, host);
 }
 
-/** Undefined if the application can write to its data directory. */
+/** Returns a warning if the application cannot write to its data directory. */
 export function findDataProblem(app: string, host: Host): Promise<string | undefined> {
   const [user, data] = [userOf(app), `${stateDirectory(app)}/data`];
   // If `data` is a link, the advice names its target, so that the operator sees which files would change.

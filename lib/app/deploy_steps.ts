@@ -29,15 +29,15 @@ export interface StepContext {
   readonly platform: Pick<Platform, "runScript">;
 }
 
-/** A step that has received all its input. Its commands end when the handler does. */
+/** The context of a step that has received all its input. `signal` kills its commands if the handler exits. */
 interface Work extends StepContext {
   readonly signal: AbortSignal;
 }
 
-/** How much of a command's output is searched for its last line, in characters. */
+/** How many characters to keep from the end of a command's output, to find the cause of a failure. */
 const TAIL_LENGTH_MAX = 1_000;
 const DISK_FULL = /no space left|quota exceeded|wrote only \d+ of/i;
-/** The last lines of tar, which do not tell the cause. */
+/** The summary lines that tar prints after an error. They don't identify the cause. */
 const TAR_SUMMARY =
   /Exiting with failure status|Error is not recoverable|Child (?:returned|died)|Skipping to next/;
 
@@ -96,7 +96,7 @@ function checkPorts(path: string, { processes }: StepContext): void {
   );
 }
 
-/** After a failure, no part of the archive stays on the disk, which the running version shares. */
+/** Deletes the partial archive on failure, because the running version needs space on the same disk. */
 async function receiveArchive(path: string, bytes: number, context: StepContext): Promise<void> {
   const { caller } = context;
   try {
@@ -111,7 +111,7 @@ async function receiveArchive(path: string, bytes: number, context: StepContext)
   }
 }
 
-/** It works in the final directory, because a virtualenv and other products of a build cannot move. */
+/** Builds the version in its final directory, because build artifacts such as a virtualenv cannot be moved. */
 async function build(path: string, { digest, hasEnv, env }: Deployment, work: Work): Promise<Version> {
   try {
     const envFile = Buffer.from(env, "base64");
@@ -122,7 +122,7 @@ async function build(path: string, { digest, hasEnv, env }: Deployment, work: Wo
     checkPorts(path, work);
     const notes = [...notesOnEnvFile(envFile), ...notesOnArchive(path, hasEnv)];
     await runLine(path, "build", work);
-    // After a power failure, the record must not promise files that are lost.
+    // Flush the files before saving the record, so that a power failure cannot leave a record without its files.
     await run("sync", `sync --file-system ${quote(path)}`, work);
     const version = { path, digest, hasEnv, notes, isReleased: false, lastUse: 0 };
     await work.versions.save(version);
@@ -134,7 +134,8 @@ async function build(path: string, { digest, hasEnv, env }: Deployment, work: Wo
 }
 
 async function unpack(path: string, work: Work): Promise<void> {
-  // macOS packs the files of a directory after other directories, when tar has already made that one read-only.
+  // Archives created on macOS can list a directory's files after other directories. By default, tar would already have
+  // restored that directory's permissions, which may be read-only.
   const tar = "LC_ALL=C tar --delay-directory-restore -xf archive -C app";
   await run("tar", `cd ${quote(path)} && mkdir app && ${tar} && rm archive`, work, (lines) => {
     if (lines.some((line) => DISK_FULL.test(line))) return diskFullText(path);
@@ -175,7 +176,10 @@ async function writeScripts(
   }
 }
 
-/** Procfiles are written for bash, as on Heroku. Earlier ones can rely on the `echo` of dash, which reads escapes. */
+/**
+ * Prefers bash, because Procfiles are written for it, as on Heroku. Older Procfiles may rely on dash's `echo`, which
+ * interprets backslash escapes, so `xpg_echo` is enabled where /bin/sh is dash.
+ */
 function shellCommand(): string {
   if (!exists("/bin/bash")) return "/bin/sh";
   return `/bin/bash --norc${Deno.realPathSync("/bin/sh").endsWith("/dash") ? " -O xpg_echo" : ""}`;
@@ -198,7 +202,7 @@ function exists(path: string): boolean {
   return attempt(() => Deno.lstatSync(path)) !== undefined;
 }
 
-/** Runs a line of the Procfile, if there is one with this name. */
+/** Runs the named Procfile entry, if it exists. */
 async function runLine(path: string, name: string, work: Work): Promise<void> {
   if (!hasLine(path, name)) return;
   work.caller.say(`Running ${name}`);
@@ -207,7 +211,7 @@ async function runLine(path: string, name: string, work: Work): Promise<void> {
 
 /**
  * @param causeIn finds the cause of a failure in the last lines of the output.
- * @throws {AppError} with that cause, because screens with little room show only this message.
+ * @throws {AppError} that includes the cause, because compact views show only the error message.
  */
 async function run(
   what: string,
@@ -231,14 +235,17 @@ async function run(
   throw new AppError(`${what} failed with ${failure}${cause ? `: ${cause}` : ""}`);
 }
 
-/** Archives and builds can make read-only directories. A version stays while `serf app run` has a lock on it. */
+/**
+ * Deletes a version, including any read-only directories that its archive or build created. Skips the version if
+ * `serf app run` holds a lock on it.
+ */
 async function removeTree(path: string, { caller, platform }: StepContext): Promise<void> {
   if (!exists(path)) return;
   const [mountPoint] = mountPointsIn(Deno.realPathSync(path), Deno.readTextFileSync(MOUNT_TABLE_PATH));
   if (mountPoint !== undefined) {
     return caller.say(`${path} was not deleted, because ${mountPoint} is a mount point. Unmount it`);
   }
-  // A version that is half deleted must not count as built.
+  // Delete the record first, so that a partly deleted version doesn't count as built.
   const remove = 'rm -f "$0/record.json"; chmod -fR u+rwX "$0"; rm -rf "$0"';
   const locked = `flock --nonblock --conflict-exit-code=0 ${quote(path)} sh -c ${quote(remove)} ${
     quote(path)

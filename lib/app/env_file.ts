@@ -9,18 +9,21 @@ export const ENV_FILE = ".env";
 
 const SPACE_OR_COMMENT = /\s+|#[^\n]*/y;
 const NAME = /(?:export[ \t]+)?([A-Za-z_]\w*)[ \t]*=[ \t]*/y;
-/** It can have several lines. It cannot have its own quote, because dotenv would keep the backslash of `\"`. */
+/**
+ * A quoted value can span several lines. It cannot contain the enclosing quote character, because dotenv would keep the
+ * backslash in `\"`.
+ */
 const QUOTED_VALUE = /(?:'[^']*'|"[^"]*"|`[^`]*`)[ \t]*(?:#[^\n]*)?(?=\n|$)/y;
 const PLAIN_VALUE = /[^#\n]*/y;
 const REFERENCE = /\$\{?([A-Za-z_]\w*)/g;
-/** A note names at most this many lines. */
+/** The maximum number of line numbers listed in a note. */
 const NOTED_LINES_MAX = 5;
 
 interface Entry {
   readonly name: string;
   readonly value: string;
   readonly hasSingleQuotes: boolean;
-  /** Where it begins in the file. */
+  /** The offset of the value in the file's text. */
   readonly index: number;
 }
 
@@ -78,7 +81,7 @@ function entriesOf(text: string): Entry[] {
   return entries;
 }
 
-/** @returns the value as it is written. */
+/** Returns the raw text of the value, including any quotes. */
 function valueAt(text: string, index: number): string {
   if (/['"`]/.test(text.charAt(index))) {
     const quoted = matchAt(QUOTED_VALUE, text, index);

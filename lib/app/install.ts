@@ -31,14 +31,14 @@ interface PresentUnit extends UnitFacts {
 export interface HostFile {
   readonly path: string;
   readonly text: string;
-  /** For a new file. One that exists keeps its mode, which may protect a secret. */
+  /** Applies only to a new file. An existing file keeps its mode, which may be protecting a secret. */
   readonly mode: number;
 }
 
-/** The time in which load balancers notice that a service has left DNS. */
+/** How long to wait for load balancers to notice that a service has left DNS. */
 const DRAIN_S = 2;
 
-/** All that {@linkcode addApp} writes. The first one is the agent's configuration. @throws {AppError} */
+/** Returns all the files that {@linkcode addApp} writes, starting with the agent's config file. @throws {AppError} */
 export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
   const inside = (directory: string, texts: ReadonlyMap<string, string>, mode: number) =>
     Array.from(texts, ([name, text]) => ({ path: `${directory}/${name}`, text, mode }));
@@ -52,26 +52,26 @@ export function filesOf(app: App, agent: AgentService, host: Host): HostFile[] {
 }
 
 /**
- * The process arguments with which the application was added; none for a new one.
- * @param agentUnit whose config file to read on a restored host, which has no units yet.
+ * Returns the process arguments that the application was added with, or an empty list for a new application.
+ * @param agentUnit selects the config file to read on a restored host, which has no units yet.
  */
 export function presentProcesses(app: string, agentUnit: string, host: Host): string[] {
   const own = ownUnits(app, host).filter(isProcess);
   const config = readConfig(configPath(app, own[0]?.agentUnit ?? agentUnit), host);
   const restart = readFile(`${scriptDirectory(app)}/restart`, host)?.text;
   const found = processArguments(app, config, own.map(serviceIn), restart);
-  // If the file has lost a check, the incomplete list would remove that process.
+  // Don't return a partial list if a check is missing from the file, because that check's process would be removed.
   return found.length < own.length ? [] : found;
 }
 
-/** The services of the application that this host runs now, and that `app` lacks. */
+/** Returns the application's installed services that `app` no longer lists. */
 export function servicesLostBy(app: App, host: Host): string[] {
   const kept = app.processes.map((process) => processUnitName(app.name, process));
   return ownUnits(app.name, host).filter((unit) => isProcess(unit) && !kept.includes(unit.name))
     .map(serviceIn);
 }
 
-/** The services of `app` that somebody has turned off with `systemctl disable`. */
+/** Returns the services of `app` that were disabled with `systemctl disable`. */
 export function disabledServices(app: App, host: Host): string[] {
   const present = ownUnits(app.name, host).map(({ name }) => name);
   return app.processes.map((process) => serviceOf(app.name, process.name)).filter((service) =>
@@ -86,8 +86,9 @@ export async function findAgentService(unit: string, host: Host): Promise<AgentS
 }
 
 /**
- * Can be repeated. It restarts only a process whose port changes. After a failure, the host is as it was.
- * @returns a warning, if there is one.
+ * Installs or updates the application. This is idempotent, and restarts a process only if its port changes. On failure,
+ * all changes are undone.
+ * @returns a warning, if any.
  * @throws {AppError}
  */
 export async function addApp(app: App, agent: AgentService, host: Host): Promise<string | undefined> {
@@ -116,12 +117,12 @@ export async function addApp(app: App, agent: AgentService, host: Host): Promise
   }
 }
 
-/** Keeps the user and its directory. @throws {AppError} */
+/** Keeps the application's user account and state directory. @throws {AppError} */
 export async function removeApp(app: string, host: Host): Promise<void> {
   await uninstall(app, agentUnitsOf(app, host), host);
 }
 
-/** @throws {AppError} if the host does not have the application. */
+/** @throws {AppError} if the application is not installed on this host. */
 export function agentUnitsOf(app: string, host: Host): string[] {
   const own = ownUnits(app, host);
   if (own.length === 0) throw new AppError(`This host has no application named ${app}`);
@@ -137,7 +138,7 @@ async function install(
 ): Promise<void> {
   const before = ownUnits(app, host);
   await host.files.ownDirectory(scriptDirectory(app), 0o755);
-  // needrestart may be installed only later.
+  // Create the directory even without needrestart, which may be installed later.
   await outputOf(`umask 022; mkdir -p ${NEEDRESTART_DIRECTORY}`, host);
   for (const file of files) await writeFile(file, host);
   const isWanted = (unit: PresentUnit) => files.some(({ path }) => path === unit.path);
@@ -154,7 +155,10 @@ async function install(
   await systemctl("start", processes, host);
 }
 
-/** @param restored the config file to leave in place. On a restored host, nothing else has the processes and signers. */
+/**
+ * @param restored the config file to leave in place. On a host restored from a backup, it is the only record of the
+ *   processes and signers.
+ */
 async function uninstall(
   app: string,
   agentUnits: readonly string[],
@@ -211,7 +215,7 @@ function readConfig(path: string, host: Host): JsonObject {
   throw new AppError(`${path} is not a JSON object, so its settings would be lost. Fix or delete the file`);
 }
 
-/** Nothing that belongs to somebody else is taken over. */
+/** Refuses to take over a unit, user or config file that doesn't belong to this application and agent. */
 async function checkNames(
   app: App,
   agent: AgentService,
@@ -242,7 +246,7 @@ async function checkNames(
   if (config !== undefined && !config.includes(scriptDirectory(app.name))) throw taken(`a file ${path}`);
 }
 
-/** Another program at the port would pass the check in place of the application. */
+/** Rejects ports that another program is using, because it would answer the application's health check. */
 async function checkPorts(app: App, host: Host): Promise<void> {
   const present = presentUnits(host);
   const listening = await host.listeningPorts();
@@ -270,7 +274,7 @@ async function writeConfig(config: HostFile, { unit, program }: AgentService, ho
 async function writeFile({ path, text, mode }: HostFile, { files }: Host): Promise<void> {
   const isNew = files.stat(path) === undefined;
   await files.writeText(path, text, mode);
-  // With a strict umask, the agent and the application could not read it.
+  // Override the umask, which could otherwise keep the agent and the application from reading the file.
   if (isNew) await Deno.chmod(path, mode);
 }
 
@@ -278,11 +282,11 @@ async function reloadAgent(unit: string, host: Host): Promise<void> {
   await outputOf(`if systemctl is-active --quiet ${unit}; then systemctl reload ${unit}; fi`, host);
 }
 
-/** Call it after the agent has lost their checks. */
+/** Call this after removing the units' health checks from the agent. */
 async function removeUnits(units: readonly PresentUnit[], host: Host): Promise<void> {
   if (units.length === 0) return;
   await outputOf(`sleep ${DRAIN_S}`, host);
-  // A step that still runs would start the processes again.
+  // Stop any running steps too, because they would start the processes again.
   await systemctl("stop", units.map(({ name }) => ({ name: name.replace("@", "@*") })), host);
   await systemctl("disable --quiet --no-reload", units.filter(({ name }) => !name.includes("@")), host);
   for (const { path } of units) await host.files.remove(path);

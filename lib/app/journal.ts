@@ -34,12 +34,12 @@ export const LOGS_ANSWER = objectOf({
 export type LogsAnswer = Of<typeof LOGS_ANSWER>;
 
 export const LINES_MAX = 1_000;
-/** The response to a query has at most 60 KiB. */
+/** Leaves some headroom below the 60 KiB limit on query responses. */
 const LINES_BYTES_MAX = 56 * 1024;
 const LINE_LENGTH_MAX = 4_000;
 /** A search must end well before the handler's timeout of 10 s. */
 const SEARCH_MS = 5_000;
-/** How many lines are searched for the run that has failed. */
+/** How many log lines to search for the failed run. */
 export const EXPLAINED_LINES = 200;
 /** After this time, an exit no longer explains why the next run fails its check. */
 const RECENT_EXIT_US = 30_000_000;
@@ -84,7 +84,7 @@ async function readJournal(
   return output.split("\n").flatMap((entry) => lineOf(entry, app, processes) ?? []).map(shortened);
 }
 
-/** Reads the journal backwards until it has enough lines. `isCut` is true if the time has run out before. */
+/** Reads the journal backwards until enough lines are found. `isCut` is true if the search timed out first. */
 async function searchJournal(
   app: string,
   processes: readonly string[],
@@ -114,17 +114,17 @@ function boundedCount(count: number): number {
 }
 
 function journalCommand(app: string, processes: readonly string[], option: string): string {
-  // Unlike --unit, this field leaves out what systemd says about the unit. No process can forge it.
+  // Unlike --unit, matching on this field excludes systemd's own messages about the unit. The field cannot be forged.
   const matches = processes.map((process) => `_SYSTEMD_UNIT=${serviceOf(app, process)}.service`).join(" ");
   return `journalctl --quiet --all --output=json --output-fields=MESSAGE,_SYSTEMD_UNIT ${option} ${matches}`;
 }
 
-/** @returns undefined for a warning of journalctl, which is not JSON. */
+/** Parses a journal entry. Returns undefined for journalctl's warnings, which are not JSON. */
 function lineOf(json: string, app: string, processes: readonly string[]): LogLine | undefined {
   const entry = attempt(() => JSON.parse(json) as Record<string, unknown>);
   const process = processes.find((each) => `${serviceOf(app, each)}.service` === entry?.["_SYSTEMD_UNIT"]);
   if (entry === undefined || process === undefined) return undefined;
-  // journalctl writes a message with control characters, such as those of colors, as a list of bytes.
+  // journalctl encodes a message as a byte array if it contains control characters, such as color codes.
   const message = entry["MESSAGE"];
   const text = Array.isArray(message)
     ? new TextDecoder().decode(Uint8Array.from(message))

@@ -1,8 +1,9 @@
 /** Defines shell functions that inspect the sockets that listen on a port. */
 
 /**
- * Defines `listeners PORT`, which prints the address, inode and user ID of each socket, on one line each. The tables of
- * Linux begin with the listeners, whose state is 0A. The user ID is in the eighth column, and the inode in the tenth.
+ * Defines `listeners PORT`, which prints one line per listening socket, with its address, inode and user ID. Linux
+ * lists listening sockets (state 0A) first in its TCP tables. The user ID is in column 8, and the inode is in column
+ * 10.
  */
 export const LISTENERS_FUNCTION = `listeners() {
   for table in /proc/self/net/tcp /proc/self/net/tcp6; do
@@ -11,10 +12,10 @@ export const LISTENERS_FUNCTION = `listeners() {
 }`;
 
 /**
- * Defines `listeners`, and `reach PORT`, which prints `public`, `loopback`, or nothing if no process listens.
+ * Defines `listeners` and `reach PORT`. `reach` prints `public` or `loopback`, or nothing if no process is listening.
  *
- * The tables have each 32 bits of an address in hexadecimal, with the last byte first. The patterns stand for 127.0.0.0/8,
- * its form in IPv6, and ::1.
+ * The TCP tables show addresses in hexadecimal, as little-endian 32-bit words. The patterns match 127.0.0.0/8, its
+ * IPv4-mapped IPv6 form, and ::1.
  */
 export const REACH_FUNCTION = `${LISTENERS_FUNCTION}
 reach() {

@@ -5,22 +5,26 @@ import { ENV_SCRIPT } from "./variables.ts";
 
 export const NEEDRESTART_DIRECTORY = "/etc/needrestart/conf.d";
 
-/** Many programs leave scratch files behind, so it warns only if the user has named the directory. */
+/** Warns only if the command line mentions /tmp, because many programs leave unimportant scratch files there. */
 const WARN_OF_LOST_FILES = `case "$*" in */tmp*)
   lost=$(grep -q '/systemd-private-[^ ]* /tmp ' /proc/self/mountinfo && find /tmp /var/tmp ! -type d 2>/dev/null | head -n 1)
   test -z "$lost" || printf '%s %s\\n' "Warning: $lost will be deleted, because this command had its own /tmp and /var/tmp." \\
     "Write to standard output or to $DATA_DIR instead" >&2
 esac`;
 
-/** @param id `*` for all of them. They take their drop-ins from `shop.run-.service.d`. */
+/**
+ * All of an application's one-off units share a drop-in directory, such as `shop.run-.service.d`.
+ * @param id `*` to match all of these units.
+ */
 export function oneOffUnitName(app: string, id: string): string {
   return `${app}.run-${id}.service`;
 }
 
 /**
- * @param command none for a shell.
- * @param hasTerminal true to give it a terminal of its own. Otherwise it gets the three streams of `systemd-run`.
- * @returns the arguments of `systemd-run`.
+ * Returns the arguments for `systemd-run`.
+ * @param command empty to start a shell.
+ * @param hasTerminal true to give the command its own terminal. Otherwise, it inherits the standard streams of
+ *   `systemd-run`.
  */
 export function oneOffArguments(
   app: string,
@@ -35,14 +39,15 @@ export function oneOffArguments(
     ...["--quiet", "--wait", "--collect", hasTerminal ? "--pty" : "--pipe", `--unit=${unit}`],
     `--description=A command of the application ${app}`,
     ...settings.map((setting) => `--property=${setting}`),
-    // systemd would replace `$NAME`.
+    // Escape dollar signs, because systemd would expand `$NAME`.
     ...words.map((word) => word.split("$").join("$$")),
   ];
 }
 
 /**
- * It runs as the application's user. It outlives the command, because systemd treats an exit by SIGTERM as a success.
- * Its lock keeps the version on the disk.
+ * Returns the script that wraps the command and runs as the application's user. The script outlives the command to
+ * report its exit code, because systemd treats termination by SIGTERM as success. It also holds a lock that prevents
+ * the version from being deleted.
  */
 function wrapper(app: string): string {
   return `version=$(readlink -e ${
@@ -60,8 +65,8 @@ exit $code`;
 }
 
 /**
- * needrestart restarts every service that uses an outdated library. That would kill a command or a step, and run the
- * command a second time.
+ * Exempts one-off commands and steps from needrestart, which restarts every service that uses an outdated library. A
+ * restart would kill a command or step, and would run the command a second time.
  */
 export function needrestartFile(app: string): { readonly path: string; readonly text: string } {
   return {

@@ -5,17 +5,17 @@
 import { killedLink, stateDirectory, UNIT_DIRECTORY } from "./app.ts";
 import { LISTENERS_FUNCTION } from "./listeners.ts";
 
-/** The beginnings of the lines that the script `start` adds to the log of a process. */
+/** The prefixes of the lines that the `start` script adds to a process's log. */
 export const STARTED_MARK = "serf: starting ";
 export const EXITED_MARK = "serf: exited with code ";
 
-/** A unit's `KillSignal` can be any of these. The second group more often asks for a reload. */
+/** A unit's `KillSignal` can be in either list, although the signals in the second usually request a reload. */
 const STOP_SIGNALS = "TERM INT QUIT";
 const OTHER_SIGNALS = "HUP USR1 USR2";
 
 /**
- * Sets `signal` to the number of the `KillSignal` of `unit`. Only D-Bus can tell that to a user other than root. A host
- * may have none, and during a shutdown it may not answer, so the drop-ins of `systemctl edit` are the fallback.
+ * Sets `$signal` to the number of the `KillSignal` of `$unit`. A non-root user can query this setting only over D-Bus,
+ * which may be missing, or unresponsive during a shutdown. The fallback is to read the drop-ins from `systemctl edit`.
  */
 const FIND_SIGNAL = `signal=$(timeout 2 systemctl show --property=KillSignal --value "$unit") || {
   signal=$(sed -n 's/^ *KillSignal *= *\\(SIG\\)\\{0,1\\}\\([A-Z0-9]*\\).*/\\2/p' "${UNIT_DIRECTORY}/$unit.d"/*.conf | tail -n 1)
@@ -69,9 +69,10 @@ exit "$code"
 }
 
 /**
- * Stops a process without a port. If all its processes got the signal, the children of a worker would lose their jobs. If
- * only the top one did, the children of a shell would never stop. So each gets the signal once its parent has ended. One
- * that reads a pipe gets it last, because the others may still write to it.
+ * Returns the script that stops a service with no port. Signaling all its processes at once would make a worker's
+ * children lose their jobs. Signaling only the top process would leave a shell's children running. The script therefore
+ * signals each process once its parent has exited. Processes that read from a pipe go last, because the others may
+ * still be writing to them.
  */
 function stopScript(app: string): string {
   return `exec 2>/dev/null

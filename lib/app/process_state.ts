@@ -5,7 +5,7 @@ import type { Platform } from "../platform/platform.ts";
 import { bootLink, RUNTIME_PARENT, UNIT_DIRECTORY } from "./app.ts";
 import { outputOf } from "./shell.ts";
 
-/** The messages of systemd about a unit, by their ids in `sd-messages.h`. */
+/** The kinds of messages that systemd logs about a unit, keyed by their IDs in `sd-messages.h`. */
 const KINDS = {
   "39f53479d3a045ac8e11786248231fbf": "started",
   "de5b426a63be47a7b6ac3eaac82e2f6f": "stopped",
@@ -16,13 +16,13 @@ const KINDS = {
   "5eb03494b6584870a536b337290809b3": "restarted",
   "fe6faa94e7774663a0da52717891d8ef": "out-of-memory",
 } as const;
-/** A crash and its restart have up to seven messages. */
+/** How many messages to read. Each crash and restart produces up to seven. */
 const MESSAGES_MAX = 40;
-/** After this time, the end of the previous process no longer explains why a check fails. */
+/** After this time, the previous process's exit no longer explains why a check is failing. */
 const RECENT_END_MS = 60_000;
-/** The unit survives a kill for lack of memory. If the process ends this soon after one, that kill is the cause. */
+/** An OOM kill doesn't stop the unit. If the process exits within this time of one, the exit is blamed on the kill. */
 const OUT_OF_MEMORY_MS = 5_000;
-/** `serf app add` gives the agent the check first, and starts the process within this time. */
+/** `serf app add` installs the health check first, then starts the process within this time. */
 const SETUP_MS = 10_000;
 /** A shell exits with this number plus the number of the signal that killed its command. */
 const SIGNAL_BASE = 128;
@@ -33,13 +33,13 @@ const KILLED_FOR_MEMORY = "was killed for lack of memory";
 export type Message = Readonly<Record<string, unknown>>;
 
 export interface UnitRecords {
-  /** The oldest first. */
+  /** Oldest first. */
   readonly messages: readonly Message[];
-  /** Undefined if no process runs. */
+  /** Undefined if the process is not running. */
   readonly startedAtMs: number | undefined;
-  /** When `serf app add` has written the unit. */
+  /** When `serf app add` wrote the unit file. */
   readonly writtenAtMs: number | undefined;
-  /** True if a boot does not start the unit. */
+  /** True if the unit does not start at boot. */
   readonly isDisabled: boolean;
 }
 
@@ -50,7 +50,7 @@ interface End {
   readonly text: string;
 }
 
-/** What has happened since somebody last started or stopped the unit. */
+/** What has happened since the unit was last started or stopped, not counting automatic restarts. */
 interface Course {
   stoppedAtMs?: number;
   end?: End;
@@ -58,8 +58,8 @@ interface Course {
 }
 
 /**
- * The output of `explain` for a process.
- * @param log the lines of the run that has failed.
+ * Returns the output of `explain` for a process.
+ * @param log the log lines of the failed run.
  */
 export async function explanationLines(
   service: string,
@@ -67,7 +67,7 @@ export async function explanationLines(
   platform: Pick<Platform, "runScript" | "clock">,
 ): Promise<string[]> {
   const facts = processFacts(await readRecords(service, platform), platform.clock.wallMs());
-  // The log of a process that somebody has stopped shows no fault.
+  // Omit the log if the process was stopped deliberately, because there is no error to show.
   const shown = facts.state === "stopped" || facts.state === "disabled" ? [] : log;
   return [...shown.map(({ atUs, text }) => `${timeText(atUs / 1_000)} ${text}`), encodeProcessLine(facts)];
 }
@@ -97,9 +97,9 @@ export function processFacts(records: UnitRecords, nowMs: number): ProcessFacts 
 }
 
 async function readRecords(service: string, platform: Pick<Platform, "runScript">): Promise<UnitRecords> {
-  // systemd makes this directory for each start. If the process ends after this look, the journal tells that.
+  // systemd recreates this directory on each start. Check it first, so that any later exit shows up in the journal.
   const startedAtMs = modifiedAtMs(`/run/${RUNTIME_PARENT}/${service}`);
-  // No process can forge the field _PID.
+  // The _PID field cannot be forged.
   const matches = `_PID=1 UNIT=${service}.service`;
   const options = `--quiet --boot --output=json --lines=${MESSAGES_MAX}`;
   const output = await outputOf(`journalctl ${options} ${matches}`, platform);
@@ -121,7 +121,7 @@ function courseOf(messages: readonly Message[]): Course {
   // systemd 252 also logs its own restarts as a stop and a start.
   let isRestarting = false;
   let outOfMemoryAtMs = -Infinity;
-  /** The end of the run before the present one. */
+  /** How the previous run ended. */
   let earlierEnd: End | undefined;
   for (const message of messages) {
     const kind = KINDS[String(message["MESSAGE_ID"]) as keyof typeof KINDS];
@@ -140,7 +140,7 @@ function courseOf(messages: readonly Message[]): Course {
       const end = endOf(kind, message);
       if (end !== undefined) course.end = { ...end, atMs };
     }
-    // systemd can log the two in either order.
+    // systemd can log the exit and the OOM kill in either order.
     if (
       course.end !== undefined && course.end !== earlierEnd &&
       Math.abs(course.end.atMs - outOfMemoryAtMs) < OUT_OF_MEMORY_MS
@@ -151,7 +151,7 @@ function courseOf(messages: readonly Message[]): Course {
   return course;
 }
 
-/** A parent such as npm exits with a code of its own after its child was killed. */
+/** Blames an exit on an OOM kill. If only a child was killed, a parent such as npm exits with its own code. */
 function causedByMemory(end: End): End {
   if (end.state === "out-of-memory") return end;
   const text = end.state === "killed" ? KILLED_FOR_MEMORY : `${end.text} after a child ${KILLED_FOR_MEMORY}`;
@@ -165,7 +165,7 @@ function endOf(kind: string | undefined, message: Message): Omit<End, "atMs"> | 
   const status = Number(message["EXIT_STATUS"]);
   const signal = message["EXIT_CODE"] === "exited" ? status - SIGNAL_BASE : status;
   if (signal === SIGKILL) return { state: "killed", text: "was killed by SIGKILL" };
-  // The numbers of the standard signals end at 31.
+  // The standard signals are numbered 1 to 31.
   const isSignal = signal > 0 && signal <= 31;
   return {
     state: "exited",
@@ -185,7 +185,7 @@ function restartsText(count: number): string {
   return `systemd has restarted it ${count === 1 ? "once" : `${count} times`}`;
 }
 
-/** Such as `2026-12-24T01:42:10Z`. */
+/** Formats a time, as in `2026-12-24T01:42:10Z`. */
 function timeText(atMs: number): string {
   return new Date(atMs).toISOString().replace(/\.\d+/, "");
 }

@@ -4,7 +4,7 @@ import { decodeSavedText, lineError } from "./saved_text.ts";
 const FILE = "Procfile";
 const ENTRY = /^([\w-]{1,64})[ \t]*:[ \t]*(\S[^]*)$/;
 
-/** @returns the shell commands by their names. @throws {AppError} */
+/** @returns the shell commands, keyed by name. @throws {AppError} */
 export function parseProcfile(bytes: Uint8Array): Map<string, string> {
   const text = decodeSavedText(FILE, bytes);
   const commands = new Map<string, string>();

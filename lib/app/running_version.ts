@@ -13,13 +13,13 @@ type Host = Pick<Platform, "runScript">;
 
 export interface RunningEnv {
   readonly bytes: Uint8Array;
-  /** False if the file was rebuilt from the variables, because the version does not have the original. */
+  /** False if the file was reconstructed from the variables, because the original was not stored with the version. */
   readonly isAsSent: boolean;
 }
 
-/** The application can replace a file with a pipe that never ends. */
+/** The read timeout. The application could replace a file with a pipe that blocks forever. */
 const READ_S = 10;
-/** The script has some overhead for each variable, and for each quote in a value. */
+/** Larger than the limit for `.env`, because the script adds overhead for each variable and each quote in a value. */
 const SCRIPT_BYTES_MAX = 8 * TEXT_BYTES_MAX;
 
 /** The command line that runs a command as the application's user, without root's environment or terminal. */
@@ -28,7 +28,10 @@ export function asUserOf(app: string, command: string): string {
   return `setsid --wait setpriv --reuid=${user} --regid=${user} --clear-groups --reset-env --no-new-privs ${command}`;
 }
 
-/** The processes of this host that have no line in the running version's Procfile; none if no version runs. */
+/**
+ * Returns this host's processes that are missing from the running version's Procfile. The list is empty if no version
+ * is running.
+ */
 export async function idleProcesses({ name, processes }: App, host: Host): Promise<string[]> {
   const names = processes.map((process) => process.name);
   const script = `for name in ${names.join(" ")}; do test -e "run/$name" || echo "$name"; done`;
@@ -36,7 +39,7 @@ export async function idleProcesses({ name, processes }: App, host: Host): Promi
   return names.filter((each) => missing.includes(each));
 }
 
-/** @throws {AppError} if no version runs. */
+/** @throws {AppError} if no version is running. */
 export async function runningEnv(app: string, host: Host): Promise<RunningEnv> {
   const script = `file=${SENT_ENV}; test -e $file || file=${ENV_SCRIPT}
 test -f $file && test -r $file && echo $file && head -c ${SCRIPT_BYTES_MAX} $file | base64`;
@@ -49,7 +52,7 @@ test -f $file && test -r $file && echo $file && head -c ${SCRIPT_BYTES_MAX} $fil
   return { bytes: Buffer.from(envFileWith(variablesIn(bytes.toString()))), isAsSent: false };
 }
 
-/** @returns the output of the script; "" if no version runs. */
+/** @returns the script's output, or "" if no version is running. */
 function inRunningVersion(app: string, script: string, host: Host): Promise<string> {
   const whole = `cd ${stateDirectory(app)}/current 2>/dev/null || exit 0\n${script}`;
   return outputOf(`timeout ${READ_S} ${asUserOf(app, `sh -c ${quote(whole)}`)}`, host);

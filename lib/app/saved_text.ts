@@ -1,7 +1,7 @@
 /** Decodes small text files, allowing for the byte order marks and line endings that different editors write. */
 import { AppError } from "./app.ts";
 
-/** Linux starts no program with a longer argument or variable. */
+/** Linux's size limit for a single argument or environment variable. */
 export const TEXT_BYTES_MAX = 128 * 1024;
 
 /** @throws {AppError} */
@@ -10,7 +10,7 @@ export function checkTextSize(file: string, bytes: number): void {
   throw new AppError(`${file} is longer than ${TEXT_BYTES_MAX / 1024} KiB. Shorten it`);
 }
 
-/** @returns the text without a byte order mark, and with LF as its line end. @throws {AppError} */
+/** @returns the text with LF line endings and no byte order mark. @throws {AppError} */
 export function decodeSavedText(file: string, bytes: Uint8Array): string {
   // Windows PowerShell writes UTF-16.
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
@@ -20,7 +20,7 @@ export function decodeSavedText(file: string, bytes: Uint8Array): string {
   return text;
 }
 
-/** The message never quotes the line, which can have a secret. @param index a place in `text`. */
+/** The message never quotes the line, which may contain a secret. @param index an offset into `text`. */
 export function lineError(file: string, text: string, index: number, fault: string): AppError {
   return new AppError(`${file}, line ${lineAt(text, index)}: ${fault}`);
 }

@@ -11,13 +11,13 @@ export const LOCAL_FLAG = "-l";
 /** The user adds this to the `address` command if another program listens on behalf of the process. */
 export const PROXY_FLAG = "-proxy";
 
-/** The longest wait for a process to listen. Only a note depends on it. */
+/** How long to wait for a process to start listening. This only affects the note about listening on loopback. */
 const LISTEN_S_MAX = 30;
 
 /**
- * The agent hides the arguments of a handler in its output, so the handlers are scripts without arguments.
- * @param program the path of `serf`.
- * @returns their texts by their names.
+ * Returns the text of each script, keyed by name. Each handler is a separate script that takes no arguments, because
+ * the agent hides handler arguments in its output.
+ * @param program the path of the `serf` executable.
  */
 export function scriptsOf(app: App, program: string): Map<string, string> {
   const { name } = app;
@@ -51,8 +51,9 @@ exit 1
 }
 
 /**
- * The check that fails if another program would answer the main check, or if a process is no longer public. Its arguments
- * are the process, its port, and optionally {@linkcode LOCAL_FLAG} and {@linkcode PROXY_FLAG}.
+ * Returns a health check script that fails if another program would answer the main check, or if the process is no
+ * longer public. The script takes the process name, the port, and optionally {@linkcode LOCAL_FLAG} and
+ * {@linkcode PROXY_FLAG}.
  */
 function addressScript(app: string): string {
   return `${REACH_FUNCTION}
@@ -79,12 +80,18 @@ exit 1
 `;
 }
 
-/** Whether an installed `restart` script has no public port for the process. Scripts from before version 1.7.0 don't say. */
+/**
+ * True if the installed `restart` script lists the process without a public port. Scripts from before version 1.7.0
+ * don't include this information.
+ */
 export function isLocalIn(restart: string, process: string): boolean {
   return restart.includes(`\nrestart ${process} "" `);
 }
 
-/** It runs as root. All processes restart at once, and each is reported when it has, so that none waits for another. */
+/**
+ * The script runs as root. It restarts all processes in parallel and reports each restart as soon as it completes, so
+ * that no process has to wait for another.
+ */
 function restartScript({ name: app, processes }: App): string {
   const root = stateDirectory(app);
   const restarts = processes.map((process) =>
@@ -117,7 +124,7 @@ exit "$code"
 `;
 }
 
-/** It runs after a step. A step that ends with 1 has said why. */
+/** Runs after a step to report a crash or kill. A step that exits with code 1 has already printed its own error. */
 const ENDED_SCRIPT = `case "$SERVICE_RESULT \${EXIT_STATUS-}" in
   success* | "exit-code 1") ;;
   oom-kill*) echo "The step $1 was killed for lack of memory" ;;

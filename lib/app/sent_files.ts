@@ -9,7 +9,7 @@ import { AppError } from "./app.ts";
 import { ENV_FILE } from "./env_file.ts";
 import { checkTextSize } from "./saved_text.ts";
 
-/** The request of the steps `prepare` and `switch`. */
+/** The request for the `prepare` and `switch` steps. */
 export const DEPLOYMENT = objectOf({
   label: described(TEXT, "The payload, for messages."),
   trigger: described(TEXT, "The value of SERF_TRIGGER."),
@@ -49,7 +49,8 @@ export async function* chunksOf(path: string): AsyncGenerator<Uint8Array> {
 }
 
 function archiveAmong(names: readonly string[]): string {
-  // The agent deletes this file after verifying it. If it is still here, this host was probably forgotten.
+  // The agent deletes this file after verifying it. If it is still here, the user probably forgot to enable signatures
+  // on this host.
   if (names.includes(SIGNATURE_FILE)) {
     throw new AppError(
       `This version has ${SIGNATURE_FILE}, but this host does not verify signatures. Rerun 'serf app add' here with -signers=PATH`,

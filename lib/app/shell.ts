@@ -8,7 +8,10 @@ export function quote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Runs a command whose output is short. @returns that output. @throws {AppError} with the output, if it fails. */
+/**
+ * Runs a command and returns its output, which should be short.
+ * @throws {AppError} if the command fails. The message includes the output.
+ */
 export async function outputOf(command: string, platform: Pick<Platform, "runScript">): Promise<string> {
   const chunks: Uint8Array[] = [];
   const onOutput = (chunk: Uint8Array) => chunks.push(chunk.slice());

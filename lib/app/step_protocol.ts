@@ -20,15 +20,15 @@ import { TEXT_BYTES_MAX } from "./saved_text.ts";
 const SEND = 0x05;
 export const SUCCESS = 0x06;
 const NEWLINE = 0x0a;
-/** A request has at most one `.env`, in base64. */
+/** Large enough for a request that contains a base64-encoded `.env`. */
 const REQUEST_BYTES_MAX = 2 * TEXT_BYTES_MAX;
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
- * The handler's side.
- * @param archive is read only if the step asks for it.
- * @returns true if the step has succeeded.
+ * Runs the handler's side of the protocol.
+ * @param archive read only if the step asks for it.
+ * @returns true if the step succeeded.
  */
 export async function callStep(
   connection: StreamConnection,
@@ -67,10 +67,10 @@ export interface Channel extends Pick<StreamConnection, "read"> {
   write(bytes: Uint8Array): void;
 }
 
-/** The step's side. */
+/** The step's side of the protocol: its connection to the calling handler. */
 export class Caller {
   readonly #channel: Channel;
-  /** How many bytes of the present part have not been read. */
+  /** The number of unread bytes in the current part (the request or the archive). */
   #left = 0;
 
   constructor(channel: Channel) {
@@ -101,19 +101,19 @@ export class Caller {
     return request;
   }
 
-  /** Asks for the next part. @throws {AppError} */
+  /** Asks the handler for the next part, and yields it in chunks. @throws {AppError} */
   async *receive(bytes: number): AsyncGenerator<Uint8Array> {
     this.#channel.write(Uint8Array.of(SEND));
     this.#left = bytes;
     while (this.#left > 0) yield await this.#read();
   }
 
-  /** Call it after a failure in the middle of a part. The handler reads the error only when it has sent all. */
+  /** Discards the rest of a part after a failure. The handler won't read the error until it has finished sending. */
   async skipRest(): Promise<void> {
     while (this.#left > 0) await this.#read();
   }
 
-  /** Call it after the last part. @returns a signal that is aborted when the connection closes. */
+  /** Call this after receiving the last part. @returns a signal that is aborted when the connection closes. */
   watch(): AbortSignal {
     const abort = new AbortController();
     void this.#channel.read().then(() => abort.abort(endedError()));
@@ -132,7 +132,7 @@ function endedError(): AppError {
   return new AppError("The handler exited");
 }
 
-/** The connection that systemd has accepted for this process. */
+/** Returns the connection that systemd accepted and passed to this process as standard input and output. */
 export function standardChannel(): Channel {
   const buffer = new Uint8Array(1 << 18);
   return {
@@ -140,7 +140,8 @@ export function standardChannel(): Channel {
       const length = await Deno.stdin.read(buffer).catch(() => null);
       return length === null ? null : buffer.subarray(0, length);
     },
-    // A closed connection must not change the exit code: after a switch, that decides on the restart.
+    // Ignore write errors. A closed connection must not change the exit code, which determines whether the processes
+    // restart after a switch.
     write: (bytes) =>
       attempt(() => {
         for (let at = 0; at < bytes.length;) at += Deno.stdout.writeSync(bytes.subarray(at));

@@ -9,12 +9,13 @@ import type { Version, Versions } from "./versions.ts";
 
 const LISTED_MAX = 5;
 
-/** Call it before the switch. A host's result has room only for the first notes, so the most serious come first. */
+/** Call this before the switch. The most serious notes come first, because a host's result may be truncated. */
 export function notesOnSwitch(version: Version, versions: Versions, processes: readonly Process[]): string[] {
   const lines = linesOf(version);
   const own = processes.map(({ name }) => name);
   const dropped = droppedVariables(version, versions);
-  // Hosts may run different processes on purpose, so each line is noted only once. The first version adds none.
+  // Hosts may run different processes on purpose, so report each new Procfile entry only once. Nothing counts as new in
+  // the first version.
   const known = new Set([...own, ...ONE_OFF_COMMANDS, ...versions.used.flatMap(linesOf)]);
   const added = versions.used.length === 0 ? [] : lines.filter((name) => !known.has(name));
   return [
@@ -47,7 +48,7 @@ function shortList(names: readonly string[]): string {
   return names.slice(0, LISTED_MAX).join(", ") + (rest > 0 ? ` and ${rest} more` : "");
 }
 
-/** The names in the Procfile. */
+/** Returns the names of the version's Procfile entries. */
 function linesOf({ path }: Version): string[] {
   const names = attempt(() => Array.from(Deno.readDirSync(`${path}/run`), ({ name }) => name)) ?? [];
   return names.filter((name) => !name.startsWith(".")).sort();

@@ -13,27 +13,27 @@ import {
 } from "./app.ts";
 import { SUCCESS } from "./step_protocol.ts";
 
-/** What the files of an application must know about the agent. */
+/** The details of the agent that are needed to generate an application's files. */
 export interface AgentService {
   /** Such as `serf` or `serf@cache`. */
   readonly unit: string;
-  /** The path of the program. */
+  /** The path of the `serf` executable. */
   readonly program: string;
 }
 
 /** What {@linkcode readUnit} finds in a unit. */
 export interface UnitFacts {
   readonly app: string;
-  /** Only the unit of a process has it. */
+  /** Defined only for process units. */
   readonly agentUnit: string | undefined;
   readonly port: number | undefined;
 }
 
 const FIRST_UNPRIVILEGED_PORT = 1024;
-/** Without memory, the kernel kills a build before a process that serves. The range ends at 1000. */
+/** Makes the OOM killer choose a build over a process that is serving requests. The maximum score is 1000. */
 const BUILD_OOM_SCORE = 500;
 
-/** @returns their texts by their names. */
+/** Returns the text of each unit, keyed by name. */
 export function unitsOf(app: App, agent: AgentService): Map<string, string> {
   const units: [string, string][] = [
     ...app.processes.map((process): [string, string] => [
@@ -56,7 +56,7 @@ function socketUnitName(app: string, step: Step): string {
   return `${app}.${step}.socket`;
 }
 
-/** @returns undefined for a unit that `serf app` has not written under this name, such as a copy. */
+/** @returns undefined if `serf app` did not write the unit under this name, for example if the file is a copy. */
 export function readUnit(name: string, text: string): UnitFacts | undefined {
   const app = /^# 'serf app add ([a-z0-9-]+)' overwrites/.exec(text)?.[1];
   const [, kind, part] = /^Description=The (process|step) (\w+) /m.exec(text) ?? [];
@@ -69,12 +69,15 @@ export function readUnit(name: string, text: string): UnitFacts | undefined {
   return { app, agentUnit, port: port === undefined ? undefined : Number(port) };
 }
 
-/** {@linkcode readUnit} recognizes installed units by this header and their `Description`, so neither may be reworded. */
+/** Don't reword this header or a unit's `Description`: {@linkcode readUnit} uses both to recognize installed units. */
 function header(app: string): string {
   return `# 'serf app add ${app}' overwrites this file. Add your settings with 'systemctl edit'.\n`;
 }
 
-/** The settings of all its commands. They name no file of the application, because systemd would open that as root. */
+/**
+ * Returns the unit settings shared by all of an application's commands. They must not ask systemd to open any of the
+ * application's files, because it would do so as root.
+ */
 export function asApplication(app: string): string[] {
   return [
     `User=${userOf(app)}`,
@@ -87,7 +90,10 @@ export function asApplication(app: string): string[] {
   ];
 }
 
-/** A server gets SIGTERM in all its processes at once. With the script `stop`, gunicorn loses more requests. */
+/**
+ * A server doesn't use the `stop` script, which makes gunicorn drop more requests. Instead, systemd sends SIGTERM to
+ * all of the server's processes at once.
+ */
 function settingsByPort(app: string, { name, port }: Process): string[] {
   if (port === undefined) {
     return [`ExecStop=/bin/sh ${scriptDirectory(app)}/stop ${name}`, "TimeoutStopFailureMode=kill"];

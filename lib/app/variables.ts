@@ -4,17 +4,17 @@ import { AppError } from "./app.ts";
 import { parseEnvFile } from "./env_file.ts";
 import { quote } from "./shell.ts";
 
-/** In a version's directory: `.env` as it was sent. Versions that were built before Serf 1.8.0 lack it. */
+/** The original `.env`, relative to a version's directory. Missing from versions built before Serf 1.8.0. */
 export const SENT_ENV = "env";
-/** In a version's directory: the script that enters the application, and exports the variables. */
+/** The script that enters the app directory and exports the variables. Relative to a version's directory. */
 export const ENV_SCRIPT = "run/.env";
 
-/** A line of that script, with a value from {@linkcode quote}. */
+/** Matches an export in {@linkcode ENV_SCRIPT}. The value was quoted by {@linkcode quote}. */
 const EXPORT = /^command export (\w+)=((?:'[^']*'|\\')+)$/gm;
 
 /** @param path the directory of the version. */
 export function envScript(path: string, variables: ReadonlyMap<string, string>): string {
-  // Without `command`, a name that the shell protects, such as UID in bash, would end the script.
+  // Without `command`, setting a read-only variable, such as UID in bash, would abort the script.
   const exports = [...variables].filter(([name]) => name !== "PORT")
     .map(([name, value]) => `command export ${name}=${quote(value)}\n`);
   return `cd ${quote(`${path}/app`)} || exit\n${exports.join("")}`;

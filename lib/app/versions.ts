@@ -56,12 +56,15 @@ export class Versions {
     return this.#built().find((version) => version.digest === digest);
   }
 
-  /** The path for a further version. */
+  /** Returns the path for a new version. */
   nextPath(): string {
     return `${this.#root}/versions/${Math.max(0, ...this.#names().map(Number)) + 1}`;
   }
 
-  /** The paths of all but three: the running version, the one that is prepared now, and the last other one that has run. */
+  /**
+   * Returns the paths of the versions to delete. Three versions are kept: the running version, the version being
+   * prepared, and the most recently used of the rest.
+   */
   surplus(prepared: string): string[] {
     const kept = [this.#runningPath(), prepared];
     const [last] = this.used.filter(({ path }) => !kept.includes(path))
@@ -73,7 +76,7 @@ export class Versions {
     await this.#files.writeText(`${path}/record.json`, `${JSON.stringify(record)}\n`, 0o600);
   }
 
-  /** Makes it the version that each process runs from its next start. */
+  /** Points `current` at the version. Each process picks it up the next time it starts. */
   async switchTo(version: Version, label: string): Promise<void> {
     await this.#files.writeText(`${version.path}/label`, `${label}\n`, 0o600);
     await this.save({ ...version, lastUse: Math.max(...this.#built().map(({ lastUse }) => lastUse)) + 1 });
