@@ -5,16 +5,16 @@
 import { DEFAULT_CLUSTER, isClusterName } from "../access/clusters.ts";
 import type { Ui } from "../platform/platform.ts";
 
-/** Matches a command in quotes, after a colon, or in a line of its own. */
+/** Matches a command in quotes, after a colon, or on its own line. */
 const SUGGESTION = /(?:[`']|: |^ *)serf (?!agent)[a-z](?!.*-cluster)/m;
 
 export class AdviceWatch {
-  /** Prints like the given one. */
+  /** Wraps the original `Ui`, and watches its output for suggested commands. */
   readonly ui: Ui;
   readonly #cluster: string;
   #hasSuggested = false;
 
-  /** @param cluster the value of the flag. @returns undefined if commands need no reminder. */
+  /** @param cluster the value of `-cluster`. @returns undefined if no reminder is needed. */
   static of(cluster: string | undefined, ui: Ui): AdviceWatch | undefined {
     const isNamed = cluster !== undefined && cluster !== DEFAULT_CLUSTER && isClusterName(cluster);
     return isNamed ? new AdviceWatch(cluster, ui) : undefined;
@@ -27,7 +27,7 @@ export class AdviceWatch {
       ui[name](text);
     };
     const own: Partial<Ui> = { out: watched("out"), err: watched("err") };
-    // Properties such as the size of the terminal change, so a copy would not do.
+    // Use a proxy rather than a copy, because properties such as the terminal size can change.
     this.ui = new Proxy(ui, {
       get(_, name: keyof Ui) {
         const value = own[name] ?? ui[name];

@@ -11,7 +11,10 @@ import type { ParsedFlags } from "./flags.ts";
 import type { CommandSpec } from "./help.ts";
 import { hasKey, HIDDEN, hideKeys } from "./hidden_key.ts";
 
-/** Matches a flag after a space of any kind, such as U+00A0, which web pages contain. A shell does not split there. */
+/**
+ * Matches a flag that follows any kind of space. Text pasted from a web page can contain spaces such as U+00A0, which
+ * the shell doesn't treat as separators.
+ */
 const INNER_FLAG = unicodePattern(
   String.raw`[\s\p{Z}\p{C}][-\u2010-\u2015\u2212]+([a-z-]+)(?=$|[^\w/.])`,
   "g",
@@ -19,7 +22,7 @@ const INNER_FLAG = unicodePattern(
 
 const SEPARATE = "Put an ordinary space before it, outside of quotes";
 
-/** Returns a warning for each doubtful argument. */
+/** Returns a warning for each suspicious argument. */
 export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[] {
   const { flagsAsValues, flagsInRest, rest } = flags;
   const isIgnored = spec.ignoresArguments === true && rest.length > 0;
@@ -35,7 +38,7 @@ export function argumentWarnings(spec: CommandSpec, flags: ParsedFlags): string[
   ];
 }
 
-/** Describes why a flag that protects an agent would have no effect. Returns undefined if there is no such flag. */
+/** Describes a mistake that would disable one of the agent's security flags. Returns undefined if there is none. */
 export function lostProtection(spec: CommandSpec, flags: ParsedFlags): string | undefined {
   const { protectingFlags } = spec;
   if (protectingFlags === undefined) return undefined;
@@ -61,23 +64,23 @@ export function lostProtection(spec: CommandSpec, flags: ParsedFlags): string | 
     : `'${lost}' starts with a typographic dash. Retype it with a plain hyphen`;
 }
 
-/** Returns the first argument that is not a flag. Hides it if it can be a secret, or a part of the secret before it. */
+/** Returns the first non-flag argument. Redacts it if it could be a secret, or the rest of a secret flag's value. */
 function firstArgument({ flags: specs }: CommandSpec, { lastFlag, rest }: ParsedFlags): string {
   const isAfterSecret = specs.some(({ name, isSecret }) => name === lastFlag && isSecret === true);
   return isAfterSecret ? HIDDEN : hideKeys(printableLine(rest[0] ?? ""));
 }
 
-/** Returns the part of an argument before its value, with its dash. */
+/** Returns the flag name in an argument, including the dash. */
 function nameIn(arg: string): string {
   return printableLine(arg.replace(/[=\s].*/s, ""));
 }
 
-/** Returns the command's flags inside other arguments, as in `"-node=a -encrypt KEY"`. */
+/** Returns the names of flags that are embedded in other arguments, as in `"-node=a -encrypt KEY"`. */
 function innerFlags({ flags: specs, protectingFlags = [] }: CommandSpec, flags: ParsedFlags): string[] {
   const names = [...protectingFlags, ...specs.map(({ name }) => name)];
   const texts = specs.flatMap(({ name, target, canHaveFlags }) => {
     const values = [flags.get(target ?? name) ?? []].flat().map(String);
-    // The ordinary spaces of a command separate the command's own arguments.
+    // This value may be a shell command with its own flags, so ignore flags that follow ordinary whitespace.
     return canHaveFlags === true ? values.map((text) => text.replace(/[ \t\r\n]/g, "_")) : values;
   });
   const words = [...texts, ...flags.rest].flatMap((text) =>
@@ -87,8 +90,8 @@ function innerFlags({ flags: specs, protectingFlags = [] }: CommandSpec, flags: 
 }
 
 /**
- * True for `-flag= VALUE` and `-flag = VALUE`, if the value can be a key or a path. Other arguments can follow an empty
- * variable, because systemd also passes empty variables, comments and shell operators in a unit as arguments.
+ * True for `-flag= VALUE` and `-flag = VALUE`, if VALUE looks like a key or a path. Anything else may just be a stray
+ * argument after an empty variable: systemd passes a unit's empty variables, comments and shell operators as arguments.
  */
 function hasSeparateValue({ lastFlag, rest: [first = ""] }: ParsedFlags, value: unknown): boolean {
   return lastFlag !== "" && (value === "" || value === "=") && (hasKey(first) || /^[\w.~-]*\/\w/.test(first));

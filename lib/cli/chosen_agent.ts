@@ -12,7 +12,7 @@ import { type CommandContext, CommandFailure } from "./command.ts";
 import { flag, type FlagSpec } from "./flags.ts";
 
 export function clusterFlag(about: string): FlagSpec {
-  // As a payload, it would send the event to the wrong cluster.
+  // If this flag were read as a payload, the event would go to the wrong cluster.
   return { ...flag("cluster", "text", "=name", about, "cluster"), isNeverPayload: true };
 }
 
@@ -23,13 +23,14 @@ export function flaggedCluster({ flags }: Pick<CommandContext, "flags">): string
   throw new CommandFailure("-cluster has no value. Check for an unset shell variable");
 }
 
-/** @throws {CommandFailure} if the choice is contradictory, or if its cluster is unknown or stopped. */
+/** @throws {CommandFailure} if the options conflict, or if the selected cluster is unknown or its agent is stopped. */
 export function chosenAgent(context: CommandContext): LocalAgent {
   const { flags, platform } = context;
   const cluster = chosenCluster(context);
   if (cluster !== undefined) return orCommandFailure(() => agentOfCluster(cluster, platform));
   const address = flags.text("rpc-addr") ?? (platform.env("SERF_RPC_ADDR") || DEFAULT_RPC_ADDRESS);
-  // A handler of a named cluster has the `SERF_TOKEN_DIR` of its own agent, and can ask another one by its address.
+  // A handler in a named cluster inherits its own agent's `SERF_TOKEN_DIR`, but may be connecting to another agent by
+  // address. Look up the cluster that owns the address.
   const owner = platform.env("SERF_CLUSTER") ? clusterAt(address, platform) : undefined;
   return owner === undefined ? { address, host: platform } : agentOfCluster(owner, platform);
 }

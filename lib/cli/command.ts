@@ -26,18 +26,18 @@ export class CommandFailure extends Error {
   override readonly name = "CommandFailure";
 }
 
-/** Thrown by a command for wrong arguments. The message, if it is not empty, and the command's help are printed. */
+/** Thrown for invalid arguments. The message, if any, is printed before the command's help. */
 export class UsageFailure extends Error {
   override readonly name = "UsageFailure";
 }
 
 /** Options of {@linkcode defineCommand}. */
 export interface CommandStyle {
-  /** The text before each message of the command, such as `==> ` in `serf agent`. @default "" */
+  /** The prefix for the command's messages, such as `==> ` in `serf agent`. @default "" */
   readonly outputPrefix?: string;
   /** The exit code when the command fails. @default 1 */
   readonly failureCode?: number;
-  /** True if the commands that it suggests need no further `-cluster`. See advice_watch.ts. @default false */
+  /** True if suggested commands already include `-cluster` where needed. See advice_watch.ts. @default false */
   readonly namesCluster?: boolean;
 }
 
@@ -68,7 +68,7 @@ export function defineCommand<P extends ClientPlatform = ClientPlatform>(
       } catch (error) {
         if (error instanceof FlagError) {
           say(platform, renderHelp(spec));
-          // The error comes last, because a terminal may not show the start of a long help.
+          // Print the error last, because a long help text could scroll it off the screen.
           if (error.message !== "") platform.ui.err(error.message + "\n");
         } else if (error instanceof UsageFailure) {
           if (error.message !== "") platform.ui.out(`${error.message}\n\n`);
@@ -99,9 +99,7 @@ export async function orFail<T>(prefix: string, work: Promise<T>): Promise<T> {
   }
 }
 
-/**
- * True for errors that only a bug can cause. Such an error ends the process with a stack trace, which users can report.
- */
+/** True for errors that only a bug can cause. They crash the process with a stack trace that users can report. */
 function isBug(error: Error): boolean {
   return error instanceof AssertionError || error instanceof TypeError || error instanceof ReferenceError;
 }

@@ -45,18 +45,18 @@ export type CommandName = keyof typeof SYNOPSES;
 
 type Load<P extends ClientPlatform> = () => Promise<{ readonly default: Command<P> }>;
 
-/** The functions that load some of the commands. `P` is the platform that these commands need. */
+/** The loaders for a group of commands. `P` is the platform that these commands need. */
 export type CommandSet<P extends ClientPlatform> = Readonly<Partial<Record<CommandName, Load<P>>>>;
 
 /** A command whose module is not loaded yet. */
 export interface CommandEntry<P extends ClientPlatform = Platform> {
   readonly name: string;
-  /** The command's description in the list of commands, in one line. */
+  /** The one-line description shown in the command list. */
   readonly synopsis: string;
   readonly load: Load<P>;
 }
 
-/** Lists all commands, sorted by name. Only those of `set` can be loaded. */
+/** Lists all commands, sorted by name. Only the commands in `set` can be loaded. */
 export function commandTable<P extends ClientPlatform>(set: CommandSet<P>): CommandEntry<P>[] {
   return Object.entries(SYNOPSES).map(([name, synopsis]) => ({
     name,
@@ -69,7 +69,7 @@ export function commandTable<P extends ClientPlatform>(set: CommandSet<P>): Comm
   }));
 }
 
-/** The headings of `serf help`, with the names of their commands in the order in which users meet them. */
+/** The sections of `serf help`. Commands are listed in the order in which users typically need them. */
 export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Set up and run an agent": ["init", "validate", "agent", "reload", "keygen", "keys"],
   "Members": ["members", "join", "tags", "leave", "force-leave"],

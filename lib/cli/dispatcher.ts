@@ -7,11 +7,11 @@ import { COMMAND_GROUPS, type CommandEntry } from "./command_table.ts";
 import { hideKeys } from "./hidden_key.ts";
 import { type Invocation, readInvocation } from "./invocation.ts";
 
-/** The exit code for an unknown command, and for a missing command. */
+/** The exit code for an unknown or missing command. */
 const UNKNOWN_COMMAND = 127;
 const USAGE = "Usage: serf [--version] [--help] <command> [<args>]";
 
-/** Words that people try, and whose spelling would suggest the wrong command or none. */
+/** Command names that users often try, for which a spelling-based suggestion would be wrong or missing. */
 const SYNONYMS = new Map([
   ["undrain", "drain -off"],
   ["deploy", "rollout"],
@@ -73,7 +73,7 @@ async function runCommand<P extends ClientPlatform>(
   return await command.run(invocation.args, platform);
 }
 
-/** Scripts can read this list, so it has the format of HashiCorp's program. */
+/** Uses the same format as HashiCorp's Serf, because scripts may parse this list. */
 function usage(commands: readonly Listed[]): string {
   return `${USAGE}\n\nAvailable commands are:\n${[...linesByName(commands).values()].join("")}\n`;
 }

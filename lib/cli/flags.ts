@@ -11,13 +11,10 @@ import { PARSE_ERROR, parseGoBool, parseGoInt } from "../base/go_number.ts";
 import { nearestWord } from "../base/spelling.ts";
 import { hideKeys } from "./hidden_key.ts";
 
-/**
- * The type of a flag's value. A `list` flag collects the values of all its uses. For other flags, the last value
- * counts.
- */
+/** The type of a flag's value. A repeated `list` flag collects all its values. For other flags, the last one wins. */
 export type FlagKind = "bool" | "int" | "duration" | "text" | "list";
 
-/** What a shell offers to complete the flag's value: one of these words, a file, a directory, or a cluster of the host. */
+/** The shell completions for a flag's value: a fixed list of words, files, directories, or this host's clusters. */
 export type FlagValues = readonly string[] | "file" | "directory" | "cluster";
 
 export interface FlagSpec {
@@ -30,9 +27,9 @@ export interface FlagSpec {
   readonly about: string;
   /** The values that a shell offers for completion; undefined for none. */
   readonly values?: FlagValues;
-  /** True if this flag can never be a payload, because HashiCorp's Serf does not have it. See {@linkcode parseFlags}. */
+  /** True if this flag is never read as a payload, because HashiCorp's Serf lacks it. See {@linkcode parseFlags}. */
   readonly isNeverPayload?: true;
-  /** True if the value is a secret. Then messages do not show the argument after it, which can be a part of it. */
+  /** True if the value is a secret. Messages then also hide the next argument, which could be part of the secret. */
   readonly isSecret?: true;
   /** True if the value can contain a shell command, which can have flags of its own. */
   readonly canHaveFlags?: true;
@@ -69,11 +66,11 @@ export class ParsedFlags {
   readonly #values: ReadonlyMap<string, FlagValue>;
 
   /**
-   * @param rest the arguments that are not flags.
-   * @param flagsAsValues values that look like a flag of the command, such as `-on` in `-name -on`.
-   * @param flagsInRest arguments in `rest` that look like a flag of the command.
+   * @param rest the positional arguments.
+   * @param flagsAsValues flag values that look like one of the command's flags, such as `-on` in `-name -on`.
+   * @param flagsInRest arguments in `rest` that look like one of the command's flags.
    * @param lastFlag the flag before the first argument in `rest`, without its dash; "" for none.
-   * @param hasDoubleDash true if `--` has ended the flags.
+   * @param hasDoubleDash true if flag parsing stopped at `--`.
    */
   constructor(
     values: ReadonlyMap<string, FlagValue>,
@@ -111,7 +108,7 @@ export class ParsedFlags {
     return this.#typed<string[]>(name, (value) => Array.isArray(value));
   }
 
-  /** Returns a copy with some other values and literal arguments, for a command that runs another one. */
+  /** Returns a copy with overridden flags and new literal arguments, so that one command can run another. */
   with(values: Readonly<Record<string, FlagValue>>, rest: readonly string[]): ParsedFlags {
     return new ParsedFlags(new Map([...this.#values, ...Object.entries(values)]), rest, [], [], "", true);
   }
@@ -128,8 +125,9 @@ const OTHER_DASHES = /^[\u2010-\u2015\u2212]+/;
 
 /**
  * Parses the flags in `args`.
- * @param payloads the number of arguments that are never flags after the first argument that is not a flag. HashiCorp's
- *   Serf takes up to this number of arguments literally, so scripts can rely on it. With more arguments, it fails.
+ * @param payloads if at most this many arguments follow the leading flags, they are taken literally even if they look
+ *   like flags (except for `isNeverPayload` flags). HashiCorp's Serf does the same, so scripts may rely on it. No
+ *   script can rely on passing more arguments, because HashiCorp's Serf rejects them.
  * @throws {FlagError} for an unknown flag or an invalid value.
  */
 export function parseFlags(
@@ -148,7 +146,7 @@ export function parseFlags(
   return new ParsedFlags(reader.values, rest, reader.flagsAsValues, inRest, lastFlag, reader.isEnded);
 }
 
-/** Returns the flag that `arg` names, such as `-name`, `--name=x` or `\u2013name`; undefined for other texts. */
+/** Looks up the flag in an argument such as `-name`, `--name=x` or `\u2013name`. Undefined if there is no match. */
 export function flagNamed(specs: readonly FlagSpec[], arg: string): FlagSpec | undefined {
   const name = /^--?([^=-][^=]*)/.exec(arg.replace(OTHER_DASHES, "-"))?.[1];
   return specs.find((each) => each.name === name);
@@ -158,7 +156,7 @@ export function flagNamed(specs: readonly FlagSpec[], arg: string): FlagSpec | u
 class FlagReader {
   readonly values = new Map<string, FlagValue>();
   readonly flagsAsValues: string[] = [];
-  /** The name of the latest flag. */
+  /** The name of the most recently read flag. */
   lastFlag = "";
   /** True after `--`. */
   isEnded = false;
@@ -225,7 +223,8 @@ function splitFlag(arg: string): [name: string, inline: string | undefined] {
 /** Returns the error for an unknown flag. For `-h=x`, the message is empty, so that only the help is printed. */
 function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
   if (name === "h" || name === "help") return new FlagError("");
-  // In `"-encrypt KEY"` or with a space from a web page, the value becomes a part of the name.
+  // The value ends up in the name if the space is quoted, as in `"-encrypt KEY"`, or is a special space pasted from a
+  // web page.
   const [word] = /^[a-z0-9-]*/.exec(name)!;
   const beginsWithFlag = specs.some((each) => each.name === word);
   if (beginsWithFlag && name[word.length] !== "_") {
@@ -233,7 +232,7 @@ function unknownFlag(name: string, specs: readonly FlagSpec[]): FlagError {
       `-${word} must be separated from its value by '=' or by an ordinary, unquoted space`,
     );
   }
-  // Keys of the configuration file, such as `node_name`, can begin with the flag's name.
+  // The user may have typed a config file key that starts with the flag's name, such as `node_name`.
   const nearest = beginsWithFlag ? word : nearestWord(name, specs.map((each) => each.name));
   const hint = nearest === undefined ? "" : `. Did you mean -${nearest}?`;
   return new FlagError(`flag provided but not defined: -${hideKeys(name)}${hint}`);

@@ -10,11 +10,11 @@ export interface CommandSpec {
   /** The paragraphs of the description. If the list is empty, the command has no help. */
   readonly about: readonly string[];
   readonly flags: readonly FlagSpec[];
-  /** True if the command has no use for arguments that are not flags. It then warns about them. */
+  /** True if the command ignores positional arguments. Passing any causes a warning. */
   readonly ignoresArguments?: true;
   /** See {@linkcode parseFlags}. @default 0 */
   readonly payloads?: number;
-  /** The command fails if one of these flags is on the command line, but was not read as a flag. */
+  /** Security-related flags. The command fails if one of them is on the command line but was not parsed as a flag. */
   readonly protectingFlags?: readonly string[];
 }
 
@@ -23,7 +23,7 @@ const INDENT = "  ";
 /** The column at which the descriptions of flags start. It leaves enough space for `  -rpc-addr=127.0.0.1:7373  `. */
 const COLUMN = 28;
 
-/** Formats the help, without a line end after the last line. */
+/** Formats the help, without a trailing newline. */
 export function renderHelp(spec: CommandSpec): string {
   if (spec.about.length === 0) return "";
   const blocks = [
@@ -34,7 +34,7 @@ export function renderHelp(spec: CommandSpec): string {
   return blocks.join("\n\n");
 }
 
-/** Returns the lines of one flag: its name with the hint, then the description in a column of its own. */
+/** Formats a flag's name and hint, with its description in a second column. */
 function flagLines(flag: FlagSpec): string {
   const head = `${INDENT}-${flag.name}${flag.hint}`;
   const about = wrapText(flag.about, WIDTH, " ".repeat(COLUMN));

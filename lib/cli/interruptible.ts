@@ -2,8 +2,8 @@
 import type { ClientPlatform, SignalName } from "../platform/platform.ts";
 
 /**
- * Returns the result of `work`. After one of the signals, returns the result of `onInterrupt` instead, but does not stop
- * `work`.
+ * Returns the result of `work`. If one of the signals arrives first, returns the result of `onInterrupt` instead,
+ * without stopping `work`.
  */
 export async function interruptible(
   platform: ClientPlatform,

@@ -11,9 +11,9 @@ export interface Invocation {
 }
 
 /**
- * Finds the command's name in the arguments. A help flag can be at any place before `--`. The word `help` before the
- * name has the same effect. Other flags before the name are errors, except `-version`. With `-v` or `--version`, the
- * command is `version`.
+ * Finds the command name in the arguments. A help flag can appear anywhere before `--`, and the word `help` before the
+ * name has the same effect. Any other flag before the name is an error, except for `-version`. `-v` and `--version`
+ * select the `version` command.
  */
 export function readInvocation(given: readonly string[]): Invocation {
   const [own, foreign] = splitOffCommand(given);
@@ -38,7 +38,7 @@ export function readInvocation(given: readonly string[]): Invocation {
   };
 }
 
-/** After `app run NAME`, the arguments are those of another program. @returns them last, with `--` before them. */
+/** Splits off the arguments after `app run NAME`, which belong to another program, and puts `--` before them. */
 function splitOffCommand(args: readonly string[]): [own: readonly string[], foreign: readonly string[]] {
   const [command, action, name] = args.flatMap((arg, index) => arg.startsWith("-") ? [] : index);
   if (name === undefined || args[command!] !== "app" || args[action!] !== "run") return [args, []];

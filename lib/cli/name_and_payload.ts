@@ -3,7 +3,7 @@ import { encodeText } from "../base/byte_text.ts";
 import { type CommandContext, orFail, UsageFailure } from "./command.ts";
 import { flag, type FlagSpec } from "./flags.ts";
 
-/** The flag of `serf event` and `serf query` for payloads that cannot be written on a command line. */
+/** Lets commands such as `serf event` and `serf query` accept payloads that cannot be passed on a command line. */
 export const PAYLOAD_FLAG: FlagSpec = {
   ...flag(
     "payload-file",
@@ -19,7 +19,7 @@ export const PAYLOAD_FLAG: FlagSpec = {
 /**
  * Reads the arguments of `serf event` and `serf query`: a name and an optional payload.
  * @param what `event` or `query`, for the error message.
- * @throws {UsageFailure} without a name, and for a third argument.
+ * @throws {UsageFailure} if the name is missing or there are too many arguments.
  */
 export async function nameAndPayload(
   { flags, platform }: CommandContext,

@@ -7,7 +7,7 @@ import { printableLine } from "../base/printable.ts";
 import { CommandFailure } from "./command.ts";
 import type { ParsedFlags } from "./flags.ts";
 
-/** Reads the flag `-format`. @throws {CommandFailure} `Encoding error: Invalid output format "xml"`. */
+/** Reads the `-format` flag. @throws {CommandFailure} `Encoding error: Invalid output format "xml"`. */
 export function readFormat(flags: ParsedFlags): "text" | "json" {
   const format = flags.text("format") ?? "text";
   if (format === "text" || format === "json") return format;
@@ -15,8 +15,8 @@ export function readFormat(flags: ParsedFlags): "text" | "json" {
 }
 
 /**
- * A template tag for output as text. It escapes control characters in the values, because names, tags and addresses can
- * come from other hosts.
+ * A template tag for text output. It escapes control characters in the interpolated values, because names, tags and
+ * addresses can come from other hosts.
  */
 export function printable(
   parts: TemplateStringsArray,
@@ -26,12 +26,11 @@ export function printable(
 }
 
 /**
- * Formats rows as left-aligned columns with two spaces between them. Escapes control characters, and removes white
- * space around each cell.
+ * Formats rows as left-aligned columns separated by two spaces. Escapes control characters and trims each cell.
  *
- * @param rows one text for each line. `|` separates the cells, so a `|` in a name starts another column. Rows can have
+ * @param rows one string per line. `|` separates the cells, so a `|` in a name starts another column. Rows can have
  *   different numbers of cells.
- * @returns all lines, without white space at the start and at the end of the whole text.
+ * @returns the whole table, without leading or trailing whitespace.
  */
 export function columnize(rows: readonly string[]): string {
   const table = rows.map((row) => printableLine(row).split("|").map(goTrim));

@@ -5,12 +5,12 @@ import type { Platform } from "../platform/platform.ts";
 const CODES = { red: 31, green: 32, yellow: 33, bold: 1, dim: 2 } as const;
 export type Colour = keyof typeof CODES;
 
-/** Returns the text with the control characters that colour it in a terminal. */
+/** Wraps text in the escape sequences that color it in a terminal. */
 export type Paint = (colour: Colour, text: string) => string;
 
 /**
- * @returns a function that colours text. Without a terminal, or if the user wants no colours (https://no-color.org), it
- *   returns the text unchanged.
+ * Returns a function that colors text. The function leaves text unchanged if the output is not a terminal, or if the
+ * user disabled colors (https://no-color.org).
  */
 export function paintFor(platform: Pick<Platform, "ui" | "env">): Paint {
   const isPlain = !platform.ui.isTerminal || (platform.env("NO_COLOR") ?? "") !== "" ||
@@ -19,8 +19,8 @@ export function paintFor(platform: Pick<Platform, "ui" | "env">): Paint {
 }
 
 /**
- * Escapes control characters, and shortens or pads the text to `width` characters. If `width` is less than 4, a text
- * that is too long becomes "".
+ * Escapes control characters, then truncates or pads the text to `width` characters. If `width` is less than 4, text
+ * that doesn't fit becomes "".
  * @param isLast true for the last column, which is not padded.
  */
 export function fit(text: string, width: number, isLast = false): string {
@@ -29,7 +29,7 @@ export function fit(text: string, width: number, isLast = false): string {
   return isLast ? chars.join("") : chars.join("") + " ".repeat(width - chars.length);
 }
 
-/** Like {@linkcode fit}, but removes the middle: names that are alike often differ at their end. */
+/** Like {@linkcode fit}, but truncates the middle, because similar names often differ only at the end. */
 export function fitName(text: string, width: number): string {
   const chars = [...printableLine(text)];
   if (chars.length <= width || width < 8) return fit(text, width);
@@ -38,22 +38,22 @@ export function fitName(text: string, width: number): string {
 }
 
 /**
- * Breaks a text at spaces into lines of at most `width` characters. A word that is longer is not broken.
- * @param indent the start of each line; included in `width`.
+ * Wraps text at spaces into lines of at most `width` characters. Longer words are not split.
+ * @param indent the prefix for each line, which counts toward `width`.
  */
 export function wrapText(text: string, width: number, indent = ""): string {
   return wrapWords(printableLine(text).split(" "), width, indent);
 }
 
 /**
- * Like {@linkcode wrapText}, but never breaks a command between backticks. A shell would run the second line of a pasted
- * command as a command of its own.
+ * Like {@linkcode wrapText}, but never wraps a command in backticks. If the user pasted a wrapped command, the shell
+ * would run each line separately.
  */
 export function wrapAdvice(text: string, width: number, indent: string): string {
   return wrapWords(printableLine(text).match(/(?:`[^`]*`|[^ ])+/g) ?? [], width, indent);
 }
 
-/** Sets off the lines that a command has printed. They are never shortened, because the cause can be at their end. */
+/** Formats a command's output as a quoted block. Lines are never truncated, because the cause may be at the end. */
 export function quotedLines(lines: readonly string[], paint: Paint): string[] {
   return lines.map((line) => `  ${paint("dim", "|")} ${printableLine(line)}`);
 }

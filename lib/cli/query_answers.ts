@@ -36,7 +36,7 @@ export class TextAnswers {
   #onResponse(from: string, payload: string): void {
     this.#responses++;
     const answer = payload.endsWith("\n") ? payload.slice(0, -1) : payload;
-    // If the output is not a terminal, a script reads it. So the payload is printed without escapes.
+    // If the output is not a terminal, assume that a script is reading it, and print the payload unescaped.
     this.#say(
       printable`Response from '${from}': ` + (this.ui.isTerminal ? printableLines(answer) : answer) + "\n",
     );

@@ -1,12 +1,10 @@
 /** Tracks which members have answered a query, so that `serf query` can show its progress. */
 import type { QueryRecord } from "../rpc/messages.ts";
 
-/**
- * The maximum total length of the member names in the progress line, in characters. Further members are only counted.
- */
+/** The maximum total length of the names in the progress line, in characters. The remaining members are counted. */
 const NAMES_CHARS_MAX = 40;
 
-/** Tracks to which members a query was sent, and which of them have answered. */
+/** Tracks which members a query was sent to, and which of them have answered. */
 export class AskedMembers {
   /**
    * The members to which the query was sent. Undefined until the agent reports them. HashiCorp's agents never report
@@ -17,10 +15,10 @@ export class AskedMembers {
   // At most one entry for each member.
   readonly #responded = new Set<string>();
   readonly #declined = new Set<string>();
-  /** The asked members that have neither responded nor declined. */
+  /** The queried members that have neither responded nor declined. */
   #waiting: Set<string> = new Set();
 
-  /** @param named the members that the user has named. They count as asked, even if they do not exist. */
+  /** @param named the members given with `-node`. A reply is expected from each, even if no such member exists. */
   constructor(named: readonly string[]) {
     this.#named = named;
   }
@@ -40,8 +38,8 @@ export class AskedMembers {
   }
 
   /**
-   * The text of the progress line, such as `38 of 40, waiting for web3, db1`; "" if no member is missing. Reads only the
-   * first names, because the line is made anew for each record.
+   * The progress line, such as `38 of 40, waiting for web3, db1`, or "" if no replies are outstanding. Visits only the
+   * first few names, because the line is rebuilt for every record.
    */
   get progress(): string {
     const asked = this.#asked?.size ?? 0;

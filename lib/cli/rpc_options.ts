@@ -26,26 +26,26 @@ import { type CommandContext, CommandFailure, orFail } from "./command.ts";
 import { flag, type FlagSpec } from "./flags.ts";
 import { printable } from "./output.ts";
 
-/** How long a command that changes something waits for an agent that was started at the same time. */
+/** How long a command that makes changes waits for an agent that is still starting. */
 const START_MS_MAX = 1_000;
 const START_POLL_MS = 50;
 
-/** Matches an address with quotes or spaces. A path can contain them, but rarely at either end. */
+/** Matches an address with stray quotes or spaces. A socket path can contain them, but rarely at either end. */
 const STRAY_QUOTE = unicodePattern(
   String.raw`^[\s\p{Quotation_Mark}]|[\s\p{Quotation_Mark}]$|^(?!unix:).*[\s\p{Quotation_Mark}]`,
 );
 
-/** Matches the refusal of a client without a token (audit_log.ts). */
+/** Matches the error that the agent returns when it denies a request from a client with no token (audit_log.ts). */
 const GUEST_REFUSAL = new RegExp(String.raw`${NEEDS_ROLE} \w+\. ${USE_SUDO}`);
 
 const PASS_TOKEN =
   "The agent requires a token. Put it in SERF_RPC_AUTH, set SERF_RPC_AUTH_FILE to a file that " +
   "contains it, or use -rpc-auth";
 
-/** The start of the error message after a failed connection. */
+/** The error message prefix for a failed connection. */
 export const NOT_CONNECTED = "Error connecting to Serf agent";
 
-/** The flags `-cluster`, `-rpc-addr` and `-rpc-auth`, which all commands that connect to an agent have. */
+/** The flags shared by all commands that connect to an agent. */
 export const RPC_FLAGS: readonly FlagSpec[] = [
   clusterFlag(
     "Which cluster to use, if this host belongs to several. 'default' selects the cluster run by the plain " +
@@ -72,7 +72,7 @@ export const RPC_FLAGS: readonly FlagSpec[] = [
   },
 ];
 
-/** The flag `-format`, for commands that can print JSON. */
+/** The `-format` flag, for commands that can print JSON. */
 export const FORMAT_FLAG: FlagSpec = flag(
   "format",
   "text",
@@ -96,27 +96,30 @@ function tokenFromFile(platform: ClientPlatform): string | undefined {
   }
 }
 
-/** Ignores the token that the agent has given to a script. Like its file, that token is meant for this agent alone. */
+/**
+ * Reads an environment variable, but ignores a token that an agent passed to its own script. Like the token file, that
+ * token is meant only for the issuing agent, and the script may be connecting to another.
+ */
 function userVariable({ flags, platform }: CommandContext, name: string): string | undefined {
   const value = platform.env(name);
   const mayAskAnother = platform.env("SERF_EVENT") ?? platform.env("SERF_CLUSTER") ?? flags.text("cluster");
   if (mayAskAnother === undefined) return value;
   const own = findToken(platform)?.token;
-  // The first checks of a named cluster run before their agent has written its tokens.
+  // In a named cluster, the first health checks run before the agent has written its token files.
   const isUnpublished = own === undefined && !!platform.env("SERF_CLUSTER") &&
     !!platform.env("SERF_TOKEN_DIR");
   const isInherited = isUnpublished ? value?.startsWith(TOKEN_PREFIX) : value === own;
   return isInherited ? undefined : value;
 }
 
-/** Returns the RPC token from the flags or the environment, which can be "". Undefined if none of them is set. */
+/** Returns the RPC token from the flags or the environment. It may be "", and is undefined if none was given. */
 export function givenToken(context: CommandContext): string | undefined {
   const { flags, platform } = context;
   const variable = userVariable(context, "SERF_RPC_AUTH");
   return flags.text("rpc-auth") ?? (variable || (tokenFromFile(platform) ?? variable));
 }
 
-/** Returns the agent's RPC address from the flags or the environment, else the default. @throws {CommandFailure} */
+/** Returns the agent's RPC address from the flags or the environment, or the default. @throws {CommandFailure} */
 export function rpcAddress(context: CommandContext): string {
   return chosenAgent(context).address;
 }
@@ -133,8 +136,8 @@ export async function connectToAgent(
 }
 
 /**
- * Like {@linkcode connectToAgent}, for commands that change something. Service managers and scripts often run such a
- * command right after starting the agent, before it is listening. So this function tries again for a second.
+ * Like {@linkcode connectToAgent}, but retries for up to a second. Used by commands that make changes, because service
+ * managers and scripts often run them right after starting the agent, before it is listening.
  */
 export async function connectToStartingAgent(context: CommandContext): Promise<RpcClient> {
   const { clock } = context.platform;
@@ -149,15 +152,15 @@ export async function connectToStartingAgent(context: CommandContext): Promise<R
   }
 }
 
-/** True if a connection failed because no agent listens at its address. A Unix socket then often does not exist. */
+/** True if a connection failed because no agent is listening. For a Unix socket, the file is then often missing. */
 export function isAbsence(error: unknown): boolean {
   if (error instanceof Error && error.cause instanceof StoppedClusterError) return true;
   return /\bdial .*(?:refused|no such file)/.test(errorText(error));
 }
 
-/** Says what to do after a failed connection. The error itself goes to standard output, see interfaces.md 1.3. */
+/** Prints advice after a failed connection. The error itself goes to standard output (interfaces.md 1.3). */
 export function adviseOnConnection(context: CommandContext, failure: unknown): void {
-  // If no agent could be chosen, the error has its own advice.
+  // If no agent could be selected, the error already includes advice.
   const address = agentIfChosen(context)?.address;
   if (address === undefined) return;
   const { flags, platform: { ui } } = context;
@@ -179,7 +182,7 @@ function absenceAdvice(address: string, host: TokenHost): string {
   return status === undefined ? others : `${status}. ${others}`;
 }
 
-/** Says what to do if the agent has refused a command because of a missing or unknown token. */
+/** Prints advice if the agent rejected a command because of a missing or unknown token. */
 export function adviseOnToken(context: CommandContext, error: unknown): void {
   const advice = tokenAdvice(context, errorText(error));
   if (advice !== undefined) context.platform.ui.err(`${advice}\n`);
@@ -199,7 +202,7 @@ function tokenAdvice(context: CommandContext, failure: string): string | undefin
   return GUEST_REFUSAL.test(failure) ? whyNoToken(context) : undefined;
 }
 
-/** Explains why the command has sent no token from `token_dir`, if neither sudo nor the group would help. */
+/** Explains why no token from `token_dir` was sent, unless using sudo or joining the `serf` group would fix that. */
 function whyNoToken(context: CommandContext): string | undefined {
   const source = tokenSource(context);
   if (source !== undefined) return `${source} is empty, so no token was sent. Remove it`;
@@ -211,7 +214,7 @@ function whyNoToken(context: CommandContext): string | undefined {
     `To use another agent, ${unset}set SERF_TOKEN_DIR`;
 }
 
-/** Undefined if the choice is contradictory, or if its cluster is unknown or stopped. */
+/** Undefined if the options conflict, or if the selected cluster is unknown or its agent is stopped. */
 function agentIfChosen(context: CommandContext): LocalAgent | undefined {
   try {
     return chosenAgent(context);
@@ -225,14 +228,17 @@ function tokenHost(context: CommandContext): TokenHost {
   return agentIfChosen(context)?.host ?? context.platform;
 }
 
-/** The address of the agent that has tokens where the command looks for them. A service can have an address alone. */
+/**
+ * Returns the address of the agent that issued the tokens in the command's token directory. Checks that the tokens
+ * exist, because a systemd service can publish its address there without any.
+ */
 function tokenIssuer(context: CommandContext): string | undefined {
   const host = tokenHost(context);
   const hasTokens = attempt(() => host.files.stat(`${tokenDirectory(host)}/${TOKEN_FILES[0].name}`));
   return hasTokens && issuerAddress(host);
 }
 
-/** The flag or the variable from which {@linkcode givenToken} comes. */
+/** Returns the name of the flag or environment variable that {@linkcode givenToken} reads the token from. */
 function tokenSource(context: CommandContext): string | undefined {
   const { flags, platform } = context;
   if (flags.text("rpc-auth") !== undefined) return "-rpc-auth";
@@ -273,8 +279,7 @@ export async function withPipelinedClient(
   });
   try {
     const work = use(client);
-    // If the agent refuses the handshake, `work` also fails. Only the error of the handshake is reported, because it is
-    // clearer.
+    // If the agent rejects the handshake, `work` fails too. Report only the handshake error, which is clearer.
     work.catch(() => {});
     await orFail(NOT_CONNECTED, client.accepted);
     return await work ?? 0;

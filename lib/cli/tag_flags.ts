@@ -2,8 +2,8 @@
 import { CommandFailure } from "./command.ts";
 
 /**
- * Parses tags such as `role=web`. The value can be empty. If a key occurs more than once, its last value counts.
- * @throws {CommandFailure} `Error: Invalid tag: 'x'` for a text without a key or without `=`.
+ * Parses tags such as `role=web`. The value can be empty. If a key is repeated, the last value wins.
+ * @throws {CommandFailure} `Error: Invalid tag: 'x'` if the key or the `=` is missing.
  */
 export function parseTags(texts: readonly string[]): Map<string, string> {
   return new Map(texts.map((text) => {

@@ -45,7 +45,7 @@ type Context = CommandContext<Platform>;
 
 const ACTION = "add and remove an application";
 const ROLLOUT_POLL_MS = 2_000;
-/** A number below the HTTP port is more likely meant as a number of copies, as on Heroku. */
+/** A number below 80 was probably meant as an instance count, as on Heroku, rather than a port. */
 const LIKELY_PORT_MIN = 80;
 
 export async function add(context: Context, name: string, named: readonly string[]): Promise<number> {
@@ -88,7 +88,10 @@ function notesOnPorts({ processes }: App): string[] {
     );
 }
 
-/** Waits for what a change would disturb, makes the change, and corrects the agent's record if the host has no version. */
+/**
+ * Waits for any deployments that the change would disrupt, then installs the application. If no version is installed on
+ * this host, also corrects the agent's deployment record.
+ */
 async function setUp(
   client: RpcClient,
   app: App,
@@ -104,7 +107,8 @@ async function setUp(
   const isEmpty = attempt(() => Deno.lstatSync(`${stateDirectory(app.name)}/current`)) === undefined;
   const isListed = deployed.some(({ name, state }) => name === app.name && state === "ok");
   const hasLostVersions = isEmpty && (isNew || isListed);
-  // A restored host has the config file. One whose `remove` could not reach the agent does not.
+  // The config file distinguishes a restored host, which has it, from a host where `serf app remove` deleted it but
+  // could not notify the agent.
   const keepsHistory = readFile(configPath(app.name, agent.unit), platform) !== undefined;
   if (hasLostVersions && keepsHistory && deployed.some(({ name }) => name === app.name)) {
     refuseLossOfHistory(version, agent.unit);
@@ -133,7 +137,10 @@ export function refuseLossOfHistory(agentVersion: string, unit: string): void {
   );
 }
 
-/** Afterwards, the host catches up like a new one. @returns false if the application has never been deployed here. */
+/**
+ * Resets the agent's deployment record, so that this host catches up like a new host.
+ * @returns false if the application has never been deployed here.
+ */
 function forget(client: RpcClient, app: string, keepsHistory = false): Promise<boolean> {
   return client.ask("deployed-forget", {
     name: app,
@@ -150,7 +157,7 @@ async function reinstallText(client: RpcClient, app: string, member: string): Pr
   return `No version is installed here, and none is retained. To reinstall the last one: ${command}\n`;
 }
 
-/** A deployment fails if one of its processes goes away. */
+/** Waits for deployments in progress, which would fail if one of their processes were removed. */
 async function awaitDeployments(
   client: RpcClient,
   name: string,
@@ -170,7 +177,7 @@ async function awaitDeployments(
   do await sleep(clock, ROLLOUT_POLL_MS); while (await isDeploying());
 }
 
-/** `stopped` and `enabled` are services. `idle` are the processes that the running version lacks. */
+/** `stopped` and `enabled` list services. `idle` lists the processes missing from the running version's Procfile. */
 function addedText(
   { name, processes }: App,
   { stopped, enabled, idle }: Record<"stopped" | "enabled" | "idle", readonly string[]>,
@@ -235,7 +242,10 @@ function agentUnit(cluster: string = DEFAULT_CLUSTER): string {
   return unitOf(cluster);
 }
 
-/** If the key is missing or readable, a vulnerability in one application would let an intruder deploy to all hosts. */
+/**
+ * Requires an encryption key that ordinary users cannot read. Otherwise, a vulnerability in one application would let
+ * an intruder deploy to all hosts.
+ */
 function refuseOpenAgent({ keys, isKeyReadable, cluster }: AgentReport): void {
   if (keys.length > 0 && isKeyReadable !== true) return;
   const fault = keys.length === 0

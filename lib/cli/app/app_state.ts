@@ -14,7 +14,7 @@ export interface AppHost {
   readonly member: string;
   /** False if the host is down or did not answer, so its version is unknown. */
   readonly hasAnswered: boolean;
-  /** The last deployment that began on the host; undefined for none. */
+  /** The last deployment that started on the host, if any. */
   readonly run: RunGroup | undefined;
   readonly processes: readonly { readonly name: string; readonly health: Condition }[];
 }
@@ -24,7 +24,7 @@ export interface AppState {
   readonly hosts: readonly AppHost[];
 }
 
-/** @param name "" for all applications. @throws {CommandFailure} if the named one is not found. */
+/** @param name "" for all applications. @throws {CommandFailure} if the named application is not found. */
 export async function askForApps(
   client: RpcClient,
   name: string,

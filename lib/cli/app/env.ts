@@ -34,7 +34,7 @@ export async function env({ platform }: CommandContext<Platform>, name: string):
   }
 }
 
-/** The file need not be UTF-8, so it cannot pass through a string. */
+/** Writes raw bytes, because the file may not be UTF-8. */
 async function writeAll(bytes: Uint8Array): Promise<void> {
   try {
     for (let at = 0; at < bytes.length;) at += await Deno.stdout.write(bytes.subarray(at));

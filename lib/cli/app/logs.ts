@@ -21,16 +21,16 @@ import { withClient } from "../rpc_options.ts";
 export const DEFAULT_LINES = 50;
 const TIMEOUT_NS = 10_000_000_000n;
 
-/** What the members have said to the query. Each list has at most one entry for each member. */
+/** Collects the members' replies to the query. Each collection holds at most one entry per member. */
 class Answers {
   readonly byMember = new Map<string, LogsAnswer>();
   readonly #asked: Set<string>;
-  /** They do not have the application. */
+  /** The members that don't have the application. */
   readonly #declined = new Set<string>();
   readonly #failures = new Map<string, string>();
   readonly #search: LogsRequest["search"];
 
-  /** @param named they count as asked, even if they do not exist. */
+  /** @param named the members given with `-node`. A reply is expected from each, even if no such member exists. */
   constructor(named: readonly string[], search: LogsRequest["search"]) {
     this.#asked = new Set(named);
     this.#search = search;
@@ -46,7 +46,7 @@ class Answers {
     else this.byMember.set(from, this.#filtered(answer));
   }
 
-  /** A host before version 1.8.0 excludes nothing, and sends as many lines as it can. */
+  /** Applies `-exclude` locally, because hosts older than 1.8.0 ignore it and send as many lines as they can. */
   #filtered(answer: LogsAnswer): LogsAnswer {
     if (this.#search === undefined) return answer;
     const { exclude, count } = this.#search;
@@ -58,7 +58,7 @@ class Answers {
     };
   }
 
-  /** One sentence for each kind of gap in the log. */
+  /** Describes why log lines may be missing. */
   get warnings(): string[] {
     const silent = [...this.#asked].filter((name) =>
       !this.byMember.has(name) && !this.#declined.has(name) && !this.#failures.has(name)

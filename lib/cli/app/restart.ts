@@ -32,7 +32,7 @@ export function restart(context: CommandContext, name: string): Promise<number> 
     if (isText) {
       platform.ui.out(printable`${verb} ${name} ${versionText(run)} on ${listNames(selection.targets)}\n`);
     }
-    // Naming the hosts keeps out any that join or return in the meantime, and may need another version.
+    // Name the hosts explicitly. A host that joins or returns in the meantime may need a different version.
     const pinned = { "keep-files": true, node: [...selection.targets], tag: [] };
     const args = [name, decodeText(payload, 0, payload.length)];
     const code = await leadRollout({ platform, flags: flags.with(pinned, args) });
@@ -57,7 +57,7 @@ async function planRestart(
     );
   }
   const runs = app!.hosts.flatMap(({ run }) => run ?? []);
-  // Only the leader knows which hosts -tag selects. Any version whose files exist will do for that question.
+  // Only the leader knows which hosts -tag selects, so ask it with a dry run. Any version whose files exist will do.
   const sample = runs.find(({ isRetained }) => isRetained) ?? runs.toSorted((a, b) => b.ageMs - a.ageMs)[0];
   if (sample === undefined) {
     throw new CommandFailure(`No reachable host has a version of ${name}. Deploy one with 'serf rollout'`);

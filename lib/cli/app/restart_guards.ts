@@ -1,4 +1,4 @@
-/** The cases in which `serf app restart` refuses, because its rollout would do more than restart the processes. */
+/** Guards that stop `serf app restart` if its rollout would do more than restart the processes. */
 import { listNames } from "../../base/human_text.ts";
 import { rolloutCommand, selectionFlags } from "../../deploy/model/advised_command.ts";
 import type { RunGroup } from "../../deploy/model/inventory.ts";
@@ -12,7 +12,7 @@ import type { AppState } from "./app_state.ts";
 
 const LISTED_MAX = 4;
 
-/** The version that all targets have. @throws {CommandFailure} */
+/** Returns a run of the version that all targets share. @throws {CommandFailure} if there is no such version. */
 export function commonRun({ name, hosts }: AppState, plan: RolloutPlan): RunGroup {
   const runs = new Map(hosts.map(({ member, run }) => [member, run]));
   const keyOf = (member: string) => identityKey(identityOf(runs.get(member) ?? {}));
@@ -43,9 +43,10 @@ export function requireRepair(run: RunGroup, plan: RolloutPlan): void {
   );
 }
 
-/** A successful rollout clears the bad mark of its version. @throws {CommandFailure} */
+/** Rejects a version that is marked bad, because a successful rollout would clear the mark. @throws {CommandFailure} */
 export function requireNoBadMark(name: string, run: RunGroup, { isMarkedBad, targets }: RolloutPlan): void {
-  // An older agent doesn't report the mark. But a rollout retains its version only if it succeeds.
+  // Older agents don't report the mark. In that case, trust a retained version, because a rollout retains its version
+  // only on success.
   if (isMarkedBad === undefined ? run.isRetained : !isMarkedBad) return;
   const version = versionText(run);
   const cause = isMarkedBad

@@ -10,7 +10,7 @@ import { type CommandContext, CommandFailure } from "../command.ts";
 import { requireRootAndSystemd } from "./host_rights.ts";
 import { hasTerminal, startUnit } from "./run_streams.ts";
 
-/** The signals that end the command, with their numbers. */
+/** The signals that stop the command, with their numbers. */
 const SIGNALS = [["SIGHUP", 1], ["SIGINT", 2], ["SIGTERM", 15]] as const;
 /** After a signal, a shell exits with this number plus the signal number. */
 const SIGNAL_CODE_BASE = 128;
@@ -37,7 +37,7 @@ export async function run(
     })
   );
   const { code, signal } = await child.status;
-  // The unit outlives systemd-run. It does not exist if the signal has come early.
+  // The unit outlives systemd-run, so stop it explicitly. It may not exist if the signal arrived early.
   if (signalCode !== undefined || signal !== null) await outputOf(`systemctl stop ${unit} || true`, platform);
   for (const remove of removers) remove();
   // After a signal, a reader that has stalled must not keep this process alive.
@@ -49,7 +49,7 @@ export async function run(
   return signalCode ?? (fault === undefined ? code : 1);
 }
 
-/** True if the caller has turned the signal off, as `nohup` does. A listener would turn it on again. */
+/** True if the parent process set the signal to be ignored, as `nohup` does. Adding a listener would undo that. */
 function isIgnored(signal: number): boolean {
   const mask = /^SigIgn:\s*(\w+)$/m.exec(Deno.readTextFileSync("/proc/self/status"))?.[1] ?? "0";
   return (BigInt(`0x${mask}`) & 1n << BigInt(signal - 1)) !== 0n;

@@ -10,7 +10,7 @@ import { errorText } from "../../base/error_text.ts";
 
 export interface Started {
   readonly child: Deno.ChildProcess;
-  /** Call it once the command's unit has ended. @returns why data was lost; undefined if none was. */
+  /** Call this once the command's unit has stopped. @returns an error message if any data was lost. */
   finish(): Promise<string | undefined>;
 }
 
@@ -19,9 +19,9 @@ const INPUT_PATH = /\/dev\/stdin|\/fd\/0/;
 const CHUNK_BYTES = 64 * 1024;
 
 /**
- * Runs as root, and then becomes `systemd-run`. Only a process that can already reach an anonymous pipe can reopen it, so
- * the wider mode gives nothing away. The input pipe is the caller's own: copying it would swallow what the command does
- * not read.
+ * Runs as root to let other users reopen the standard pipes, then execs `systemd-run`. The wider permissions are safe,
+ * because only a process that already has access to an anonymous pipe can reopen it. The caller's input pipe is passed
+ * on directly, because relaying it would consume input that the command doesn't read.
  */
 const OPEN_PIPES = `allow() { case $(readlink /proc/$$/fd/$1) in pipe:*) chmod "$2" /proc/$$/fd/$1 ;; esac; }
 allow 0 o+r; allow 1 o+w; allow 2 o+w
@@ -32,8 +32,8 @@ export function hasTerminal(): boolean {
 }
 
 /**
- * @param args those of `systemd-run`, which makes a terminal of its own if {@linkcode hasTerminal} is true.
- * @param command the user's part of them.
+ * @param args the arguments for `systemd-run`, which creates its own terminal if {@linkcode hasTerminal} is true.
+ * @param command the user's command, which is also part of `args`.
  */
 export function startUnit(args: readonly string[], command: readonly string[]): Started {
   const env = { SYSTEMD_ADJUST_TERMINAL_TITLE: "0", SYSTEMD_TINT_BACKGROUND: "0" };
@@ -42,10 +42,10 @@ export function startUnit(args: readonly string[], command: readonly string[]): 
     return { child, finish: () => Promise.resolve(undefined) };
   }
   const [input, output, errors] = [0, 1, 2].map((fd) => attempt(() => Deno.statSync(`/proc/self/fd/${fd}`)));
-  // A command cannot seek in a copy, so it gets one only if it says that it will reopen its input.
+  // A pipe is not seekable, so pipe the input file only if the command's arguments show that it will reopen its input.
   const needsCopy = input?.isFile === true && (input.mode! & READABLE_BY_ALL) === 0 &&
     command.some((word) => INPUT_PATH.test(word));
-  // One pipe for both keeps the order of the lines under `2>&1`.
+  // With `2>&1`, use a single pipe for both streams to keep the lines in order.
   const isMerged = output !== undefined && output.dev === errors?.dev && output.ino === errors.ino;
   const child = new Deno.Command("/bin/sh", {
     args: ["-c", `${isMerged ? "exec 2>&1\n" : ""}${OPEN_PIPES}`, "serf", ...args],
@@ -61,7 +61,7 @@ export function startUnit(args: readonly string[], command: readonly string[]): 
   return { child, finish };
 }
 
-/** If the reader has gone, the pipe closes, and the command gets SIGPIPE as usual. */
+/** If the reader exits, the pipe closes and the command gets SIGPIPE as usual. */
 function copy(from: ReadableStream<Uint8Array>, to: typeof Deno.stdout): Promise<string | undefined> {
   return from.pipeTo(to.writable, { preventClose: true, preventAbort: true }).then(
     () => undefined,
@@ -71,9 +71,9 @@ function copy(from: ReadableStream<Uint8Array>, to: typeof Deno.stdout): Promise
 }
 
 /**
- * Copies the file on standard input to the command, without moving the caller's position in it.
- * @returns a function that ends the copy, and advances that position by what the command has read. A shell loop that
- * reads the same file then continues at the right place.
+ * Pipes the file on standard input to the command, without changing the caller's file offset.
+ * @returns a function that stops copying and advances the offset by the number of bytes that the command read. A shell
+ *   loop that reads the same file then resumes at the right place.
  */
 function feedFile(child: Deno.ChildProcess): () => Promise<string | undefined> {
   // This fails only if the child has already exited.

@@ -17,7 +17,7 @@ export function parseSignersFlag(value: string | undefined, files: Files): strin
   return value === "none" ? "" : files.absolutePath(value);
 }
 
-/** Describes why the agent could not verify a version. Undefined if nothing seems wrong. */
+/** Returns the reason why the agent would be unable to verify signatures, or undefined if nothing seems wrong. */
 export async function findSetupProblem(path: string, platform: Platform): Promise<string | undefined> {
   const problem = findSignersProblem(path, platform.files);
   if (problem !== undefined) return problem;

@@ -20,7 +20,7 @@ type Context = CommandContext<Platform>;
 
 const LABEL_LENGTH_MAX = 64;
 
-/** @param args the step. For the command `explain` of a check: `logs` and the process. */
+/** @param args the step name. A health check's `explain` command passes `logs` followed by the process name. */
 export async function call({ platform }: Context, app: string, args: readonly string[]): Promise<number> {
   const step = parseStep(args[0]);
   const path = socketPath(parseAppName(app), step);
@@ -35,7 +35,10 @@ export async function call({ platform }: Context, app: string, args: readonly st
   return isOk ? 0 : 1;
 }
 
-/** The agent gets each notice of a restart at once. The other lines become one, because a host's result has only the last. */
+/**
+ * Forwards each restart notice to the agent immediately. On success, the other lines are joined into one, because a
+ * host's result includes only the last line.
+ */
 async function callSwitch(
   callWith: (print: (text: string) => void) => Promise<boolean>,
   ui: Platform["ui"],
@@ -54,7 +57,7 @@ async function callSwitch(
   return isOk;
 }
 
-/** @param args the step, and the processes of this host. */
+/** @param args the step name, followed by this host's processes. */
 export async function serve({ platform }: Context, name: string, args: readonly string[]): Promise<number> {
   const step = parseStep(args[0]);
   const app = parseApp(name, args.slice(1));
@@ -72,7 +75,7 @@ export async function serve({ platform }: Context, name: string, args: readonly 
     }
     return 0;
   } catch (error) {
-    // Errors of the system, such as a full disk, are for the user too.
+    // Report every error to the user, including system errors such as a full disk.
     caller.say(errorText(error));
     return 1;
   }

@@ -12,10 +12,10 @@ import { CommandFailure, defineCommand } from "../command.ts";
 import type { FlagKind, FlagSpec, ParsedFlags } from "../flags.ts";
 import { parseTags } from "../tag_flags.ts";
 
-/** The name of the list to which the flags `-config-file` and `-config-dir` add their values. */
+/** The name of the list that collects the values of `-config-file` and `-config-dir`. */
 export const CONFIG_PATHS = "config-paths";
 
-/** The flags that name configuration files. There are no such options in a configuration file. */
+/** The flags that select config files. They have no equivalent config file options. */
 export const CONFIG_FLAGS: readonly FlagSpec[] = [
   {
     name: "config-file",
@@ -55,14 +55,14 @@ const FLAG_KINDS: Readonly<Record<OptionType, FlagKind>> = {
   map: "list",
 };
 
-/** Runs an agent until a signal or `serf leave` ends it. */
+/** Runs an agent until a signal or `serf leave` stops it. */
 export default defineCommand<Platform>(
   {
     name: "agent",
     args: "[options]",
     ignoresArguments: true,
     payloads: Infinity,
-    // A configuration file can contain a key. The agent has no flag -rpc-auth, but users know it from other commands.
+    // A config file can contain a key. The agent has no -rpc-auth flag, but users may expect it from other commands.
     protectingFlags: ["encrypt", "keyring-file", "config-file", "config-dir", "rpc-auth"],
     about: [
       "Runs an agent, the process that makes this host a member of a cluster. An interrupt (Ctrl-C) makes " +
@@ -71,7 +71,7 @@ export default defineCommand<Platform>(
     flags: [...CONFIG_FLAGS, ...Object.values(AGENT_OPTIONS).flatMap(flagOf)],
   },
   async ({ flags, platform }) => {
-    // Handles signals before the agent's code is loaded. Otherwise, an early SIGHUP would end the process.
+    // Install the signal handlers before loading the agent's code. Otherwise, an early SIGHUP would kill the process.
     const signals = new SignalWatch(platform);
     const commandLine = readCommandLine(flags);
     const { runAgent } = await import("../../daemon/run_agent.ts");

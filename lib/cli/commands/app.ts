@@ -22,7 +22,7 @@ interface Action {
   readonly flags?: readonly string[];
 }
 
-// Each step of a deployment starts this command, and needs neither of these.
+// Load these two actions lazily, because every deployment step runs `serf app` and needs neither of them.
 const status: Action["run"] = async (context, app) => (await import("../app/status.ts")).status(context, app);
 const restart: Action["run"] = async (context, app) =>
   (await import("../app/restart.ts")).restart(context, app);
@@ -35,14 +35,14 @@ const ACTIONS: ReadonlyMap<string, Action> = new Map([
   ["env", { run: env, argsMax: 0 }],
   ["status", { run: status, argsMax: 0, flags: ["format"] }],
   ["restart", { run: restart, argsMax: 0, flags: ["dry-run", "format", "node", "tag"] }],
-  // Only the files that `add` writes use these two.
+  // These two actions are internal. Only the scripts and units that `add` generates use them.
   ["call", { run: call, argsMax: 2 }],
   ["serve", { run: serve, argsMax: Infinity }],
 ]);
 
 const PUBLIC_ACTIONS = ["add", "env", "logs", "remove", "restart", "run", "status"];
 
-/** Our commands for the words that other tools use. */
+/** Maps each of our commands to the names that other tools use for it. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   "app status": ["list", "ls", "ps", "info", "show"],
   "app add": ["create", "install"],

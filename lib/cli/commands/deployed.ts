@@ -101,7 +101,7 @@ async function printLog(
     const silence = output === "" ? ". No output is recorded" : "";
     return printable`${name} ${version} on ${member}: ${runText(run)}${remark}${silence}\n`;
   };
-  // Standard output has only the last run, for scripts.
+  // Print only the last run to standard output, because scripts read it.
   if (takenBack !== undefined) {
     const lines = takenBack.output === "" ? [] : takenBack.output.trimEnd().split("\n");
     ui.err(headOf(takenBack, ". Taken back"));

@@ -20,11 +20,11 @@ import { type CopyResults, tryCopies, withCopyResults } from "../diagnostics/pub
 /** The exit codes that monitoring systems expect: https://www.monitoring-plugins.org/doc/guidelines.html */
 const ExitCode = { healthy: 0, warning: 1, error: 2, notChecked: 3 } as const;
 
-/** The time limit of the command. Monitoring systems stop a check after 10 s. */
+/** The command's time limit. Monitoring systems kill a check after 10 s. */
 const LIMIT_MS = 9_400;
-/** The command waits this much longer. If it was paused itself, it can then read an answer that has already arrived. */
+/** An extra wait after the time limit. If this process was paused, it can still read a reply that has arrived. */
 const GRACE_MS = 100;
-/** If the diagnosis takes longer, the command asks for the agent's report, to have something to show at the time limit. */
+/** If the diagnosis takes longer than this, fetch the agent's report to have something to show at the time limit. */
 const FALLBACK_MS = 3_000;
 /** Checking the config files can involve DNS lookups. */
 const CONFIG_CHECK_MS = 5_000;
@@ -93,7 +93,7 @@ export default defineCommand<Platform>({
   return show(service === "" ? found : { ...found, isIncomplete: true }, context);
 }, { failureCode: ExitCode.notChecked });
 
-/** Uses a connection of its own, so that the diagnosis does not wait. */
+/** Uses a separate connection to avoid delaying the diagnosis. */
 async function membersOf(context: CommandContext): Promise<AgentReport["members"]> {
   let members: AgentReport["members"] = [];
   const keep = (report: AgentReport) => {
@@ -109,8 +109,8 @@ async function membersOf(context: CommandContext): Promise<AgentReport["members"
 }
 
 /**
- * Asks for the agent's report if `answer` is late. Uses a second connection, because an agent answers the requests of one
- * connection in order.
+ * Requests the agent's report if `answer` is late. Uses a second connection, because an agent answers each connection's
+ * requests in order.
  * @returns a function that returns the report if it has arrived.
  */
 function reportIfLate(context: CommandContext, answer: Promise<unknown>): () => AgentReport | undefined {
@@ -121,12 +121,12 @@ function reportIfLate(context: CommandContext, answer: Promise<unknown>): () => 
     const client = await connectToAgent(context);
     report = await client.report().finally(() => client.close());
   };
-  // The command reports the error of the diagnosis, or its time limit.
+  // Ignore errors here, because the command reports the diagnosis's own error or timeout.
   ask().catch(() => {});
   return () => report;
 }
 
-/** Finds what a single report shows. @throws {CommandFailure} if there is no report. */
+/** Diagnoses what it can from a single agent's report. @throws {CommandFailure} if there is no report. */
 function incompleteDiagnosis(report: AgentReport | undefined): Diagnosis {
   if (report === undefined) {
     throw new CommandFailure("The agent did not respond in time: its process is stopped or overloaded");

@@ -40,7 +40,7 @@ export default defineCommand({
   }, connectToStartingAgent);
 });
 
-/** True if the agent is warning that it cannot reach this member from its snapshot. */
+/** True if the agent reports that this member is in its snapshot but unreachable. */
 async function isMissing(client: RpcClient, name: string): Promise<boolean> {
   // HashiCorp's agent would close the connection when asked for a report.
   if (isHashicorp(await client.stats())) return false;

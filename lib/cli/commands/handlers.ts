@@ -22,7 +22,7 @@ import { configFailure } from "../../daemon/validate/config_failure.ts";
 import { flag, type ParsedFlags } from "../flags.ts";
 import agent, { readCommandLine } from "./agent.ts";
 
-/** The flags of `serf agent` that have an effect on event handlers. `serf handlers test` accepts them too. */
+/** The `serf agent` flags that affect event handlers. `serf handlers test` accepts them too. */
 const AGENT_FLAGS = [
   "cluster",
   "config-file",
@@ -69,7 +69,7 @@ const test = defineCommand<Platform>({
     : 0;
 });
 
-/** The command `serf handlers`. Its first argument must be `test`. */
+/** Requires `test` as the first argument. */
 export default {
   ...test,
   run: ([action, ...args], platform) => test.run(action === "test" ? args : [], platform),

@@ -8,7 +8,6 @@ import { paintFor } from "../paint.ts";
 import { goJson, type JsonValue, readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS } from "../rpc_options.ts";
 
-/** Tells what happened in the cluster. */
 export default defineCommand({
   name: "history",
   args: "[options]",

@@ -162,7 +162,7 @@ function readFile(path: string, { files }: Platform): string {
   try {
     return files.readText(path);
   } catch (error) {
-    // In place of a path, people write a key or the end of a secret.
+    // Users sometimes pass a key or the tail of a secret instead of a path, so redact it.
     const cause = hasKey(path) ? errorText(error).replace(path, HIDDEN) : errorText(error);
     throw new CommandFailure(`Error reading the secret: ${cause}. ${HOW_TO_JOIN}`, { cause: error });
   }

@@ -25,7 +25,7 @@ export default defineCommand({
 }, (context) => {
   const { flags: { rest }, platform: { ui } } = context;
   if (rest.length === 0) throw new UsageFailure("At least one address to join must be specified.");
-  // `serf join "$PEER"` has an empty address if the variable is not set.
+  // `serf join "$PEER"` passes an empty address if the variable is unset.
   const addresses = rest.filter((address) => address.trim() !== "");
   if (addresses.length === 0) {
     throw new CommandFailure(
@@ -36,7 +36,7 @@ export default defineCommand({
   const replay = context.flags.bool("replay") ?? false;
   return withClient(context, async (client) => {
     const joined = client.join(addresses, replay).catch((error) => {
-      // The error itself goes to standard output, see interfaces.md 1.3.
+      // Print only the advice to standard error. The error itself goes to standard output (interfaces.md 1.3).
       const advice = joinAdvice(errorText(error));
       if (advice !== undefined) ui.err(`${advice}\n`);
       throw error;

@@ -22,7 +22,7 @@ const LIST: Operation = {
   ask: (client) => client.listKeys(),
 };
 
-/** The operations that change keys, by the name of their flag. */
+/** The operations that change keys, indexed by flag name. */
 const CHANGES: Readonly<Record<string, Operation>> = {
   install: {
     begun: "Installing key on all members...",
@@ -78,7 +78,7 @@ export default defineCommand({
   const operation = isListing ? LIST : CHANGES[wanted[0]!]!;
   return await withClient(context, async (client) => {
     ui.out(`==> ${operation.begun}\n`);
-    // The error message starts with a line end, so that an empty line separates it from the output above.
+    // The leading newline leaves a blank line between the error message and the preceding output.
     const answer = await orFail(`\n${operation.failed}`, operation.ask(client, key));
     if (answer.error !== "") {
       if (answer.messages.size > 0) ui.out(`${failures(answer)}\n`);
@@ -97,7 +97,7 @@ function keyFlag(name: string, about: string): FlagSpec {
   return { ...flag(name, "text", "=<key>", about), isSecret: true };
 }
 
-/** The maximum number of members that a warning names. */
+/** The maximum number of members listed in a warning. */
 const NAMED_MAX = 10;
 
 /** Prints the warnings that members returned for a successful change. */
@@ -108,8 +108,8 @@ function showWarnings({ messages }: KeyRequestResult, ui: Ui): void {
 }
 
 /**
- * Names the members that missed the change because they are not running. They do not count as failures. An error
- * is ignored, because the keys have already changed.
+ * Warns about members that missed the change because they are not running. They don't count as failures. Errors in
+ * fetching the member list are ignored, because the keys have already changed.
  */
 async function warnOfAbsent(client: RpcClient, ui: Ui): Promise<void> {
   const members = await client.members().catch(() => []);
@@ -125,7 +125,7 @@ async function warnOfAbsent(client: RpcClient, ui: Ui): Promise<void> {
   );
 }
 
-/** Returns the key that a flag gives. If the flag's value is `-`, reads the key from standard input. */
+/** Returns the flag's value, or reads the key from standard input if the value is `-`. */
 async function readKey(given: string, platform: ClientPlatform): Promise<string> {
   if (given !== "-") return given;
   const key = (await orFail("Error reading the key from standard input", platform.readSecretLine("key")))

@@ -35,7 +35,7 @@ export default defineCommand(
 async function watch(client: RpcClient, { flags, platform: { ui } }: CommandContext): Promise<number> {
   const show = (text: string) => {
     ui.out(text);
-    // Ends the command when the reader closes the pipe, as in `serf monitor | head`.
+    // Exit when the reader closes the pipe, as in `serf monitor | head`.
     if (!ui.isOpen) client.close();
   };
   await orFail("Error starting stream", client.stream("*", (record) => show(eventText(record))));

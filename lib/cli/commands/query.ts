@@ -94,7 +94,7 @@ export default defineCommand({
     progress: platform.ui.isTerminal || (flags.bool("all") ?? false),
   };
   const onInterrupt = () => {
-    // Ends the progress line, so that the shell's prompt starts on a new line.
+    // Finish the progress line, so that the shell prompt starts on a new line.
     if (platform.ui.isTerminal) platform.ui.out("\n");
     return 1;
   };

@@ -22,7 +22,7 @@ export default defineCommand({
     const { faults, notes } = await orFail("Error reloading", client.reload().catch(explainOlderAgent));
     for (const note of notes) ui.err(`${printableLine(note)}\n`);
     if (faults.length > 0) {
-      // The faults come last, because scripts often show only the last line.
+      // Print the config errors last, because scripts often show only the last line.
       throw new CommandFailure(
         ["Error reloading: the agent keeps its old configuration", ...faults].join("\n"),
       );

@@ -9,7 +9,7 @@ import { PAYLOAD_FLAG } from "../name_and_payload.ts";
 import { readFormat } from "../output.ts";
 import { FORMAT_FLAG, RPC_FLAGS, withClient } from "../rpc_options.ts";
 
-/** The flags of a new rollout. */
+/** The flags that apply only when starting a rollout. */
 const START_FLAGS = [...optionFlags("forward"), PAYLOAD_FLAG, FILE_FLAG];
 
 export default defineCommand({

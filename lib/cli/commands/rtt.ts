@@ -17,7 +17,7 @@ export default defineCommand({
     "Use the node names that 'serf members' shows. If you omit node2, it defaults to the agent's own node.",
   ],
   flags: RPC_FLAGS,
-  // The node names are checked after connecting. So a failed connection is reported first, as in HashiCorp's command.
+  // Validate the node names after connecting, so that a connection error is reported first, as in HashiCorp's Serf.
 }, (context) =>
   withClient(context, async (client) => {
     const [from, to] = await twoNames(context.flags.rest, client);

@@ -62,7 +62,7 @@ function overview(found: Services, paint: Paint): string[] {
   return [...serviceLines(services, Infinity, paint), ...failedRunLines(failedRuns, paint)];
 }
 
-/** Lists the copies of the only service, and then the members that had one. */
+/** Lists the copies of the requested service, followed by the members that used to run it. */
 function copyLines({ services, absent = [], failedRuns = [] }: Services, paint: Paint): string[] {
   const { copies } = services[0]!;
   const isWeighted = copies.some(({ weight }) => weight !== DEFAULT_WEIGHT);
@@ -81,7 +81,7 @@ function copyLines({ services, absent = [], failedRuns = [] }: Services, paint: 
   ];
 }
 
-/** @returns one cell, or none. */
+/** @returns a table cell that explains the copy's state, or an empty list if there is nothing to explain. */
 function causeOf({ isAtWork, reason }: ListedCopy): string[] {
   if (isAtWork && isShortUptime(reason ?? "")) reason = SHORT_UPTIME_TEXT;
   const parts = [...isAtWork ? ["while it deploys"] : [], ...reason === undefined ? [] : [reason]];

@@ -83,7 +83,7 @@ const FLAGS: readonly FlagSpec[] = [
   ),
 ];
 
-/** The name of the flag for a field of {@linkcode Scenario}, if the two names differ. */
+/** Maps {@linkcode Scenario} fields to flag names, where the two differ. */
 const FLAG_OF: Readonly<Record<string, string>> = {
   durationMs: "duration",
   lossRatio: "loss",
@@ -101,7 +101,7 @@ const FLAG_OF: Readonly<Record<string, string>> = {
 
 const RENDERERS: Readonly<Record<string, (report: TrialReport) => string>> = {
   text: renderReportText,
-  // The names `falseAlarms` and `falseAlarmsMs` come from an earlier version. Scripts use them.
+  // Keep the legacy names `falseAlarms` and `falseAlarmsMs`, because scripts use them.
   json: (report) => {
     const { falsePositives, falsePositivesMs } = report;
     const all = { ...report, falseAlarms: falsePositives, falseAlarmsMs: falsePositivesMs };
@@ -110,7 +110,6 @@ const RENDERERS: Readonly<Record<string, (report: TrialReport) => string>> = {
   svg: renderReportSvg,
 };
 
-/** Simulates a cluster on a virtual clock. The simulated members run the code of the agent. */
 export default defineCommand<Platform>({
   name: "sim",
   args: "[options]",
@@ -138,7 +137,7 @@ export default defineCommand<Platform>({
   return Promise.resolve(0);
 });
 
-/** Converts the flags to the description of a simulation. @throws {CommandFailure} that names the invalid flag. */
+/** Builds a scenario from the flags. @throws {CommandFailure} that names the invalid flag. */
 function readScenario(flags: ParsedFlags): Scenario {
   const [latencyMs, jitterMs] = readParts(flags, "latency", [readDurationMs, readDurationMs]);
   const [partitionRatio, partitionMs] = readParts(flags, "partition", [readRatio, readDurationMs]);
@@ -179,7 +178,7 @@ function readScenario(flags: ParsedFlags): Scenario {
   }
 }
 
-/** Without this check, a simulation that is too large would end after minutes, without a result. */
+/** Fails early if the simulation is too large. Otherwise, it would run out of memory minutes later, with no result. */
 function checkMemory(scenario: Scenario, room: MemoryRoom): void {
   const needed = memoryNeeded(scenario);
   const lacking = (["machineBytes", "heapBytes"] as const).find((part) => needed[part] > room[part]);
@@ -206,7 +205,7 @@ function readParts(flags: ParsedFlags, name: string, readers: readonly PartReade
   return values;
 }
 
-/** Parses a share such as `25%` or `0.25`. @returns 0.25; undefined for an invalid text. Does not check the range. */
+/** Parses a ratio such as `25%` or `0.25` (both give 0.25), without checking its range. Undefined if invalid. */
 function readRatio(text: string): number | undefined {
   const match = text.match(/^([0-9]+(?:\.[0-9]+)?)(%?)$/);
   if (match === null) return undefined;
@@ -226,7 +225,7 @@ function readDurationMs(text: string): number | undefined {
   }
 }
 
-/** Runs a simulation to its end. If it takes long, prints the progress to standard error. */
+/** Runs a simulation to completion. Long runs report their progress to standard error. */
 function runTrial(trial: Trial, ui: Ui, clock: Clock): TrialReport {
   let saidMs = clock.nowMs();
   const run = trial.run();

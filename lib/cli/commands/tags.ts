@@ -4,7 +4,7 @@ import { flag } from "../flags.ts";
 import { connectToStartingAgent, RPC_FLAGS, withClient } from "../rpc_options.ts";
 import { parseTags } from "../tag_flags.ts";
 
-/** Changes the agent's tags. `-delete` is applied first, then `-set`. So a tag in both flags is set. */
+/** Changes the agent's tags. `-delete` is applied before `-set`, so a tag passed to both ends up set. */
 export default defineCommand({
   name: "tags",
   args: "[options] ...",

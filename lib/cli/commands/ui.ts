@@ -72,7 +72,7 @@ async function serve(context: CommandContext<Platform>): Promise<number> {
   const address = rpcAddress(context);
   let hasToken: boolean | undefined;
   const connect = async () => {
-    // A page that is open to all must not gain the rights of a token that appears when the agent restarts.
+    // An unauthenticated dashboard must not gain privileges from a token that appears after the agent restarts.
     if (hasToken === false) return await RpcClient.connect(platform, rpcAddress(context), "");
     const client = await connectToAgent(context);
     hasToken ??= client.hasToken;
@@ -82,13 +82,14 @@ async function serve(context: CommandContext<Platform>): Promise<number> {
     report: hashicorpReport,
     diagnose: foreignDiagnosis,
   });
-  // This first request makes the command fail at once if the agent's address or the token is wrong.
+  // Make a request now, so that the command fails immediately if the agent's address or the token is wrong.
   await orFail(NOT_CONNECTED, source.report()).catch((error) => {
     adviseOnConnection(context, error);
     adviseOnToken(context, error);
     throw error;
   });
-  // File permissions protect a Unix socket and a found token, but every user of the host can open the page.
+  // File permissions protect a Unix socket or an automatically discovered token, but any local user can open the
+  // dashboard. In those cases, protect it with a random token.
   const given = givenToken(context) ?? "";
   const isProtected = given === "" && (hasToken || unixPath(address) !== undefined);
   const token = isProtected ? randomToken(platform) : given;
@@ -104,7 +105,7 @@ function randomToken({ random }: Platform): string {
   return encodeBase64(bytes);
 }
 
-/** Accepts `token`. If the agent has tokens, also accepts its other ones. */
+/** Accepts `token`, and any other tokens that the agent accepts. */
 function accessRules(
   context: CommandContext<Platform>,
   token: string,

@@ -14,7 +14,7 @@ import { rollbackCommand } from "../../report/deployments.ts";
 import { ageText, listNames } from "../../base/human_text.ts";
 import { shortPayload } from "./retained_text.ts";
 
-/** What the user has typed. */
+/** What the user typed on the command line. */
 interface Typed {
   readonly name: string;
   /** The flags that select the hosts. */
@@ -37,7 +37,10 @@ export interface RollbackPreview {
   readonly refusal?: string;
 }
 
-/** Such as `Taking back v2, which ci rolled out 4 min ago. Going to v1`, and a line with the files that change. */
+/**
+ * Formats a line such as `Taking back v2, which ci rolled out 4 min ago. Going to v1`, followed by a line that lists
+ * any changed files.
+ */
 export function takingBackText(wayBack: RollbackPlan): string {
   const { from, changedFiles } = wayBack;
   const { by, from: sender, ageMs } = from[0]!;
@@ -48,7 +51,7 @@ export function takingBackText(wayBack: RollbackPlan): string {
   ].map((line) => printableLine(line)).join("\n");
 }
 
-/** The first line of the rollback that `-auto-rollback` has started. Scripts can match its first words. */
+/** The first line of output for a rollback started by `-auto-rollback`. Scripts may match its opening words. */
 export function autoRollbackText(plan: RolloutPlan): string {
   const { targets, current, wayBack } = plan;
   if (current.length < targets.length || absentTexts(plan).length > 0) return takingBackText(wayBack!);
@@ -84,8 +87,8 @@ export function nothingLeftText(plan: RolloutPlan): string {
 }
 
 /**
- * Says what to do after a rollout or a rollback in which a host has failed.
- * @param preview asks for a dry run of `serf rollback`.
+ * Returns advice on what to do after a host fails in a rollout or rollback.
+ * @param preview requests a dry run of `serf rollback`.
  */
 export async function failureText(
   { results, notStarted }: Outcome,
@@ -96,13 +99,13 @@ export async function failureText(
   const rest = notStarted.length === 0 ? [] : [`Not started: ${listNames(notStarted)}`];
   const failed = results.filter(({ status }) => status !== "ok");
   const away = failed.filter((result) => causeOf(result) === "away").map(({ member }) => member);
-  // A rollback cannot reach these hosts, and could restart more hosts.
+  // Don't suggest a rollback: it cannot reach these hosts, and might restart more hosts.
   if (away.length > 0) {
     return printableLine(
       [...rest, `Bring ${listNames(away)} back online before you restart any more hosts`].join(". "),
     );
   }
-  // A rollback would undo the newer deployment.
+  // Don't suggest a rollback, because it would undo the newer deployment.
   if (failed.some((result) => causeOf(result) === "replaced")) {
     return printableLine(
       [...rest, "A newer deployment has started. Run 'serf deployed' to see each host's version"].join(". "),
@@ -126,7 +129,7 @@ export async function failureText(
   return [state, ...advice].map((line) => printableLine(line)).join("\n");
 }
 
-/** Repeating a rollback does not help if hosts rejected the signature of its version. */
+/** Advises signing the rollback target if hosts rejected its signature. Repeating the rollback would not help. */
 function signAdvice({ to, others = [] }: RollbackPlan, results: readonly HostResult[]): string | undefined {
   const hosts = results.filter(({ isSignatureRejected }) => isSignatureRejected).map(({ member }) => member);
   if (hosts.length === 0) return undefined;
@@ -163,7 +166,7 @@ async function finishAdvice(
   return `Repair ${hosts}. ${doubt}To finish the rollback, run: ${commandWith()}`;
 }
 
-/** If a build fails, the version is more likely to be broken than the host. */
+/** Explains how to continue. After a failed build, the version is more likely to be broken than the host. */
 function goOnAdvice(failed: readonly HostResult[], { hasPayload }: Typed): string {
   const repair = `repair ${listNames(failed.map(({ member }) => member))} and rerun the rollout`;
   if (!hasPayload) {
@@ -176,7 +179,7 @@ function goOnAdvice(failed: readonly HostResult[], { hasPayload }: Typed): strin
     : `To continue, ${repair}, or roll out a corrected version`;
 }
 
-/** Leaders older than 1.7.0 report this only in the failure message. */
+/** True if the host is still on its old version. Leaders older than 1.7.0 report this only in the failure message. */
 function hasKeptVersion({ hasNotBegun, failure }: HostResult): boolean {
   return hasNotBegun ?? isPrepareFailure(failure);
 }
@@ -189,7 +192,10 @@ export function stillRetainedText(retained: RetainedValue): string {
   );
 }
 
-/** @returns lines, or undefined if there is nothing to go back to, as after a first deployment, a repair or a repeat. */
+/**
+ * Explains how to roll back. Returns undefined if there is nothing to roll back to, as after a first deployment, a
+ * repair or a repeated release.
+ */
 async function backAdvice(
   plan: RolloutPlan,
   results: readonly HostResult[],
@@ -204,11 +210,11 @@ async function backAdvice(
   if (plan.isRepair || plan.isRepeat) return undefined;
   const command = rollbackCommand(name, flags);
   const { refusal, plan: back } = await preview();
-  // If no host began the rollout, there is no reason to leave the current version.
+  // If no host started deploying, there is no reason to leave the current version.
   if (refusal !== undefined && results.every(hasKeptVersion)) return undefined;
   if (refusal !== undefined) return plan.previous && [`'${command}' would refuse: ${refusal}`];
   if (back === undefined) return [`To go back, run: ${command}`];
-  // A host that does not answer may have begun the version.
+  // A host that isn't answering may have started deploying the version.
   const isUnaffected = back.current.length === back.targets.length && absentTexts(back).length === 0;
   if (isUnaffected || hasNothingToDo(back)) return undefined;
   return [`A rollback goes to ${destinationsText(back.wayBack!)}`, `To go back, run: ${command}`];

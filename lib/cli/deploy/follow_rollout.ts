@@ -34,13 +34,13 @@ export class RolloutFollower {
   #client: RpcClient;
   #interrupts = 0;
 
-  /** Call {@linkcode close} afterwards. */
+  /** Call {@linkcode close} when done. */
   constructor(context: CommandContext, client: RpcClient) {
     this.#context = context;
     this.#client = client;
     this.#unlisteners = [
       context.platform.onSignal("SIGINT", () => this.#onInterrupt()),
-      // SIGHUP is ignored, because a dropped terminal must not leave half a deployment.
+      // Ignore SIGHUP, so that a disconnected terminal doesn't leave the deployment half finished.
       context.platform.onSignal("SIGHUP", () => {}),
     ];
   }
@@ -83,7 +83,7 @@ export class RolloutFollower {
     if (this.#interrupts > 1) this.#abandoned.resolve(undefined);
   }
 
-  /** @param followed gets the newest plan, and the results. */
+  /** @param followed updated in place with the latest plan and results. */
   async #poll(
     followed: { plan: RolloutPlan; readonly results: HostResult[] },
     screen: ProgressScreen,
@@ -142,7 +142,7 @@ export class RolloutFollower {
   }
 }
 
-/** No host deploys until the files have been sent. Frequent requests would only slow down the leader. */
+/** Polls less often during a file transfer, when no host is deploying and requests would only slow the leader down. */
 function pauseMsAfter({ sending }: RolloutProgress, elapsedMs: number): number {
   const sendingMs = sending?.isOver === false ? sending.durationMs : 0;
   return Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, elapsedMs / 200, sendingMs / 5));

@@ -68,9 +68,9 @@ export async function leadRollback(context: CommandContext): Promise<number> {
   });
 }
 
-/** Prints the warnings of a plan. @throws {CommandFailure} if it has no target. */
+/** Prints the plan's warnings. @throws {CommandFailure} if the plan has no targets. */
 function checkPlan({ platform: { ui } }: CommandContext, { name }: Request, plan: RolloutPlan): void {
-  // Without targets, the only possible warning is about a filter that selects nobody.
+  // If there are no targets, the only possible warning is that a filter matches no members.
   if (plan.targets.length === 0 && plan.warnings.length > 0) {
     throw new CommandFailure(printableLine(plan.warnings[0]!));
   }
@@ -89,7 +89,7 @@ function printPlan({ flags, platform: { ui } }: CommandContext, plan: RolloutPla
   return planExitCode(plan);
 }
 
-/** Follows the rollout to its end, and then the rollback that `-auto-rollback` has started. @returns the exit code. */
+/** Follows the rollout until it ends, then follows its automatic rollback, if any. @returns the exit code. */
 async function run(
   context: CommandContext,
   client: RpcClient,
@@ -108,8 +108,8 @@ async function run(
       if (!plan.warnings.includes(text)) ui.err(`Warning: ${printableLine(text)}\n`);
     }
     const backOutcome = back && await report(context, { ...request, retain: false }, back, follower);
-    // After a failed rollback, the advice to finish it must remain the last line. But a rollback that works on every
-    // host also exits with 1 if it cannot replace the bad retained value.
+    // Skip the warning after a failed rollback, so that the advice on finishing it remains the last line. The exit code
+    // alone isn't enough: it is also 1 if every host rolled back but the bad retained value could not be replaced.
     const hasOnlyBadValue = back?.plan.wayBack?.keepsBadValue && !backOutcome?.hasFailure;
     if (backOutcome?.exitCode !== 1 || hasOnlyBadValue) {
       await warnOfOtherValue(context, request, back?.plan, follower);
@@ -124,8 +124,8 @@ async function run(
 }
 
 /**
- * Warns if the value that is retained at the end of a rollout is not what the command has left on the hosts.
- * @param back the plan of its automatic rollback, if it had one.
+ * Warns if, after a rollout, the retained value differs from the version that the command left on the hosts.
+ * @param back the plan of the automatic rollback, if there was one.
  */
 async function warnOfOtherValue(
   { platform: { ui } }: CommandContext,
@@ -134,14 +134,14 @@ async function warnOfOtherValue(
   follower: RolloutFollower,
 ): Promise<void> {
   const wayBack = back?.wayBack;
-  // The summary of `serf rollback`, and of a rollout with -retain, already says what became of the value.
+  // For `serf rollback` and rollouts with -retain, the summary already says what happened to the retained value.
   if (payload === undefined || retain && wayBack === undefined) return;
   const installed = wayBack === undefined
     ? [encodeBase64(payload)]
     : [wayBack.to, ...wayBack.others ?? []].map((version) => version.payload);
   const value = await follower.retainedValue(name);
   if (value === undefined) return;
-  // A plan omits a long payload, which may well be the retained one.
+  // Plans omit long payloads, so a missing payload may still match the retained value.
   const mayBeInstalled = installed.includes(undefined) || installed.includes(value.payload);
   if (wayBack?.keepsBadValue || !mayBeInstalled) ui.err(`${stillRetainedText(value)}\n`);
 }
@@ -155,7 +155,7 @@ async function report(
 ): Promise<Outcome> {
   const isText = readFormat(flags) === "text";
   const outcome = outcomeOf(plan, results, end, request.retain);
-  // A rollout chooses the files to keep when it gets its lease. Without a result, it may never have got one.
+  // A rollout chooses which files to keep when it acquires its lease. With no results, that may not have happened.
   const hasBegun = results.length > 0 || outcome.skipped.length > 0;
   if (isText && plan.kept !== undefined && hasBegun) ui.out(`${keptText(plan.kept)}\n`);
   if (isText && end !== undefined) ui.out(printable`${outcome.summary}\n`);

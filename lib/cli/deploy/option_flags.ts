@@ -40,7 +40,7 @@ export function readRequest({ flags, platform }: CommandContext): SentRequest {
   };
 }
 
-/** Refuses an option that the leading agent would silently ignore. Turning an option off works with any agent. */
+/** Rejects options that an older leader would silently ignore. Turning an option off works with any agent. */
 export function checkOptions(request: SentOptions, capability: number): void {
   const isOn = (value: unknown) => value && value !== "0" && value !== "0ms";
   const [key, option] = OPTIONS.find(([key, { since }]) => since > capability && isOn(request[key])) ?? [];
@@ -59,7 +59,7 @@ function flagFor(name: string, option: Option): FlagSpec {
   return flag(name, "duration", hint, option.about + (option.isZeroDefault ? " 0 means the default." : ""));
 }
 
-/** A default amount is sent as "", which every agent understands. */
+/** An `amount` option at its default value is sent as "", which all agent versions understand. */
 function readOption(flags: ParsedFlags, name: string, option: Option): SentOptions[keyof SentOptions] {
   if (option.kind === "flag") return flags.bool(name) ?? false;
   if (option.kind === "amount") return flags.text(name) === option.default ? "" : flags.text(name) ?? "";

@@ -58,7 +58,7 @@ function headText(view: RolloutView): string {
   }\n`;
 }
 
-/** Shows the steps of a rollout, and then its summary. @returns like {@linkcode follow}. */
+/** Shows a rollout's progress, followed by its summary. @returns the final view, with all results. */
 async function followToEnd(
   context: CommandContext,
   client: RpcClient,

@@ -12,7 +12,7 @@ import { StatusLine } from "../status_line.ts";
 import { nameWidth, progressText, resultLines } from "./rollout_text.ts";
 import { sendingBar, sendingLine } from "./sending_text.ts";
 
-/** A service that crashes in a loop can print new lines forever. */
+/** The limit per host, because a service in a crash loop can print new lines forever. */
 const EXPLAINED_LINES_MAX = 40;
 
 type Steps = Pick<RolloutProgress, "results" | "running" | "waiting" | "sending">;
@@ -21,9 +21,9 @@ export class ProgressScreen {
   readonly #platform: Pick<Platform, "ui" | "env">;
   readonly #isText: boolean;
   readonly #status: StatusLine;
-  /** The last line about each topic. There are at most two topics for each host. */
+  /** The last line printed for each topic. There are at most two topics per host. */
   readonly #told = new Map<string, string>();
-  /** The keys of the lines of `explain` that were shown for each host. */
+  /** The `lineKey` of each `explain` line already shown, by host. */
   readonly #explained = new Map<string, ReadonlySet<string>>();
   #width = 0;
   #isSent = false;
@@ -40,7 +40,7 @@ export class ProgressScreen {
     this.#width = Math.max(this.#width, nameWidth(names));
   }
 
-  /** @param steps has only the new results. */
+  /** @param steps its `results` must contain only the results that have not been shown yet. */
   show(steps: Steps, done: number, total: number): void {
     const { ui } = this.#platform;
     this.#status.hide();
@@ -89,7 +89,7 @@ export class ProgressScreen {
     else this.#status.show(sendingBar(view));
   }
 
-  /** Prints the lines of a failing check's explanation that are new, apart from times and process ids. */
+  /** Prints any new lines in a failing check's explanation. Lines that differ only in times or PIDs are not new. */
   #explain({ member, failure, explanation = [] }: RunningHost): void {
     const shown = this.#explained.get(member) ?? new Set();
     const lines = explanation.filter((line) => !shown.has(lineKey(line)));

@@ -4,10 +4,10 @@ import type { RetainedValue } from "../../deploy/model/inventory.ts";
 import { decodeText } from "../../wire/text.ts";
 import { fit } from "../paint.ts";
 
-/** Lists and messages show this much of a payload. */
+/** The maximum number of payload characters shown in lists and messages. */
 const PAYLOAD_WIDTH = 48;
 
-/** The payload as text, without a final line end. */
+/** Returns the payload as text, without a trailing newline. */
 export function wholePayload({ payload }: RetainedValue): string {
   const bytes = decodeGoBase64(payload);
   return decodeText(bytes, 0, bytes.length).replace(/\n$/, "");

@@ -48,7 +48,7 @@ export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): str
   );
 }
 
-/** What the user should know before the first host starts. */
+/** Returns the warnings to show before the first host starts deploying. */
 export function planWarnings(plan: RolloutPlan, name: string): string[] {
   const { withOnce, interrupted, failing, batch } = plan;
   const once = `Rollouts skip handlers that set 'once'. To run them on ${listNames(withOnce)}, send an event`;
@@ -108,8 +108,8 @@ export function outputLines(
 }
 
 /**
- * Such as `2 of 7 done. web3 draining 2 s, web4 running 14 s`.
- * @param columns the width of the terminal. A detail that is too long loses its middle, because its end has the cause.
+ * Formats a status line such as `2 of 7 done. web3 draining 2 s, web4 running 14 s`.
+ * @param columns the terminal width. Long details are truncated in the middle, because the cause comes at the end.
  */
 export function progressText(
   done: number,
@@ -133,7 +133,7 @@ export function progressText(
   return textWith((detail) => withEnd(detail, Math.max(DETAIL_WIDTH_MIN, Math.floor(room))));
 }
 
-/** Cuts out the middle of a text to fit `width`. The end of the text gets two thirds of the space. */
+/** Truncates the middle of `text` to fit `width`. The end of the text gets two thirds of the space. */
 function withEnd(text: string, width: number): string {
   const chars = [...text];
   const head = Math.floor((width - 3) / 3);

@@ -6,7 +6,7 @@ const BAR_CELLS = 10;
 const FULL_CELL = "\u2588";
 const EMPTY_CELL = "\u2591";
 
-/** Such as `Sending app.tar.gz (38 MB) to 3 hosts`, a bar of blocks, and `2 s`. */
+/** Formats text such as `Sending app.tar.gz (38 MB) to 3 hosts`, followed by a progress bar and the elapsed time. */
 export function sendingBar(view: TransferView): string {
   const full = Math.floor(BAR_CELLS * Math.min(1, Math.max(0, view.share)));
   return `${sendingText(view)}  ${FULL_CELL.repeat(full)}${EMPTY_CELL.repeat(BAR_CELLS - full)}  ${
@@ -14,7 +14,7 @@ export function sendingBar(view: TransferView): string {
   } s`;
 }
 
-/** For a log. It changes only with each quarter, and at the end. */
+/** Formats the progress for a log. The text changes only every 25%, and when the transfer ends. */
 export function sendingLine(view: TransferView): string {
   const { isOver, share, lacking } = view;
   if (isOver) {

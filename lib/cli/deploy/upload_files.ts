@@ -32,7 +32,7 @@ export interface NamedInput {
   readonly input: FileInput;
 }
 
-/** Opens the files before the agent is asked, so that a wrong path costs no time. */
+/** Opens the files before contacting the agent, so that a wrong path fails immediately. */
 export async function openFiles({ flags, platform }: CommandContext): Promise<NamedInput[]> {
   const files: NamedInput[] = [];
   for (const file of namedPaths(flags)) {
@@ -48,7 +48,7 @@ export async function openFiles({ flags, platform }: CommandContext): Promise<Na
   return files;
 }
 
-/** The shell expands neither `~` nor a pattern after `-file=`. */
+/** Adds a hint if the path uses `~` or wildcards, which the shell doesn't expand after `-file=`. */
 function withShellHint(error: Error, path: string): Error {
   if (path.startsWith("~")) {
     return new Error(`${error.message}. The shell did not expand the ~. Use $HOME instead`);
@@ -93,7 +93,7 @@ async function uploadFile(
 ): Promise<void> {
   let sent: Promise<unknown> = Promise.resolve();
   let total = 0;
-  // The client copies a request before `ask` returns.
+  // The buffer can be reused, because the client copies the request before `ask` returns.
   const buffer = new Uint8Array(PIECE_BYTES);
   for (let count = PIECE_BYTES; count === PIECE_BYTES;) {
     [count] = await Promise.all([input.read(buffer), sent]);
@@ -123,7 +123,7 @@ function namedPaths(flags: ParsedFlags): Pick<NamedInput, "name" | "path">[] {
   return named;
 }
 
-/** An equals sign after a slash belongs to the path. */
+/** Parses `[NAME=]PATH`. An equals sign after a slash is part of the path. */
 function parseFile(text: string): Pick<NamedInput, "name" | "path"> {
   const [, name, path = ""] = /^(?:([^=/\\]*)=)?(.*)$/s.exec(text)!;
   if (path === "") throw new CommandFailure("-file has no path. Check for an unset shell variable");

@@ -12,17 +12,14 @@ import { isUnsupported } from "../../rpc/rpc_error.ts";
 import { type CommandContext, orFail } from "../command.ts";
 import { withClient } from "../rpc_options.ts";
 
-/**
- * Maximum size of a cluster for which round-trip times are estimated. The estimate for each member needs a request to
- * the agent.
- */
+/** The largest cluster for which round-trip times are estimated. Each member costs one request to the agent. */
 const COORDINATES_MAX = 256;
 
 /**
- * Connects to the agent and calls `ours`. If the agent does not know the command, connects again and calls `theirs`,
- * which uses only commands that all agents know.
+ * Connects to the agent and calls `ours`. If the agent doesn't support an RPC command, reconnects and calls `theirs`,
+ * which uses only commands that all agents support.
  *
- * HashiCorp's agents log an error for an unknown command. So `theirs` is called at once for them.
+ * For HashiCorp's agents, goes straight to `theirs`, because they log an error for each unknown command.
  */
 export function withEitherAgent(
   context: CommandContext,
@@ -32,21 +29,21 @@ export function withEitherAgent(
   const work = withClient(context, async (client) => {
     return await (isHashicorp(await client.stats()) ? theirs : ours)(client);
   }).catch((error) => {
-    // The agent has closed the connection after this error.
+    // Reconnect, because the agent closes the connection after an unsupported command.
     if (isUnsupported(error)) return withClient(context, theirs);
     throw error;
   });
   return orFail("Error querying agent", work);
 }
 
-/** Only the statistics of HashiCorp's agents contain the version of Go. */
+/** Only HashiCorp's agents report a Go version in their statistics. */
 export function isHashicorp(stats: Awaited<ReturnType<RpcClient["stats"]>>): boolean {
   return stats.get("runtime")?.get("version")?.startsWith("go") === true;
 }
 
 /**
- * Creates a report from the members and the statistics of an agent. They do not tell when a status changed, or which
- * errors occurred.
+ * Builds a report from an agent's member list and statistics. The report lacks errors and the times of status changes,
+ * because neither source includes them.
  * @param wallMs the current time.
  */
 export async function hashicorpReport(client: RpcClient, wallMs: number): Promise<AgentReport> {

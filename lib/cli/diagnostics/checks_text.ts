@@ -6,16 +6,16 @@ import { type CheckStatus, drainTexts, flapText, HOLD_TEXT } from "../../report/
 import { durationText } from "../../base/human_text.ts";
 import { type Colour, fit, type Paint, quotedLines, wrapText } from "../paint.ts";
 
-/** In the order of the table. */
+/** The key order determines the order of the table's rows. */
 const COLOURS: Readonly<Record<CheckStatus, Colour>> = {
   failing: "red",
   unknown: "yellow",
   passing: "green",
 };
-/** The width of the columns STATUS and SINCE. */
+/** The width of the STATUS and SINCE columns. */
 const SHORT_WIDTH = 7;
 
-/** @returns a table with an empty line after it; no lines for an agent without checks. */
+/** @returns a table followed by a blank line, or no lines if the agent has no health checks. */
 export function checkLines(report: AgentReport, width: number, paint: Paint): string[] {
   const { serviceChecks = [], writtenAtMs } = report;
   if (serviceChecks.length === 0) return [];

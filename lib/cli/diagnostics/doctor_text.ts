@@ -6,14 +6,14 @@ import { untestedServices } from "../../doctor/unchecked.ts";
 import { isAllClear, verdictOf } from "../../doctor/verdict.ts";
 import { type Paint, quotedLines, wrapAdvice, wrapText } from "../paint.ts";
 
-/** The maximum number of problems with the same code that are shown in full. One cause often affects many members. */
+/** How many problems with the same code to show in full. A single cause often affects many members. */
 const ALIKE_MAX = 3;
 /** The maximum length of a line, in characters. Longer lines are hard to read. */
 const WIDTH_MAX = 110;
 
 /**
- * Formats the problems that a diagnosis has found.
- * @param width the width of the terminal; Infinity for no line breaks.
+ * Formats the problems that a diagnosis found.
+ * @param width the terminal width, or Infinity to disable wrapping.
  */
 export function doctorText(diagnosis: Diagnosis, width: number, paint: Paint): string {
   const { findings, notes = [], remarks = [], unchecked } = diagnosis;

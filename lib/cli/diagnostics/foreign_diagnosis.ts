@@ -12,13 +12,13 @@ import { RELEASE } from "../../version.ts";
 import { hashicorpReport } from "./agent_reports.ts";
 
 /**
- * How long a query waits for acknowledgements. The diagnosis can send two queries, one after the other. With the
- * agent's default of 6.4 s (for 10 to 99 members), they would exceed the time limit of `serf doctor`.
+ * How long a query waits for acknowledgments. A diagnosis may send two queries in sequence. With the agent's default of
+ * 6.4 s (for 10 to 99 members), they would exceed the time limit of `serf doctor`.
  */
 const PING_NS = 2_000_000_000n;
 
 /**
- * Searches for problems with the RPC commands that HashiCorp's agents have. Takes up to 4 s.
+ * Diagnoses problems using only the RPC commands that HashiCorp's agents support. Takes up to 4 s.
  * @param wallMs the current time.
  */
 export async function foreignDiagnosis(client: RpcClient, wallMs: number): Promise<Diagnosis> {
@@ -26,7 +26,7 @@ export async function foreignDiagnosis(client: RpcClient, wallMs: number): Promi
   const isSilent = (acks: ReadonlySet<string>) => ({ status, name }: MemberReport) =>
     status === "alive" && !acks.has(name);
   let silent = report.members.filter(isSilent(first));
-  // A single lost packet is normal. So a member is reported only if it does not acknowledge a second query either.
+  // Occasional packet loss is normal, so report a member only if it also fails to acknowledge a second query.
   if (silent.length > 0) silent = silent.filter(isSilent(await ping(client)));
   return {
     writtenAtMs: wallMs,

@@ -8,20 +8,20 @@ import { type Paint, wrapText } from "../paint.ts";
 /** Shorter gaps at the start of a member's history are not reported. */
 const TOLERANCE_MS = 60_000;
 
-/** A day in local time, such as `2026-12-24`. */
+/** Formats a local date, such as `2026-12-24`. */
 const dayText = (ms: number) => localTimeText(ms).slice(0, 10);
-/** A time of the day, such as `01:42:10`. */
+/** Formats a local time of day, such as `01:42:10`. */
 const clockText = (ms: number) => localTimeText(ms).slice(11, 19);
 const dateText = (ms: number) => `${dayText(ms)} ${clockText(ms)}`;
 
-/** What the user has asked for. The times are milliseconds since the Unix epoch, and `member` is "" for all members. */
+/** The user's request. Times are in milliseconds since the Unix epoch, and `member` is "" for all members. */
 export interface HistoryQuestion {
   readonly beginMs: number;
   readonly endMs: number;
   readonly member: string;
 }
 
-/** @param width the width of the terminal, or Infinity for no line breaks. */
+/** @param width the terminal width, or Infinity to disable wrapping. */
 export function historyText(
   history: ClusterHistory,
   question: HistoryQuestion,
@@ -58,14 +58,14 @@ export function historyText(
   return [...blocks, ...notes.map((note) => wrapText(note, width))].join("\n\n") + "\n";
 }
 
-/** The time from which the history of a witness is complete, by the clock of the answering agent. */
+/** The time from which a witness's history is complete, according to the responding agent's clock. */
 interface Begin {
   readonly name: string;
   readonly ms: number;
   readonly isCut: boolean;
 }
 
-/** Names the witnesses that know only a part of the period. @param begins the earliest first. */
+/** Lists the witnesses whose history covers only part of the period. @param begins sorted, earliest first. */
 function gapNotes(
   { incidents }: ClusterHistory,
   begins: readonly Begin[],

@@ -10,7 +10,7 @@ import type { Platform } from "../../platform/platform.ts";
 import { connectionFault } from "../../checks/probes.ts";
 import { CommandFailure } from "../command.ts";
 
-/** Linux sends the first packet of a connection three times within this time. */
+/** Long enough for Linux to send a connection's SYN packet three times. */
 const CONNECT_MS = 3_500;
 /** All copies are tested at once, and a process is often limited to 1024 open files. */
 const COPIES_MAX = 512;

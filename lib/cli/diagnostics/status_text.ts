@@ -26,16 +26,16 @@ const ENCRYPTION_TEXTS: Readonly<Record<EncryptionState, string>> = {
   unknown: "The agent has a key, but does not report whether it enforces encryption.",
 };
 
-/** The minimum width of the column of tags. If there is less space, no tags are shown. */
+/** The minimum width of the TAGS column. If there is less space, no tags are shown. */
 const TAGS_WIDTH_MIN = 10;
 
-/** `serf services` and `serf doctor` have the rest. */
+/** How many services and problems to show. `serf services` and `serf doctor` list the rest. */
 const SERVICES_MAX = 10;
 const PROBLEMS_MAX = 3;
 
 interface Column {
   readonly title: string;
-  /** The maximum width in characters, or a third of the terminal if that is more. */
+  /** The maximum width in characters. The limit is raised to a third of the terminal width if that is larger. */
   readonly widthMax: number;
   of(member: MemberReport, nowMs: number): string;
 }
@@ -58,7 +58,10 @@ const COLUMNS: readonly Column[] = [
   { title: "TAGS", widthMax: Infinity, of: ({ tags }) => tagsText(tags) },
 ];
 
-/** Formats a report as a summary, and tables of the services, the checks and the members. @param width see {@linkcode statusTable}. */
+/**
+ * Formats a report as a summary, followed by tables of services, health checks and members.
+ * @param width see {@linkcode statusTable}.
+ */
 export function statusText(report: AgentReport, width: number, paint: Paint): string {
   const { head, members } = statusTable(report, width, paint);
   const services = worstServiceLines(report, SERVICES_MAX, width, paint);
@@ -72,13 +75,13 @@ export function statusText(report: AgentReport, width: number, paint: Paint): st
   ].join("\n") + "\n";
 }
 
-/** The summary, in yellow if a service is broken. @param start goes before it. */
+/** Formats the summary, in yellow if a service is broken. @param start a prefix for the summary. */
 export function summaryLines(report: AgentReport, start: string, width: number, paint: Paint): string[] {
   const lines = wrapText(start + summaryOf(report), width).split("\n");
   return stateIn(report).problems.length === 0 ? lines : lines.map((line) => paint("yellow", line));
 }
 
-/** @param count the number of services that get a line. One more line counts the others. */
+/** @param count how many services to list. An extra line says how many were omitted. */
 export function worstServiceLines(report: AgentReport, count: number, width: number, paint: Paint): string[] {
   const worst = stateIn(report).services.toSorted((a, b) =>
     LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level)
@@ -91,9 +94,9 @@ export function worstServiceLines(report: AgentReport, count: number, width: num
 }
 
 /**
- * Formats the table of the members.
- * @param width the width of the terminal; Infinity to shorten nothing.
- * @returns the title line, and the lines of each member, those with problems first.
+ * Formats the member table.
+ * @param width the terminal width, or Infinity to disable truncation.
+ * @returns the header line and each member's lines. Members with problems come first.
  */
 export function statusTable(
   report: AgentReport,
@@ -136,7 +139,7 @@ function memberLine(
     .map((cell, i) => columns[i]!.title === "STATUS" ? paint(COLOURS[member.status], cell) : cell).join("  ");
 }
 
-/** Computes the widths of the columns. Without enough space, first the tags are shortened, then the names. */
+/** Computes the column widths. If space is short, tags are truncated first, then names. */
 function widthsOf(
   columns: readonly Column[],
   members: readonly MemberReport[],

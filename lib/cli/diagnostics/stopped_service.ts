@@ -9,7 +9,7 @@ import { attempt } from "../../base/attempt.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { CommandContext } from "../command.ts";
 
-/** Prints nothing if the command was meant for another agent, or if this user cannot tell. */
+/** Prints nothing if the command was meant for another agent, or if this user lacks permission to check the config. */
 export async function showConfigError({ flags, platform }: CommandContext<Platform>): Promise<void> {
   const { files, ui } = platform;
   const flagged = flags.text("rpc-addr");

@@ -13,36 +13,36 @@ import { connectToAgent } from "../rpc_options.ts";
 import { hashicorpReport, isHashicorp } from "./agent_reports.ts";
 import { WatchScreen } from "./watch_screen.ts";
 
-/** The minimum pause between two requests for a report. The clock is drawn in the same interval. */
+/** The minimum delay between report requests. Also the interval at which the clock is redrawn. */
 const WATCH_MS = 1_000;
 /**
- * The minimum pause between two requests to the agent, as a multiple of the last request's duration. So the requests
- * take less than 5% of the agent's time.
+ * The minimum delay between report requests, as a multiple of the last request's duration. This keeps the requests
+ * below 5% of the agent's time.
  */
 const PAUSE_PER_REPORT = 20;
-/** An agent that needs longer for a report is stopped, or its host is gone. */
+/** If a report takes longer than this, assume that the agent is paused or its host is down. */
 const REPORT_MS_MAX = 5_000;
-/** A search for problems takes at most 10 s. */
+/** The timeout for a diagnosis, which should take at most 10 s. */
 const SEARCH_MS_MAX = 30_000;
-/** The pause between two searches for problems. It is long, because members test their connections for each search. */
+/** The interval between diagnoses. It is long because each diagnosis makes the members test their connections. */
 const FINDINGS_MS = 60_000;
-/** The time from a change in the number of failed members to the next search. */
+/** How soon to run a diagnosis after the number of failed members changes. */
 const FINDINGS_AFTER_CHANGE_MS = 5_000;
 
-/** Control characters that move the cursor to the top left corner, and clear a line. */
+/** The escape sequences that move the cursor to the top left corner and clear a line. */
 const HOME = "\x1b[H";
 const CLEAR_LINE = "\x1b[2K";
 
 /** The parts of a diagnosis that the screen shows. */
 type Problems = Pick<Diagnosis, "findings" | "notes">;
 
-/** The functions that ask an agent. */
+/** The requests to send to the agent. They depend on whether the agent is ours or HashiCorp's. */
 export interface Questions {
   report(client: RpcClient): Promise<AgentReport>;
   problems(client: RpcClient): Promise<Problems>;
 }
 
-/** For an agent of this program. */
+/** The requests for our own agents. */
 export const OWN_QUESTIONS: Questions = {
   report: (client) => client.report(),
   problems: (client) => client.diagnose(false),
@@ -51,24 +51,24 @@ export const OWN_QUESTIONS: Questions = {
 export function hashicorpQuestions(clock: Pick<Clock, "wallMs">): Questions {
   return {
     report: (client) => hashicorpReport(client, clock.wallMs()),
-    // HashiCorp's agents cannot search for problems, and a query to all members each minute would cost too much.
+    // HashiCorp's agents cannot run a diagnosis, and querying all members every minute would be too expensive.
     problems: () => Promise.resolve({ findings: [] }),
   };
 }
 
-/** Shows the state of the cluster until the user quits. @param client is connected to the agent. */
+/** Shows the cluster's state until the user quits. @param client an open connection to the agent. */
 export async function watchStatus(
   client: RpcClient,
   questions: Questions,
   context: CommandContext,
 ): Promise<number> {
-  // The first request is made before the screen opens, so that its error is printed like that of any command.
+  // Make the first request before opening the screen, so that an error is printed the usual way.
   const first = await questions.report(client);
   return await new Watch(client, questions, context, first).run();
 }
 
 class Watch {
-  /** They are chosen again for each connection, because another program can answer it. */
+  /** Chosen again after each reconnect, because a different Serf implementation may now be listening. */
   #questions: Questions;
   readonly #context: CommandContext;
   readonly #screen = new WatchScreen();
@@ -79,7 +79,7 @@ class Watch {
   #fault = "";
   #problems: Problems = { findings: [] };
   #findingsDueMs = 0;
-  /** False after the user has quit. Requests that end later must not draw over the restored terminal. */
+  /** False once the user quits. Requests that finish later must not draw over the restored terminal. */
   #isOpen = true;
 
   constructor(client: RpcClient, questions: Questions, context: CommandContext, report: AgentReport) {
@@ -99,7 +99,7 @@ class Watch {
     });
     try {
       const work = () => Promise.race([quit, this.#tick(), this.#followReports(), this.#followFindings()]);
-      // All three signals are caught, because the terminal must be restored before the process ends.
+      // Catch all three signals, because the terminal must be restored before the process exits.
       return await interruptible(platform, () => 0, work, ["SIGINT", "SIGTERM", "SIGHUP"]);
     } finally {
       this.#isOpen = false;
@@ -160,7 +160,7 @@ class Watch {
     return await this.#ask(this.#client, this.#questions.report, REPORT_MS_MAX);
   }
 
-  /** Asks the agent. Without an answer after `limitMs`, closes the connection, so that the request fails. */
+  /** Sends a request. If there is no reply within `limitMs`, closes the connection to make the request fail. */
   async #ask<T>(client: RpcClient, question: (client: RpcClient) => Promise<T>, limitMs: number): Promise<T> {
     const { clock } = this.#context.platform;
     const deadline = new Timer(() => client.close());
@@ -183,7 +183,7 @@ class Watch {
     this.#fault = "";
   }
 
-  /** Uses a connection of its own, because an agent answers the requests of a connection one after the other. */
+  /** Uses a separate connection, because an agent handles each connection's requests one at a time. */
   async #followFindings(): Promise<never> {
     const { clock } = this.#context.platform;
     for (;;) {
@@ -194,7 +194,7 @@ class Watch {
           this.#problems = await this.#ask(client, this.#questions.problems, SEARCH_MS_MAX)
             .finally(() => client.close());
         } catch {
-          // The agent is gone, which the next report shows, or the token does not allow the search.
+          // Either the agent is down, which the next report will show, or the token doesn't permit a diagnosis.
         }
       }
       await sleep(clock, WATCH_MS);

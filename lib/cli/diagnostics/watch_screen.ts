@@ -12,29 +12,29 @@ import { localTimeText } from "../../support/local_time.ts";
 import { fit, type Paint, wrapText } from "../paint.ts";
 import { statusTable, summaryLines, worstServiceLines } from "./status_text.ts";
 
-/** The problems take at most this fraction of the lines of the screen. */
+/** The maximum fraction of the screen height used for problems. */
 const FINDINGS_PART = 1 / 3;
-/** The services take at most this fraction. */
+/** The maximum fraction of the screen height used for services. */
 const SERVICES_PART = 1 / 6;
 const FILTER_CHARS_MAX = 100;
-/** No table has this many lines, so scrolling by them reaches its top or its end. */
+/** Longer than any table, so scrolling by this many lines always reaches the top or bottom. */
 const LINES_MAX = 1e9;
 const KEYS_HINT = "arrows scroll, / filters, q quits";
 
-/** The last answers of the agent. */
+/** The agent's latest replies. */
 export interface Watched {
   readonly report: AgentReport;
   readonly findings: readonly Finding[];
   /** The notes of the last diagnosis. */
   readonly notes?: readonly string[];
-  /** When the report arrived, by the clock of this host. */
+  /** When the report arrived, according to this host's clock. */
   readonly atMs: number;
-  /** Why there is no newer report; "" if the report is new. */
+  /** Why the report could not be refreshed, or "" if it is current. */
   readonly fault: string;
 }
 
 interface Table {
-  /** The values from which the table was made. It is made again when one of them changes. */
+  /** The inputs that the table was built from. The table is rebuilt when any of them changes. */
   readonly from: readonly unknown[];
   readonly head: string;
   /** Each line with the index of its member. */
@@ -44,15 +44,15 @@ interface Table {
 }
 
 export class WatchScreen {
-  /** The number of lines that are above the visible part of the table. */
+  /** The scroll offset: the number of table lines above the visible area. */
   #top = 0;
-  /** The number of lines that the table had when the screen was last drawn. */
+  /** The number of lines available for the table when the screen was last drawn. */
   #room = 1;
   #filter = "";
   #isTyping = false;
   #table: Table | undefined;
 
-  /** Handles what the user has typed, which can be several keys. @returns true if the user wants to quit. */
+  /** Handles keyboard input, which may contain several keystrokes. @returns true if the user wants to quit. */
   onInput(text: string): boolean {
     // deno-lint-ignore no-control-regex
     const keys = text.match(/\x1b[[O][\d;]*[~A-Za-z]|[^]/gu) ?? [];
@@ -62,11 +62,11 @@ export class WatchScreen {
   #onKey(key: string): boolean {
     if (key === "\x03" || key === "q" && !this.#isTyping) return true;
     const steps: Readonly<Record<string, number>> = {
-      A: -1, // Arrow up, and down.
+      A: -1, // Arrow up and down.
       B: 1,
-      "5~": -this.#room, // Page up, and down.
+      "5~": -this.#room, // Page up and down.
       "6~": this.#room,
-      H: -LINES_MAX, // Home, and End.
+      H: -LINES_MAX, // Home and End.
       "1~": -LINES_MAX,
       F: LINES_MAX,
       "4~": LINES_MAX,
@@ -87,11 +87,11 @@ export class WatchScreen {
     this.#top = 0;
   }
 
-  /** @param nowMs the time by the clock of this host. @returns as many lines as the terminal has. */
+  /** @param nowMs this host's wall-clock time. @returns one line per terminal row. */
   lines(watched: Watched, nowMs: number, { columns, rows }: TerminalSize, paint: Paint): string[] {
     const { report, atMs, fault } = watched;
     const isOld = fault !== "";
-    // Old data is dim, without other colours.
+    // Stale data is dimmed and has no other colors.
     const shade: Paint = isOld ? (_, text) => text : paint;
     const { head, lines, count } = this.#tableOf(report, columns, isOld, shade);
     const age = isOld ? `As of ${clockText(atMs)}, because the agent is not responding: ${fault}` : "";
@@ -117,7 +117,7 @@ export class WatchScreen {
     return [...shown, ...blank, this.#footer(range, columns, paint)];
   }
 
-  /** Formats the members again only after a change, because 10,000 members take 0.1 s. */
+  /** Caches the member table, because formatting 10,000 members takes 0.1 s. */
   #tableOf(report: AgentReport, columns: number, isOld: boolean, paint: Paint): Table {
     const from = [report, columns, isOld, this.#filter];
     if (this.#table === undefined || from.some((each, i) => each !== this.#table!.from[i])) {
@@ -138,7 +138,7 @@ export class WatchScreen {
   }
 }
 
-/** Formats the problems, the worst first, and then the notes, in at most `rowsMax` lines. */
+/** Formats the problems (worst first) and then the notes, in at most `rowsMax` lines. */
 function findingLines(
   { findings, notes = [] }: Watched,
   columns: number,
@@ -171,7 +171,7 @@ function findingLines(
   return lines;
 }
 
-/** A time of the day, such as `01:42:10`. */
+/** Formats a local time of day, such as `01:42:10`. */
 function clockText(ms: number): string {
   return localTimeText(ms).slice(11, 19);
 }

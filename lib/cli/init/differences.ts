@@ -4,7 +4,7 @@ import { withPort } from "../../agent/invitation.ts";
 import type { ParsedFlags } from "../flags.ts";
 import { portOf, withAdvertisedPort } from "./ports.ts";
 
-/** Returns the key of the first option that has another value in `actual`. Further tags are no difference. */
+/** Returns the key of the first option whose value differs in `actual`. Extra tags in `actual` are ignored. */
 export function firstDifference(wanted: ConfigLayer, actual: ConfigLayer): string | undefined {
   return OPTION_ENTRIES.find(([field]) => {
     const value = wanted[field];
@@ -14,8 +14,8 @@ export function firstDifference(wanted: ConfigLayer, actual: ConfigLayer): strin
 }
 
 /**
- * Like {@linkcode firstDifference}, for a host that is set up. It also compares `-port` and `-retry-join`.
- * @param flagged the options that the other flags have set.
+ * Like {@linkcode firstDifference}, but for a host that is already set up. Also compares `-port` and `-retry-join`.
+ * @param flagged the options set by the other flags.
  */
 export function firstDifferingFlag(
   flags: ParsedFlags,

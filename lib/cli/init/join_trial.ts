@@ -13,7 +13,7 @@ import { FAULTS, tryAddresses } from "./try_addresses.ts";
 export interface JoinTrial {
   /** The address of a member that has the key. */
   readonly accepting: string | undefined;
-  /** This host's addresses on its connections to the members that have the key. */
+  /** The source addresses of this host's connections to the members that have the key. */
   readonly sources: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -57,7 +57,7 @@ export async function tryJoin(
   };
 }
 
-/** A DNS name never counts as this host's, because it can lead to other members later. */
+/** A DNS name never counts as this host's address, because it may later resolve to other members. */
 function wouldJoinItself(config: AgentConfig, { user }: Places, platform: Platform): boolean {
   const { bind, retryJoin, startJoin, joinCommand, discover } = config;
   if (joinCommand.length > 0 || discover.length > 0) return false;

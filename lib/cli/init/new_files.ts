@@ -17,8 +17,8 @@ export class NewFiles {
   readonly #keyring: string;
 
   /**
-   * @param chosen the options from the flags and from the secret.
-   * @param present those of the existing files. Their snapshot and their history are kept.
+   * @param chosen the options from the flags and the join secret.
+   * @param present the options from the existing files. Their snapshot and history paths are kept.
    */
   constructor(key: string, chosen: ConfigLayer, present: ConfigValues, places: Places, platform: Platform) {
     this.#places = places;
@@ -34,9 +34,9 @@ export class NewFiles {
   }
 
   /**
-   * Makes the checks of `serf validate` as if the files existed.
-   * @returns the configuration that the agent would have, and the warnings.
-   * @throws {CommandFailure} with a line for each fault.
+   * Runs the checks of `serf validate` as if the new files existed.
+   * @returns the configuration that the agent would have, and any warnings.
+   * @throws {CommandFailure} with one line per error.
    */
   async check(): Promise<{ readonly config: AgentConfig; readonly warnings: readonly string[] }> {
     const configPaths = [this.#places.directory];
@@ -52,23 +52,23 @@ export class NewFiles {
     return { config, warnings: findings.map(findingText) };
   }
 
-  /** The keyring comes before the configuration, so that no agent finds one without it. */
+  /** Writes the keyring before the config file, so that an agent never finds the config without its keyring. */
   async write(first: readonly NewFile[]): Promise<void> {
     const { config, keyring, user } = this.#places;
     await this.#platform.files.create([
       ...first,
       { path: keyring, text: this.#keyring, mode: 0o600, user },
-      // It has no secret, and the service must read it.
+      // The config file is world-readable, because it contains no secrets and the service must be able to read it.
       { path: config, text: this.#config, mode: 0o644 },
     ]);
   }
 
-  /** The files of the host, as they will be after {@linkcode write}. */
+  /** Returns a read-only view of the host's files as they will be after {@linkcode write}. */
   #preview(): Files {
     const { files } = this.#platform;
     const { directory, config, keyring } = this.#places;
     const texts = new Map([[config, this.#config], [keyring, this.#keyring]]);
-    // On Windows, a path can have both kinds of slashes.
+    // Normalize the path, because Windows paths can mix slashes and backslashes.
     const textOf = (path: string) => texts.get(files.absolutePath(path));
     const isNew = (path: string) => path === directory || textOf(path) !== undefined;
     const entries = files.stat(directory) === undefined ? [] : files.listDirectory(directory);
@@ -91,12 +91,12 @@ export class NewFiles {
   }
 }
 
-/** The file of `-access=group`. */
+/** Returns the config file that `-access=group` adds. */
 export function accessFile(path: string, tokenDir: string): NewFile {
   return { path, text: configText({ tokenDir }), mode: 0o644 };
 }
 
-/** Leaves out the options that have their default, but not an empty `retry_join`, which shows where addresses go. */
+/** Omits options that have their default value. An empty `retry_join` is kept to show users where to add addresses. */
 function configText(layer: ConfigLayer): string {
   const entries = OPTION_ENTRIES.flatMap(([field, { key }]) => {
     const value = layer[field];

@@ -19,7 +19,7 @@ import { addressIn } from "../../serf/snapshot/snapshot_lines.ts";
 import { encodeText } from "../../wire/text.ts";
 import { CommandFailure } from "../command.ts";
 
-/** A host with containers can have hundreds of addresses. */
+/** The maximum number of addresses to list. A host that runs containers can have hundreds. */
 const NAMED_MAX = 5;
 
 export interface OwnAddress {
@@ -35,7 +35,7 @@ export async function findOwnAddress(
 ): Promise<OwnAddress> {
   const { bind, advertise } = config;
   const bound = Address.fromHost(bind.host || "0.0.0.0", bind.port);
-  // The list of the other addresses says more than the warning about a guess.
+  // Suppress the warning that the address is a guess, because the list of other addresses is more useful.
   const chosen = await chooseAdvertised(config, bound, platform, () => {});
   const earlier = () =>
     attempt(() => addressIn(encodeText(platform.files.readText(config.snapshotPath)), config.nodeName));
@@ -56,10 +56,10 @@ export async function findOwnAddress(
 }
 
 /**
- * Finds a better address than the one that the agent would choose by itself. Cloud hosts often have a private address
- * that other hosts cannot reach, besides the one in the cluster's network.
- * @param sources this host's addresses in the connections that have reached a member.
- * @returns undefined if the agent's choice is as good, or if the configuration names the address.
+ * Finds a better address than the agent's default choice. Besides their address on the cluster's network, cloud hosts
+ * often have a private address that other hosts cannot reach.
+ * @param sources the source addresses of this host's successful connections to members.
+ * @returns undefined if the agent's choice is just as good, or if the configuration specifies the address.
  */
 export function findProvenHost(
   { bind, advertise }: AgentConfig,
@@ -70,9 +70,9 @@ export function findProvenHost(
   if (advertise !== undefined || !isWildcard(bind.host) || sources.includes(address.host)) return undefined;
   const interfaces = platform.interfaces();
   const ownInterface = interfaces.find(({ host }) => host === address.host)?.interfaceName;
-  // A connection over a bridge has only reached a container on this host.
+  // Ignore connections over a container bridge, which only reached a container on this host.
   const used = interfaces.filter((entry) => sources.includes(entry.host) && !isContainerBridge(entry));
-  // Another IPv6 address of the same interface is probably a temporary one (RFC 8981).
+  // A second IPv6 address on the same interface is probably temporary (RFC 8981).
   const lasting = used.filter(({ host, interfaceName }) =>
     !host.includes(":") || interfaceName !== ownInterface
   );

@@ -9,18 +9,18 @@ import { CommandFailure } from "../command.ts";
 /** All paths are absolute, because an agent resolves relative paths against its working directory. */
 export interface Places {
   readonly cluster: string;
-  /** The directory of the configuration. */
+  /** The config directory. */
   readonly directory: string;
   readonly config: string;
   readonly keyring: string;
   readonly snapshot: string;
-  /** "" for the service, which has a flag for it. */
+  /** "" for the systemd service, which sets the history path with a flag. */
   readonly history: string;
-  /** The file with `token_dir`. It has no other option, because 1.3.0 starts only without it. */
+  /** The file that sets `token_dir`. It contains nothing else, because it must be removed for 1.3.0 to start. */
   readonly access: string;
   /** The value of `token_dir`; undefined on Windows. */
   readonly tokens: string | undefined;
-  /** The user of the service; undefined if the agent runs as the owner of the files. */
+  /** The user that the service runs as. Undefined if the agent runs as the owner of the files. */
   readonly user: string | undefined;
   readonly startCommand: string;
   readonly restartCommand: string;
@@ -55,8 +55,8 @@ function placesOfService(cluster: string): Places {
 }
 
 /**
- * @param dir the value of the flag `-dir`.
- * @throws {CommandFailure} without a directory, on a host without the service.
+ * @param dir the value of `-dir`.
+ * @throws {CommandFailure} if no directory is given and the systemd service is not installed.
  */
 export function choosePlaces(cluster: string, dir: string | undefined, { files, runtime }: Platform): Places {
   if (dir === "") throw new CommandFailure("-dir has no value. Check for an unset shell variable");
@@ -81,7 +81,7 @@ export function choosePlaces(cluster: string, dir: string | undefined, { files, 
     cluster,
     directory,
     config: inside("cluster.json"),
-    // With the ending `.json`, the agent would read the keyring as a configuration.
+    // No `.json` extension, because the agent would then read the keyring as a config file.
     keyring: inside("keyring"),
     snapshot: inside("snapshot"),
     history: inside("history"),

@@ -13,7 +13,7 @@ import { crc32 } from "../../wire/crc32.ts";
 import { CommandFailure } from "../command.ts";
 import type { Places } from "./places.ts";
 
-/** Both ranges are below the node ports of Kubernetes, and the ports that systems give to outgoing connections. */
+/** Both ranges are below the Kubernetes NodePort range and the ephemeral ports that operating systems assign. */
 const GOSSIP_PORT_MIN = 20_000;
 const RPC_PORT_MIN = 25_000;
 const RANGE = 5_000;
@@ -23,19 +23,19 @@ export function isPort(port: number): boolean {
   return Number.isInteger(port) && port >= 1 && port <= 65_535;
 }
 
-/** The port in the value of `bind`. */
+/** Extracts the port from an address such as the value of `bind`. */
 export function portOf(address: string): number {
   return attempt(() => splitJoinAddress(address, DEFAULT_PORT).port) ?? DEFAULT_PORT;
 }
 
-/** Without a port, an address behind address translation would be advertised with the default port. */
+/** Adds the port to `advertise` if it has none. Otherwise, a host behind NAT would advertise the default port. */
 export function withAdvertisedPort(layer: ConfigLayer, port: number): ConfigLayer {
   return layer.advertise ? { ...layer, advertise: withPort([layer.advertise], port)[0]! } : layer;
 }
 
 /**
- * The port that a running agent listens on. The agent reports only its advertised port, which may differ.
- * @param advertised undefined if no agent runs.
+ * Returns the port that a running agent listens on. The agent reports only its advertised port, which may differ.
+ * @param advertised undefined if no agent is running.
  */
 export function gossipPortOfAgent(
   advertised: number | undefined,
@@ -50,8 +50,9 @@ export function gossipPortOf(cluster: string): number {
 }
 
 /**
- * @param flagged the value of `-port`. @param invited the port in the secret.
- * @param layer the options of the existing files, whose addresses stay.
+ * @param flagged the value of `-port`.
+ * @param invited the port in the join secret.
+ * @param layer the options from the existing files. Any addresses that they set are kept.
  * @throws {CommandFailure}
  */
 export function choosePorts(
@@ -81,7 +82,7 @@ export function choosePorts(
   };
 }
 
-/** The search begins at a port that follows from the name, so that agents which have not started yet rarely collide. */
+/** Starts at a port derived from the cluster name, so that agents that haven't started yet rarely collide. */
 function freeRpcPort(cluster: string, gossipPort: number, platform: Platform): number {
   const reserved = reservedPorts(cluster, platform);
   for (let step = 0; step < RANGE; step++) {
@@ -93,12 +94,12 @@ function freeRpcPort(cluster: string, gossipPort: number, platform: Platform): n
   );
 }
 
-/** The ports in the configurations of this host's other services, which may be stopped now, and their clusters. */
+/** Maps the ports configured for this host's other clusters to the cluster names. Their agents may be stopped. */
 function reservedPorts(own: string, platform: Platform): Map<number, string> {
   const others = [DEFAULT_CLUSTER, ...namedClusters(platform)].filter((cluster) => cluster !== own);
   return new Map(others.flatMap((cluster) => {
     const layer = attempt(() => readConfigPaths([configDirectory(cluster)], platform.files, () => {})) ?? {};
-    // A plain service without a configuration is not in use.
+    // If the default `serf` service has no configuration, it is not in use.
     if (Object.keys(layer).length === 0) return [];
     return [layer.bind ?? "", ...layer.rpcAddr ? [layer.rpcAddr] : []].map((address) =>
       [portOf(address), cluster] as const
@@ -107,9 +108,9 @@ function reservedPorts(own: string, platform: Platform): Map<number, string> {
 }
 
 /**
- * @param agentPort the gossip port of the cluster's own agent, if it is running, as it is after installation.
- * @returns warnings for an agent with `-dir`, whose ports can also come from flags.
- * @throws {CommandFailure} if the gossip port of a service is taken.
+ * @param agentPort the gossip port of this cluster's agent if it is already running, as it is after installation.
+ * @returns warnings about ports in use. With `-dir`, these are not errors, because the agent's flags may override them.
+ * @throws {CommandFailure} if the systemd service's gossip port is in use.
  */
 export async function checkPorts(
   { bind, rpcAddr }: AgentConfig,

@@ -21,15 +21,15 @@ import { type CommandContext, CommandFailure, orFail } from "../command.ts";
 import { adviseOnToken, connectToAgent, isAbsence } from "../rpc_options.ts";
 
 export interface PresentKeys {
-  /** Where the host has them, for messages. */
+  /** Where the keys were found, for use in messages. */
   readonly source: string;
-  /** True if the running agent has reported these keys. Missing if they come from files, which it may not have read yet. */
+  /** True if the running agent reported the keys. Absent if they came from files, which it may not have read yet. */
   readonly areInUse?: true;
   /** Empty if the agent does not report them. HashiCorp's agent never does. */
   readonly fingerprints: readonly string[];
 }
 
-/** The keys of a configuration; undefined if it has none. @throws {Error} if they cannot be read. */
+/** Returns the configured keys, or undefined if there are none. @throws {Error} if they cannot be read. */
 export function keysInFiles(
   { keyringFile, encryptKeyFile, encryptKey }: ConfigValues,
   files: Files,
@@ -43,16 +43,16 @@ export function keysInFiles(
 }
 
 export interface RunningAgent {
-  /** Undefined if it has no key, and is alone. */
+  /** Undefined if the agent has no key and no peers. */
   readonly keys: PresentKeys | undefined;
-  /** The gossip port that it advertises. */
+  /** The gossip port that the agent advertises. */
   readonly port: number | undefined;
 }
 
 /**
- * Asks the agent, which can have a key from a flag or a credential.
- * @returns undefined if no agent runs.
- * @throws {CommandFailure} if it has members and no key, or does not answer.
+ * Queries the running agent, whose key may come from a flag or a systemd credential rather than the config files.
+ * @returns undefined if no agent is running.
+ * @throws {CommandFailure} if the agent has peers but no key, or does not respond.
  */
 export async function askAgent(
   context: CommandContext,
@@ -88,7 +88,10 @@ async function readAgent(client: RpcClient, source: string, leave: string): Prom
   throw inOpenCluster(`${source} lists other members`, leave);
 }
 
-/** @param values have no key. @throws {CommandFailure} if an agent with them has been a member of a cluster. */
+/**
+ * @param values a configuration with no encryption key.
+ * @throws {CommandFailure} if the snapshot shows that the agent has been in a cluster.
+ */
 export function requireNoCluster(values: ConfigValues, files: Files): void {
   if (rememberedMembers(values, files).length <= 1) return;
   throw inOpenCluster(`${values.snapshotPath} lists other members`, "stop the agent and remove that file");
@@ -104,7 +107,7 @@ export function rememberedMembers(
   return [...state.alive.values()];
 }
 
-/** True if the plain service runs without a key, as it does after the installation of the package. */
+/** True if the default `serf` service is running without a key, as it is right after the package is installed. */
 export async function isPlainAgentOpen({ platform }: CommandContext): Promise<boolean> {
   const agent = attempt(() => agentOfCluster(DEFAULT_CLUSTER, platform));
   if (agent === undefined) return false;

@@ -45,9 +45,9 @@ export async function printSecret(context: CommandContext<Platform>): Promise<nu
 }
 
 /**
- * With `-dir`, no agent is asked, because the one at the address in those files can belong to another directory. A running
- * agent keeps its files up to date.
- * @returns undefined if an agent is to be asked.
+ * Chooses between reading the files and asking the agent. With `-dir`, the files are always used, because the agent at
+ * their RPC address may belong to another directory. This is safe because a running agent keeps its files up to date.
+ * @returns the config directory, or undefined if the agent should be asked.
  */
 async function directoryToRead(context: CommandContext<Platform>): Promise<string | undefined> {
   const { flags, platform } = context;

@@ -11,7 +11,7 @@ import type { OwnAddress } from "./own_address.ts";
 import type { Places } from "./places.ts";
 import { encodeSecret } from "./secret.ts";
 
-/** What `-format=json` tells about the agent, besides its unit. */
+/** What `-format=json` reports about the agent, in addition to its systemd unit. */
 interface Outcome {
   /** True if a file was written. */
   readonly changed: boolean;
@@ -49,7 +49,7 @@ export class Report {
     this.#ui.out(`${JSON.stringify(result, null, 2)}\n`);
   }
 
-  /** Names the command that restarts the agent. A program that reads the JSON has the unit instead. */
+  /** Prints the command that restarts the agent. For a systemd service, JSON output gives the unit name instead. */
   restart(reason: string, command = this.#places.restartCommand): void {
     if (!this.isJson || this.#places.user === undefined) this.say(`${reason}: ${command}`);
   }
@@ -66,7 +66,7 @@ export class Report {
     this.say(`Wrote ${access}. Only root and ${who}`);
   }
 
-  /** Without the service, commands find neither the address nor the tokens by themselves. */
+  /** Prints the environment variables that commands need to find the agent and its tokens without the service. */
   variables(rpcAddr: string, hasTokens: boolean): void {
     const { tokens, user } = this.#places;
     if (user !== undefined || !hasTokens && rpcAddr === DEFAULT_RPC_ADDRESS) return;

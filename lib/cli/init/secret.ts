@@ -25,11 +25,11 @@ import { isPort } from "./ports.ts";
 const OPEN = "1";
 const RESTRICTED = "2";
 const NAMED = "3";
-/** Every body begins with `["`, which is `Wy` in base64. So a host named `serf1` is not mistaken for a secret. */
+/** Every body begins with `["`, or `Wy` in base64. This keeps a host named `serf1` from being mistaken for a secret. */
 const COMPLETE = /serf([123]):(Wy[A-Za-z0-9+/=]+):([0-9a-f]{8})/;
 const START = /serf\d+:/;
 const LATER = /serf(?![123]:)\d+:[\w+/=-]{40}/;
-/** What mail, terminals and JSON put into a long line: line breaks, quote markers and escapes. */
+/** Matches what email clients, terminals and JSON insert into a long line: line breaks, quote markers and escapes. */
 const WRAPPING = /\\+[nrt]?|[\s>]/g;
 
 export function encodeSecret(
@@ -45,19 +45,19 @@ export function encodeSecret(
   return `serf${version}:${body}:${checksumOf(version, body)}`;
 }
 
-/** True if the text has the start of a secret. */
+/** True if the text contains the start of a secret. */
 export function hasSecret(text: string): boolean {
   return START.test(text);
 }
 
-/** True if the text has a secret up to its end, which can still be damaged. */
+/** True if the text contains a complete secret. The checksum is not verified. */
 export function hasWholeSecret(text: string): boolean {
   return COMPLETE.test(text.replace(WRAPPING, ""));
 }
 
 /**
- * @param text can have other text around the secret, and line breaks in it, as from a mail or a terminal.
- * @throws {CommandFailure} if the secret is missing or damaged. The message never quotes the input.
+ * @param text may include surrounding text and line breaks, as when the secret is pasted from an email or a terminal.
+ * @throws {CommandFailure} if the secret is missing or corrupted. The message never quotes the input.
  */
 export function decodeSecret(text: string): Invitation {
   const plain = text.replace(WRAPPING, "");
@@ -92,7 +92,7 @@ function decodeBody(version: string, body: string): Invitation | undefined {
     : { key, profile, label, addresses, ...head };
 }
 
-/** The name becomes a part of paths that root writes to. */
+/** The cluster name must be validated, because it becomes part of paths that root writes to. */
 function decodeHead([cluster = "", portText, access]: readonly string[]): Partial<Invitation> | undefined {
   const port = Number(portText);
   if (!isClusterName(cluster) || !isPort(port)) return undefined;
@@ -103,7 +103,7 @@ function decodeHead([cluster = "", portText, access]: readonly string[]): Partia
   };
 }
 
-/** Newer formats also cover the version digit, so that a typo cannot turn off access restrictions. */
+/** From `serf2` on, the checksum also covers the version digit, so that a typo cannot turn off access restrictions. */
 function checksumOf(version: string, body: string): string {
   const covered = version === OPEN ? body : `${version}:${body}`;
   return crc32(new TextEncoder().encode(covered)).toString(16).padStart(8, "0");

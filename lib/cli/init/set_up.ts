@@ -42,7 +42,7 @@ import {
 import { Report } from "./report.ts";
 
 /**
- * @param flagged the options that flags have set.
+ * @param flagged the options set by flags.
  * @param invitation undefined for the first host of a cluster.
  * @throws {CommandFailure}
  */
@@ -66,7 +66,10 @@ export async function setUp(
   await orFail("Error setting up this host", work);
 }
 
-/** The name comes from the secret or from the flag. With the flag, a host can join the default cluster of other hosts. */
+/**
+ * Takes the cluster name from `-cluster` or the join secret. The flag lets a host join other hosts' default cluster
+ * under a local name.
+ */
 function clusterToSetUp(context: CommandContext<Platform>, invitation: Invitation | undefined): string {
   const flagged = flaggedCluster(context);
   const invited = invitation?.cluster;
@@ -82,7 +85,7 @@ function clusterToSetUp(context: CommandContext<Platform>, invitation: Invitatio
   return cluster;
 }
 
-/** Files that are checked, but not yet written. */
+/** Files that have been validated but not yet written. */
 interface Prepared {
   readonly files: NewFiles;
   readonly config: AgentConfig;
@@ -138,14 +141,14 @@ class SetUp {
 
   #keysInFiles(present: ConfigValues): PresentKeys | undefined {
     const { config, keyring } = this.#places;
-    // A purge of the package removes the keyring, and leaves the configuration.
+    // Purging the package removes the keyring but leaves the config file.
     if (present.keyringFile === keyring && this.#files.stat(keyring) === undefined) {
       this.#requireNoFile(config, `${keyring} does not`);
     }
     return keysInFiles(present, this.#files);
   }
 
-  /** True if the running agent has these keys, and the tokens that the files ask for. False if in doubt. */
+  /** True if the running agent has these keys and any tokens that the configuration requires. False if in doubt. */
   async #agentUses({ fingerprints, areInUse }: PresentKeys, layer: ConfigLayer): Promise<boolean> {
     if (layer.tokenDir && this.#files.stat(`${layer.tokenDir}/${TOKEN_FILES[0].name}`) === undefined) {
       return false;
@@ -158,9 +161,9 @@ class SetUp {
   async #askAgent(layer: ConfigLayer): Promise<RunningAgent | undefined> {
     const { cluster, tokens, user } = this.#places;
     const { flags, platform } = this.#context;
-    // No agent can have started with a directory that has no configuration.
+    // If the directory has no configuration, no agent can be running from it.
     if (user === undefined && Object.keys(layer).length === 0) return undefined;
-    // The default address belongs to another cluster.
+    // A named cluster must not fall back to the default RPC address, which belongs to the default cluster.
     const own = cluster === DEFAULT_CLUSTER
       ? mergeLayers(DEFAULTS, layer).rpcAddr
       : user
@@ -178,7 +181,7 @@ class SetUp {
     );
   }
 
-  /** Returns the file of `-access=group`, if the flag or the secret asks for it and this host is still open. */
+  /** Returns the `-access=group` file if the flag or join secret requests it and access is not yet restricted. */
   #accessFiles(present: ConfigValues): NewFile[] {
     const { access, directory, tokens } = this.#places;
     const chosen = this.#context.flags.text("access");
@@ -203,7 +206,7 @@ class SetUp {
     return [accessFile(access, tokens)];
   }
 
-  /** Changes nothing on a host that has a key, except who may use its agent. @returns true if it has changed that. */
+  /** Handles a host that already has a key. Only access to its agent can change. @returns true if it changed. */
   async #keep({ source, areInUse, fingerprints }: PresentKeys, present: ConfigValues): Promise<boolean> {
     const { config, keyring, snapshot, printCommand } = this.#places;
     const invitation = this.#invitation;
@@ -294,7 +297,7 @@ class SetUp {
     this.#report.secret(withAddresses(made, retryJoin));
   }
 
-  /** Checks the files with these options, and finds the address that the agent would then advertise. */
+  /** Validates the files that these options produce, and finds the address that the agent would advertise. */
   async #prepare(key: string, chosen: ConfigLayer, present: ConfigValues): Promise<Prepared> {
     const { platform } = this.#context;
     const files = new NewFiles(key, chosen, present, this.#places, platform);
@@ -302,7 +305,7 @@ class SetUp {
     return { files, config, warnings, own: await findOwnAddress(config, platform) };
   }
 
-  /** The options that follow from the flags and the secret. */
+  /** Derives the config options from the flags and the join secret. */
   #chooseOptions(present: ConfigValues, layer: ConfigLayer): ConfigLayer {
     const { flags, platform } = this.#context;
     const invitation = this.#invitation;
@@ -317,7 +320,10 @@ class SetUp {
       : chosen;
   }
 
-  /** The addresses from the flag and the secret. @param ownPort this host's port, the default for these addresses. */
+  /**
+   * Combines the addresses from `-retry-join` and the join secret.
+   * @param ownPort this host's gossip port, which the agent assumes for an address without a port.
+   */
   #addressesToJoin(ownPort: number): string[] {
     const invitation = this.#invitation;
     const flagged = this.#context.flags.list("retry-join") ?? [];
@@ -326,7 +332,7 @@ class SetUp {
     return [...new Set(withPort(addresses, invitation.port ?? DEFAULT_PORT, ownPort))];
   }
 
-  /** Warns of hosts to join that lack the new key, and of a plain agent without a key. */
+  /** Warns if configured join addresses will need the new key, or if the default cluster's agent has no key. */
   async #otherClusters({ retryJoin, startJoin, joinCommand, discover }: ConfigValues): Promise<string[]> {
     const { cluster, user } = this.#places;
     const warnings: string[] = [];
@@ -347,7 +353,7 @@ class SetUp {
     return warnings;
   }
 
-  /** Otherwise, the names of the files would decide which value counts. */
+  /** Rejects conflicts with the existing files. Otherwise, file name order would decide which value wins. */
   #requireAgreement(chosen: ConfigLayer, layer: ConfigLayer): void {
     const key = firstDifference(chosen, mergeLayers(chosen, layer));
     if (key === undefined) return;

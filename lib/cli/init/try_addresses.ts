@@ -17,12 +17,12 @@ import type { Platform, StreamConnection } from "../../platform/platform.ts";
 import { Label } from "../../wire/label.ts";
 import { MsgpackWriter } from "../../wire/msgpack_writer.ts";
 
-/** The limit for the connection, and again for the reply. */
+/** Applies separately to connecting and to waiting for the reply. */
 const TIMEOUT_MS = 5_000;
-/** An ack or an error is much shorter. */
+/** Far longer than any ack or error reply. */
 const REPLY_BYTES_MAX = 4_096;
 
-/** Why an address has not accepted the key. */
+/** The reasons why the check of an address can fail. */
 export const FAULTS = {
   otherKey: "uses a different key",
   noKey: "is running without a key. If you already ran 'serf init' there, restart its agent",
@@ -35,13 +35,13 @@ export const FAULTS = {
 
 export interface Trial {
   readonly address: string;
-  /** One of {@linkcode FAULTS}, or a fault of this host. Undefined if an agent has accepted the key. */
+  /** One of {@linkcode FAULTS}, or a local error. Undefined if an agent accepted the key. */
   readonly fault: string | undefined;
-  /** The IP address from which this host has connected. */
+  /** The source IP address of the connection. */
   readonly source?: string | undefined;
 }
 
-/** @param invitation its key and its label must be valid. */
+/** @param invitation must have a valid key and label. */
 export async function tryAddresses(
   { key, label, addresses }: Invitation,
   platform: Platform,
@@ -71,7 +71,7 @@ async function ping(
     return { fault: kind === "refused" ? FAULTS.refused : FAULTS.silent };
   }
   const writer = new MsgpackWriter();
-  // Every agent answers a ping without a name.
+  // Omit the node name, so that any agent will answer the ping.
   encodePing(writer, createPing());
   connection.write(frames.encode(writer.view(), "request"));
   let fault: string | undefined = FAULTS.silent;
