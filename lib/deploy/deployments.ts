@@ -54,11 +54,11 @@ import { type DiskReport, HostReport } from "./status/host_report.ts";
 import type { Survey } from "./status/survey.ts";
 import { SurveyAnswers } from "./status/survey_answers.ts";
 
-/** The maximum burst and rate of log lines. Other members cause them. */
+/** Rate limit for logging, because other members can trigger log lines. */
 const LINES_BURST = 600;
 const LINES_PER_SECOND = 1;
 
-/** What an agent gives its deployments. */
+/** The dependencies that the agent provides. */
 export interface DeploymentsOptions {
   readonly serf: Serf;
   readonly handlers: EventHandlers;
@@ -66,20 +66,20 @@ export interface DeploymentsOptions {
   readonly platform: Pick<Platform, "clock" | "random" | "uptimeMs" | "runScript">;
   readonly logger: Logger;
   readonly history: RolloutHistory;
-  /** Both are undefined without a snapshot. */
+  /** Both storage fields are undefined if the agent has no snapshot. */
   readonly retainedStorage: Storage | undefined;
   readonly recordStorage: RecordStorage | undefined;
-  /** `Deployments.stop` closes it. */
+  /** Closed by `Deployments.stop`. */
   readonly extras: ExtraFile;
   readonly fileSupport: FileSupport;
-  /** Why the agent would not start again; "" if it would. */
+  /** Returns the reason why the agent would fail to restart, or "" if it can restart. */
   startFault(): Promise<string>;
 }
 
 export class Deployments implements RunAdmitter {
   readonly retained: RetainedValues;
   readonly files: LocalSetManager;
-  /** Asks the other members. It is loaded on demand. */
+  /** Loads the survey code on first use. A survey asks all members about their deployments. */
   readonly survey: () => Promise<Survey>;
   readonly #options: DeploymentsOptions;
   readonly #logger: Logger;
@@ -91,7 +91,7 @@ export class Deployments implements RunAdmitter {
   readonly #leases: GrantedLeases;
   readonly #leader: Leader;
 
-  /** Create it before the handlers restore their events, and before the first result of a check. */
+  /** Must be called before the handlers restore their queued events, and before the first health check result. */
   constructor(options: DeploymentsOptions) {
     const { serf, platform: { clock, random }, extras } = options;
     const calls = new PeerCalls(serf, clock);
@@ -109,7 +109,7 @@ export class Deployments implements RunAdmitter {
     this.#state = new HostState(cluster, host);
     this.#hostReport = new HostReport(host, this.#state, options.fileSupport);
     this.#mergeOlderState();
-    // The deployer changes the records of the runs that it continues, so their times are read before it is created.
+    // Read these times before creating the deployer, which updates the records of the runs that it resumes.
     const awayMs = awayTimes(this.#records.all, clock.wallMs());
     const heard = new HeardRollouts(clock, extras);
     this.#deployer = new Deployer(cluster, host, this.#state);
@@ -132,7 +132,7 @@ export class Deployments implements RunAdmitter {
     this.#warnOfHandlers();
   }
 
-  /** The part of the agent's report that is about deployments. */
+  /** Builds the deployment section of the agent's report. */
   report(): DeploymentReport {
     const { failures, versions, unhandled, undeployed, undeployedServices } = this.#state;
     const restarting = this.#leases.running.flatMap(({ name, restarting }) =>
@@ -152,12 +152,12 @@ export class Deployments implements RunAdmitter {
     };
   }
 
-  /** The part of that report for which the disk must be read. */
+  /** Builds the part of the deployment report that requires disk access. */
   inspectDisk(): Promise<DiskReport> {
     return this.#hostReport.inspectDisk();
   }
 
-  /** Asks the members, and starts nothing. @throws {Error} for an invalid request. */
+  /** Plans a rollout by querying the members, but does not start it. @throws {Error} if the request is invalid. */
   async plan(request: RolloutRequest, upload?: CommandUpload): Promise<Rollout> {
     const { name, payload, retain } = request;
     checkDeployable(this.#options.serf, name);
@@ -167,8 +167,8 @@ export class Deployments implements RunAdmitter {
   }
 
   /**
-   * Plans a rollback. Unless it is a dry run, it first stops the roll-outs of the name that share a target with it.
-   * @throws like {@linkcode plan}.
+   * Plans a rollback. Except in a dry run, first stops any rollouts of the same event that share a target with it.
+   * @throws the same errors as {@linkcode plan}.
    */
   async planRollback(request: RollbackRequest): Promise<Rollout> {
     const { name, dryRun, user = "" } = request;
@@ -178,7 +178,7 @@ export class Deployments implements RunAdmitter {
     return await this.#leader.planRollback(request, stop);
   }
 
-  /** A roll-out that this agent leads, or has led lately. */
+  /** Finds a rollout that this agent is leading or recently led. */
   async rollout(id: number): Promise<Rollout | undefined> {
     await this.#leader.resumed;
     return this.#leader.find(id);
@@ -194,18 +194,18 @@ export class Deployments implements RunAdmitter {
     return this.#deployer.forget(name, command, keepsHistory);
   }
 
-  /** A reload has replaced the handlers. */
+  /** Called after a reload replaces the handlers. */
   onReplaced(): void {
     this.#warnOfHandlers();
     this.#deployer.review();
   }
 
-  /** With other tags or checks, other handlers can match. */
+  /** Called when the tags or health checks change, because different handlers may match now. */
   onTags(): void {
     this.#deployer.review();
   }
 
-  /** An operator ends the drains of these services. */
+  /** Called when an operator ends the drain of these services. */
   onUndrain(targets: readonly string[]): void {
     this.#deployer.endHolds(targets);
   }
@@ -278,7 +278,7 @@ export class Deployments implements RunAdmitter {
     };
   }
 
-  /** Reads what older agents have run on this host, and keeps their notes up to date. See older_agents.ts. */
+  /** Imports the runs that older agents performed here, and keeps their notes up to date. See older_agents.ts. */
   #mergeOlderState(): void {
     const { serf, handlers: { notes }, platform: { clock } } = this.#options;
     mergeOlderState(this.#records, {
@@ -292,7 +292,10 @@ export class Deployments implements RunAdmitter {
     for (const record of this.#records.all) this.#onRecord(record);
   }
 
-  /** After each change of a record: writes its note for older agents, and lets later events come after its cursors. */
+  /**
+   * Called whenever a record changes. Writes a note for older agents, and ensures that future events are ordered after
+   * the record's cursors.
+   */
   #onRecord(record: NameRecord): void {
     const note = noteOf(record);
     if (note !== undefined) this.#options.handlers.notes?.append(note);
@@ -300,7 +303,7 @@ export class Deployments implements RunAdmitter {
     this.#cluster.order.observeStamp(record.name, newestRevision(record)?.stamp);
   }
 
-  /** Warns of new values that are older than what this host has run, and starts the catch-ups that are due. */
+  /** Warns about incoming values that are older than what this host has run, and starts any catch-ups that are due. */
   #onValues(entries: readonly RetainedEntry[]): void {
     for (const { name, revision, from, isDeleted } of entries) {
       const last = newestRevision(this.#records.of(name));

@@ -3,16 +3,19 @@ import type { Platform } from "../../platform/platform.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import type { Boot } from "../records/record.ts";
 
-/** The runtime does not let the agent read /proc itself. A container has an id of its own, but its host's uptime. */
+/**
+ * A command is needed because the runtime does not let the agent read /proc directly. A container has its own boot ID,
+ * but shares its host's uptime.
+ */
 export const BOOT_ID_COMMAND = "cat /proc/sys/kernel/random/boot_id || sysctl -n kern.bootsessionuuid";
 const BOOT_ID = /^[0-9a-f-]{36}$/im;
 const COMMAND_MS = 10_000;
-/** The uptime is known in whole seconds. */
+/** Tolerance for comparing uptimes, which have a resolution of one second. */
 const UPTIME_STEP_MS = 2_000;
 
 export type BootPlatform = Pick<Platform, "clock" | "uptimeMs" | "runScript">;
 
-/** Reads what identifies the present boot. Its id is "" if the command fails or hangs. */
+/** Identifies the current boot. The `id` is "" if the command fails or hangs. */
 export async function readBoot(platform: BootPlatform): Promise<Boot> {
   let id = "";
   const onOutput = (chunk: Uint8Array) => {
@@ -24,8 +27,8 @@ export async function readBoot(platform: BootPlatform): Promise<Boot> {
 }
 
 /**
- * Without ids, the host has booted if its uptime has fallen, or is shorter than the time that has passed since
- * `before`.
+ * Compares the boot IDs. If either is missing, assumes a reboot if the uptime has decreased, or is shorter than the
+ * time elapsed since `before`.
  */
 export function hasBooted(before: Boot, now: Boot): boolean {
   if (before.id !== "" && now.id !== "") return before.id !== now.id;

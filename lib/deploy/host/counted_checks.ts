@@ -9,13 +9,14 @@ import type { HostServices } from "../../checks/host_services.ts";
 import { covers } from "../../checks/targets.ts";
 
 /**
- * The services that have a counting check among these targets. Here, a target is a service, one of its copies, or all.
+ * Returns the services in `targets` that have at least one counted check. Here, a target is a service, one copy of a
+ * service, or all services.
  */
 export function countedServices(services: HostServices, targets: readonly string[]): string[] {
   return [...new Set(services.checks?.specs.flatMap(servicesOf(services, targets)))];
 }
 
-/** The present state of the checks that count for these targets. A hold does not change it. */
+/** Returns the current state of the counted checks for these targets. Holds do not affect the result. */
 export function countedChecks(
   services: HostServices,
   targets: readonly string[],

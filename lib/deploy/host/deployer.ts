@@ -33,25 +33,23 @@ import { RunSteps } from "./run_steps.ts";
 import { type DeploymentState, failedAttempt, holdOf, runVerdict } from "./verdict.ts";
 
 /**
- * The catch-up with a new value waits this long for the event of that value, which is coalesced for up to 3 s.
- * Otherwise all hosts would catch up at once, and so drain together.
+ * How long a catch-up waits for a new retained value's event, which may be delayed by up to 3 s of coalescing. Without
+ * this wait, all hosts would catch up immediately and drain at the same time.
  */
 const EVENT_MS = 5_000;
-/** The pause after a catch-up that has not begun. */
+/** The delay before retrying a catch-up that ended before any handler started. */
 const RETRY_MS = 1_000;
 /**
- * After a run whose checks were too late, the host polls them at this interval. No change of tags would tell it that
- * they pass, because its services are held.
+ * How often to poll the health checks after a run timed out waiting for them. The services are held out of DNS, so
+ * there is no tag change to signal that the checks are passing.
  */
 const LATE_CHECKS_MS = 1_000;
-/** A killed script gets SIGKILL after 5 s, and its run then repeats the checks. */
+/** How long to wait for a killed run to end. Its script gets SIGKILL after 5 s, and then the health checks rerun. */
 const KILL_MS = 30_000;
 const KILL_POLL_MS = 100;
 
 export class Deployer {
-  /**
-   * The holds that follow from the records. A hold keeps services out of DNS. Drains are not included.
-   */
+  /** The holds derived from the records, not including drains. A hold keeps services out of DNS. */
   holds: readonly Hold[] = [];
   readonly explanations: Explanations;
   readonly monitor: PostRunMonitor;
@@ -64,16 +62,16 @@ export class Deployer {
     installs: (handler, request) => this.#state.installs(handler, request),
   };
   readonly #timer = new Timer(() => this.review());
-  /** The earliest time for a catch-up with a value. */
+  /** The earliest time at which the catch-up to each value may start. */
   readonly #notBeforeMs = new WeakMap<RetainedEntry, number>();
   /**
-   * True from the start of the agent until no hold waits for a deployment. It is false from the beginning if a service
-   * that the handlers drain is in DNS by its saved results.
+   * True from agent startup until no hold is waiting for a deployment. Never true if saved health check results have
+   * already put one of the services that the handlers drain into DNS.
    */
   #isStarting: boolean;
   #isClosed = false;
 
-  /** Create it before the handlers restore their events, and before the first result of a check. */
+  /** Must be called before the handlers restore their queued events, and before the first health check result. */
   constructor(cluster: Cluster, host: Host, state: HostState) {
     const { clock, records, services } = host;
     this.#cluster = cluster;
@@ -90,8 +88,8 @@ export class Deployer {
   }
 
   /**
-   * Publishes the holds, and starts the catch-ups that are due. Call it after a change of the values, the handlers,
-   * the tags or the checks.
+   * Publishes the holds, and starts any catch-ups that are due. Call this whenever the retained values, handlers, tags
+   * or health checks change.
    */
   review(): void {
     const { clock, retained, records, handlers } = this.#host;
@@ -114,7 +112,7 @@ export class Deployer {
     if (waitMs < Infinity) clock.arm(this.#timer, waitMs);
   }
 
-  /** Opens a run for a plain event, if that event is a deployment. @returns what the queues of its handlers need. */
+  /** Opens a run for a plain event, if the event is a deployment. @returns an entry for each handler's queue. */
   admit(event: UserEvent, handlers: readonly EventHandler[], isRestored: boolean): AdmittedRun[] {
     if (this.#isClosed || !this.#isDeployment(event, handlers)) {
       return handlers.map((handler) => ({ handler }));
@@ -137,7 +135,10 @@ export class Deployer {
     return admitted;
   }
 
-  /** Starts this host's part of a roll-out. It replaces the earlier runs of the name that only wait, drain or check. */
+  /**
+   * Starts this host's part of a rollout. Replaces any earlier rollout or catch-up of the same event, unless it is
+   * executing a handler or waiting for a restart.
+   */
   rollOut(request: RunRequest, limits: RunLimits, onEnded: () => void): Run {
     const find = (tags: Tags) => this.#state.handlersOf(request.name, tags).filter(({ once }) => !once);
     const earlier = this.#state.runs.nonEventRuns.filter((other) =>
@@ -149,7 +150,7 @@ export class Deployer {
     return run;
   }
 
-  /** Lets these services serve although their first deployment has failed. An operator has asked for that. */
+  /** Lets these services into DNS at an operator's request, even though their first deployment failed. */
   endHolds(targets: readonly string[]): void {
     const { records, services } = this.#host;
     const keptOut = services.namesOf(
@@ -160,10 +161,12 @@ export class Deployer {
   }
 
   /**
-   * Forgets what a name has installed here, so that the host catches up like a new one. Its open runs are killed first.
-   * @param command the handler whose work is gone. Nothing is forgotten unless this handler has run.
+   * Forgets what was deployed here under an event name, so that the host catches up as if it were new. First kills any
+   * open runs of that event.
+   * @param command the handler whose installation was removed. Nothing is forgotten unless this handler has run.
    * @param keepsHistory true to keep the runs and their files, so that a restored host can still roll back.
-   * @returns false if nothing was forgotten. @throws {Error} if a run does not end.
+   * @returns false if nothing was forgotten.
+   * @throws {Error} if a run does not stop in time.
    */
   async forget(name: string, command: string, keepsHistory: boolean): Promise<boolean> {
     const { clock, handlers, records } = this.#host;
@@ -203,7 +206,9 @@ export class Deployer {
     return this.#host.handlers.configured.filter(({ retained }) => retained);
   }
 
-  /** Events that do not coalesce can come in floods, so they count only for names that are known to be deployed. */
+  /**
+   * Non-coalescing events can arrive in floods, so they count only if their name is known to be used for deployments.
+   */
   #isDeployment({ name, coalesce, id }: UserEvent, handlers: readonly EventHandler[]): boolean {
     const { records, retained } = this.#host;
     if (!handlers.some((handler) => deploys(handler, name)) || !isTextWithin(name, NAME_BYTES_MAX)) {
@@ -217,14 +222,14 @@ export class Deployer {
 
   #deploymentStateOf({ request: { name, trigger } }: Run): DeploymentState {
     const deployment = this.#state.deploymentStateOf(name);
-    // Once a run is open, the queue of its handler orders it among the others.
+    // Once a run is open, its handler's queue determines its order relative to other runs.
     if (trigger !== "event") return { ...deployment, openRevisions: [], hasEvents: false };
     return { ...deployment, knowsValues: deployment.knowsValues || isAlone(this.#cluster.roster) };
   }
 
   /**
-   * Records the services that are in DNS as served. A host that has not found its cluster yet serves nobody, even if it
-   * has its tags, so nothing is recorded until then.
+   * Marks the services that are in DNS as having served. Records nothing until the host has found its cluster, because
+   * until then it serves no one, even if its tags are set.
    */
   #noteServing(): void {
     const { roster } = this.#cluster;
@@ -234,10 +239,7 @@ export class Deployer {
     if (counts) records.onServed(services.serving);
   }
 
-  /**
-   * Gives the services all holds: the holds that the record implies, and the drains of runs. Resolves when that is
-   * sent.
-   */
+  /** Applies both the holds derived from the records and the drains of open runs. Resolves once the change is sent. */
   #publishHolds(): Promise<void> {
     const { services } = this.#host;
     this.holds = this.#recordHolds();
@@ -258,9 +260,7 @@ export class Deployer {
     });
   }
 
-  /**
-   * The holds that follow from the record. A host that starts holds its services until it knows the retained values.
-   */
+  /** Derives holds from the records. At startup, a host holds its services until it knows the retained values. */
   #recordHolds(): Hold[] {
     const { retained, records, files } = this.#host;
     const all = drainedBy(this.#catchingUp);
@@ -300,13 +300,13 @@ export class Deployer {
     );
     if (awaited?.isReady === false) return Infinity;
     this.#notBeforeMs.set(value, clock.nowMs() + RETRY_MS);
-    // Hosts that repeat a catch-up, or have long waited for the same files, are likely to start at the same moment. So
-    // they take turns.
+    // Hosts that are retrying a catch-up, or have waited a long time for the same files, are likely to start
+    // simultaneously. Make them take turns.
     void this.#runCatchUp(value, isRetry || awaited?.isOverdue ? drainedBy(handlers) : []);
     return Infinity;
   }
 
-  /** True while a handler with `files` has yet to catch up with this value, or does so. */
+  /** True while a catch-up to this value is running, or is still due for a handler that sets `files`. */
   #needsFiles(value: RetainedEntry): boolean {
     const deployment = this.#state.deploymentStateOf(value.name);
     const isDue = (handler: EventHandler) =>
@@ -316,7 +316,7 @@ export class Deployer {
         this.#state.retainedHandlersOf(value.name).some((handler) => handler.files && isDue(handler));
   }
 
-  /** @param guarded the services that must be able to spare this host before it drains; none to start at once. */
+  /** @param guarded the services that must be able to spare this host before it drains. If empty, there is no wait. */
   async #runCatchUp(value: RetainedEntry, guarded: readonly string[]): Promise<void> {
     const { services } = this.#host;
     const run = this.#open(catchUpWith(value));
@@ -358,14 +358,14 @@ export class Deployer {
   }
 
   /**
-   * Handles a run that the previous process has left open. It continues if it has waited for this restart, and has
-   * failed otherwise.
+   * Recovers a run that the previous agent process left open. Resumes the run if it was waiting for this restart, and
+   * marks it as failed otherwise.
    */
   #recover(record: NameRecord, recorded: RecordedRun): void {
     const { clock, records } = this.#host;
     const { restart, state, payload = "", revision, by, from, changedAtMs } = recorded;
     if (restart === undefined || revision === undefined || state === "running") {
-      // A catch-up that lacked only its checks still succeeds if they pass late.
+      // A catch-up that was only waiting for its health checks can still succeed if they pass later.
       const cause = recorded.way === "catch-up" && state === "checking" ? "checks" : AGENT_ENDED.cause;
       return records.put(record, { ...recorded, state: "failed", failure: AGENT_ENDED.text, cause });
     }
@@ -379,8 +379,7 @@ export class Deployer {
   }
 
   /**
-   * Ends a roll-out or a catch-up. The leader gets the result only when the new holds are sent and the record is
-   * saved.
+   * Ends a rollout or catch-up. The leader sees the result only after the new holds are sent and the record is saved.
    */
   async #end(run: Run, failure: Failure | undefined, observeMs: number): Promise<void> {
     const { records } = this.#host;
@@ -425,7 +424,7 @@ export class Deployer {
     if (run.hasRetained) await services.rerunChecks(this.holds.flatMap(({ targets }) => targets));
     this.#state.runs.delete(run);
     if (this.#isClosed) return;
-    // The other members must hear if the last run of a retained name has failed.
+    // Publishing the holds also tells the other members whether the last run of a retained event failed.
     if (!run.hasRetained) return void this.#publishHolds();
     void records.save();
     this.review();

@@ -5,7 +5,7 @@ import { sleep } from "../../support/timing.ts";
 import { countedChecks } from "./counted_checks.ts";
 import type { Run } from "./run.ts";
 
-/** The command begins within 3 s, and ends within 5 s more. */
+/** The `explain` command starts within 3 s, and then runs for at most 5 s. */
 const EXPLAIN_MS = 8_500;
 const POLL_MS = 100;
 
@@ -19,12 +19,12 @@ export class Explanations {
     this.#services = services;
   }
 
-  /** True while {@linkcode fetch} waits for the command of this run. */
+  /** True while {@linkcode fetch} is waiting for this run's explanation. */
   isDue(run: Run): boolean {
     return this.#waiting.has(run);
   }
 
-  /** Runs the command anew, because its last output can be about another version, and gives its lines to the run. */
+  /** Reruns the `explain` command and attaches its output to the run. Earlier output may describe another version. */
   async fetch(run: Run): Promise<void> {
     const failing = () =>
       countedChecks(this.#services, run.scope.checks).filter(({ status, canExplain }) =>

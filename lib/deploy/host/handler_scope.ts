@@ -6,14 +6,17 @@ import { type EventHandler, namesEvent } from "../../handlers/event_handler.ts";
 import { ALL } from "../../checks/targets.ts";
 
 /**
- * True if this handler makes an event with this name a deployment. A handler for all events does not, unless it has
- * `retained`, although it runs too. Nor does one with `once`, because it may run on another host.
+ * True if this handler turns the named event into a deployment. A catch-all handler still runs, but counts only if it
+ * sets `retained`. A `once` handler never counts, because it may run on another host.
  */
 export function deploys(handler: EventHandler, name: string): boolean {
   return !handler.once && (handler.retained || namesEvent(handler, name));
 }
 
-/** The services that must pass their checks after these handlers. One for all events, such as a logger, adds none. */
+/**
+ * The services that must pass their health checks after these handlers run. A plain catch-all handler, such as a
+ * logger, adds none.
+ */
 export function checkedBy(handlers: readonly EventHandler[]): string[] {
   const acting = handlers.filter((handler) =>
     namesOf([handler]).length > 0 || handler.retained || handler.services !== undefined || drains(handler)
@@ -39,7 +42,7 @@ export function checkMsOf(handlers: readonly EventHandler[]): number {
   return Math.max(0, ...handlers.map(({ checkMs = 0 }) => checkMs));
 }
 
-/** A host that reboots serves nobody, so it is drained even without `drain`. */
+/** A host cannot serve while it reboots, so a handler that reboots it drains even without `drain`. */
 function drains({ drainMs, restarts }: EventHandler): boolean {
   return drainMs !== undefined || restarts === "host";
 }

@@ -20,7 +20,7 @@ import type { RetainedValues } from "../retained/retained_values.ts";
 import type { BootPlatform } from "./boot.ts";
 import type { HostHistory } from "./host_history.ts";
 
-/** What the runs on this host read and act on. */
+/** The local resources that runs use. */
 export interface Host {
   readonly handlers: EventHandlers;
   readonly services: HostServices;
@@ -31,8 +31,8 @@ export interface Host {
   readonly clock: Clock;
   readonly platform: BootPlatform;
   readonly logger: Logger;
-  /** The member that has sent an event; "" if it is unknown. */
+  /** Returns the name of the member that sent the event, or "" if unknown. */
   senderOf(event: UserEvent): string;
-  /** Why the agent would not start again; "" if it would. */
+  /** Returns the reason why the agent would fail to restart, or "" if it can restart. */
   startFault(): Promise<string>;
 }

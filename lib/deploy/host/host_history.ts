@@ -43,8 +43,9 @@ export class HostHistory {
   }
 
   /**
-   * The oldest first. A release that has skipped the host as current stands among them as a success.
-   * @param marked the runs of the record, and those that are open.
+   * Returns the runs, oldest first. A release that skipped this host because it was already current is included as a
+   * successful run.
+   * @param marked the recorded runs, plus any open runs to include.
    */
   runsOf(name: string, marked: readonly MarkedRun[] = this.#host.records.markedRuns(name)): PastRun[] {
     const { releases, marks } = this.#host.records.releases.of(name);
@@ -67,8 +68,8 @@ export class HostHistory {
   }
 
   /**
-   * The roll-outs of the log, and the releases of which only a run tells: events, and roll-outs of older leaders. The
-   * oldest first.
+   * Returns the known releases, oldest first. Combines the rollouts in the release log with the releases known only
+   * from their runs: plain events, and rollouts led by older agents.
    */
   releasesOf(name: string): KnownRelease[] {
     const { records } = this.#host;
@@ -96,7 +97,7 @@ export class HostHistory {
     return [...logged, ...others].sort(byRevision);
   }
 
-  /** The newest release that this member knows, for a survey. */
+  /** Describes the newest known release for a survey reply. */
   lastRelease(name: string): ToldRelease | undefined {
     const { records } = this.#host;
     const newest = this.#newestRelease(name);
@@ -126,19 +127,19 @@ export class HostHistory {
     };
   }
 
-  /** The run of the last release, if it has failed on this host and a rollback has taken the release back. */
+  /** Returns the last release's run, if it failed on this host and the release was rolled back. */
   failedRun(name: string): RecordedRun | undefined {
     const { records } = this.#host;
     const release = this.#newestRelease(name);
     if (release === undefined) return undefined;
     const { runs } = records.of(name);
-    // A run that has failed before its handlers counts here, because it can be the cause of the rollback.
+    // Include runs that failed before their handlers started, because such a failure may have caused the rollback.
     const marked = markRuns(runs.map(({ hasNotBegun: _, ...run }) => run), records.releases.of(name).marks);
     const index = marked.findLastIndex((run) => belongsTo(run, release));
     return marked[index]?.isTakenBack && marked[index].state === "failed" ? runs[index] : undefined;
   }
 
-  /** For a run that has returned the host to an earlier version: the release of that version, if it is known. */
+  /** If the run returned this host to an earlier version, finds the release of that version. */
   releaseRestoredBy(name: string, recorded: RecordedRun): KnownRelease | undefined {
     const runs = this.#host.records.markedRuns(name);
     const index = runs.findIndex((run) => run.recorded === recorded);
@@ -160,7 +161,7 @@ export class HostHistory {
     return goodVersionOf(this.runsOf(name), counts ? value : undefined);
   }
 
-  /** The newest request that has begun here: a roll-out that has had its turn, or an event that was a release. */
+  /** The newest request that started here: either a rollout that got its lease, or a plain event that was a release. */
   lastTurn(name: string): Turn | undefined {
     const { records } = this.#host;
     const run = records.markedRuns(name).findLast(({ recorded, intent }) =>
@@ -171,15 +172,15 @@ export class HostHistory {
     return newestOf([records.releases.lastTurn(name), event].flatMap((turn) => turn ?? []));
   }
 
-  /** True if the last release of this version was taken back here. */
+  /** True if the last release of this version was rolled back here. */
   isTakenBack(name: string, identity: VersionIdentity): boolean {
     const runs = this.#host.records.markedRuns(name);
     return runs.findLast((run) => isCompatible(identityOf(run), identity))?.isTakenBack ?? false;
   }
 
   /**
-   * What the record of a run says about its reason. Only a leader knows that of a roll-out.
-   * @param files the id of the set that the run has got, or "".
+   * Returns the record fields that say why a run happened. For a rollout, only the leader knows the intent.
+   * @param files the ID of the run's file set, or "".
    */
   reasonOf(
     request: RunRequest,
@@ -198,7 +199,7 @@ export class HostHistory {
     };
   }
 
-  /** An event that has no revision comes after all deployments that the host knows. */
+  /** Orders an event that has no revision after all deployments known to this host. */
   #revisionOfEvent({ name, lTime }: RunRequest): Revision {
     const { records, retained } = this.#host;
     const known = [

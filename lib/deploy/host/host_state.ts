@@ -23,7 +23,7 @@ import type { Host } from "./host.ts";
 import { OpenRuns } from "./open_runs.ts";
 import { type DeploymentState, failedAttempt, holdOf, runVerdict } from "./verdict.ts";
 
-/** A report has room for this many names. */
+/** Maximum number of event names in a report. */
 const REPORTED_MAX = 16;
 
 export class HostState {
@@ -36,26 +36,27 @@ export class HostState {
     this.#host = host;
   }
 
-  /** The handlers of a roll-out. @param tags those of the checks that count. */
+  /** The handlers that match a rollout of this event. @param tags the health check tags that count for deployments. */
   handlersOf(name: string, tags: Tags = this.#host.services.deploymentTags): EventHandler[] {
     return this.#host.handlers.matching(name, tags);
   }
 
-  /** The handlers of a catch-up. */
+  /** The handlers that run in a catch-up. */
   retainedHandlersOf(name: string, tags?: Tags): EventHandler[] {
     return this.handlersOf(name, tags).filter(({ retained }) => retained);
   }
 
   /**
-   * True if a run of this handler sets the version of the host. A handler with `retained` can skip an event that the
-   * others run. So if the name has such a handler, the others do not count, unless they restart in a roll-out.
+   * True if running this handler determines the host's version. A `retained` handler can skip an event that other
+   * handlers run. If the event has a `retained` handler, the others therefore count only if they set `restarts` and are
+   * running in a rollout.
    */
   installs(handler: EventHandler, { name, trigger }: RunRequest): boolean {
     if (handler.retained || handler.restarts !== undefined && trigger !== "event") return true;
     return deploys(handler, name) && this.retainedHandlersOf(name).length === 0;
   }
 
-  /** The input of the verdict for a name. */
+  /** Collects the state that verdict.ts needs to make decisions about an event name. */
   deploymentStateOf(name: string): DeploymentState {
     const { clock, records, retained, handlers, services } = this.#host;
     const { order } = this.#cluster;
@@ -76,8 +77,8 @@ export class HostState {
   }
 
   /**
-   * The version of the last run, if that has succeeded with all handlers that the host has now.
-   * @param files the id of a set. If this host takes files, the run must have had these.
+   * Returns the last run's version, if that run succeeded with all of the host's current handlers.
+   * @param files a file set ID. If this host accepts files, the run must have used this set.
    */
   currentVersion(name: string, files = ""): string | undefined {
     const { record, openRevisions, hasEvents } = this.deploymentStateOf(name);
@@ -92,7 +93,7 @@ export class HostState {
     return isMixed ? undefined : versionIn({ payload: last.payload }).version;
   }
 
-  /** True if a handler of a roll-out has had no part in the last run. A catch-up runs only those with `retained`. */
+  /** True if the last run left out a handler that a rollout would run. Catch-ups run only the `retained` handlers. */
   hasHandlerBehind(name: string): boolean {
     return this.#isBehind(name, this.handlersOf(name).filter((handler) => deploys(handler, name)));
   }
@@ -104,8 +105,8 @@ export class HostState {
   }
 
   /**
-   * The last successful run with another version.
-   * @param files the id of a set. A run with the same payload and another set has another version too.
+   * Returns the most recent successfully deployed version that differs from this one.
+   * @param files a file set ID. The same payload with a different set counts as a different version.
    */
   versionBefore(name: string, version: string, files = ""): Version | undefined {
     const hasOtherFiles = (run: RecordedRun) =>
@@ -117,7 +118,7 @@ export class HostState {
     return payload === undefined ? undefined : versionIn({ payload });
   }
 
-  /** The names with a handler that catches up or with a run, the most recent ones first. */
+  /** The event names that have a `retained` handler, followed by other names with recorded runs, most recent first. */
   get names(): string[] {
     const { records, handlers } = this.#host;
     const catchingUp = namesOf(handlers.configured.filter(({ retained }) => retained));
@@ -126,11 +127,12 @@ export class HostState {
   }
 
   /**
-   * The runs of a name, the newest first.
-   * @param which `present`: the runs whose versions the host has. `all`: also the earlier ones, and those that have
-   *   begun without a record so far. `last`: the one of {@linkcode outputOf}.
-   * @param withNotBegun true to include the runs that have failed before a handler started. `present` then has such a
-   *   catch-up or event, because the host lags behind. It has no such roll-out, whose leader has reported it.
+   * Returns the runs for an event name, newest first.
+   * @param which `present` selects the runs whose versions are installed. `all` adds earlier runs, and open runs that
+   *   are not recorded yet. `last` selects the run that {@linkcode outputOf} uses.
+   * @param withNotBegun true to include runs that failed before any handler started. For `present`, this applies to
+   *   catch-ups and events, because they leave the host out of date, but not to rollouts, whose leader already reported
+   *   the failure.
    */
   runsOf(name: string, which: "present" | "last" | "all", withNotBegun = false): HostRuns {
     const { clock, records } = this.#host;
@@ -152,13 +154,13 @@ export class HostState {
     return { name, hasRetained: this.retainedHandlersOf(name).length > 0, runs: summaries.reverse() };
   }
 
-  /** The recorded runs, and those that have begun without a record so far. The newest version comes last. */
+  /** The recorded runs, plus open runs that are not recorded yet. The newest version comes last. */
   allRuns(name: string): MarkedRun[] {
     const { records } = this.#host;
     return markRuns(this.#inOrder(name, records.of(name).runs), records.releases.of(name).marks);
   }
 
-  /** True if a handler has `only_if`, and its cursor has passed the last revision of the host's version. */
+  /** True if a handler sets `only_if`, and a cursor has moved past the last revision of the installed version. */
   wasSkipped(name: string): boolean {
     const record = this.#host.records.of(name);
     const cursor = newestRevision(record);
@@ -177,7 +179,7 @@ export class HostState {
     return open?.output.log ?? last?.output ?? "";
   }
 
-  /** The present versions of each name, for the report of the agent. */
+  /** The installed versions for each event name, for the agent's report. */
   get versions(): DeployedVersion[] {
     return this.names.slice(0, REPORTED_MAX).flatMap((name) =>
       this.runsOf(name, "present").runs.map(({ version, state }) => ({
@@ -188,10 +190,10 @@ export class HostState {
     );
   }
 
-  /** The retained names that this host has run, but whose roll-outs skip it now, because it has no handler for them. */
+  /** The retained events that this host has run but no longer has a handler for. Their rollouts now skip this host. */
   get unhandled(): string[] {
     const { records, retained, services } = this.#host;
-    // A drain and a check with `may_fail` take a tag away on purpose, so the tags of all checks count.
+    // Use the tags of all configured checks, because drains and `may_fail` checks remove tags on purpose.
     const tags = new Map(Object.entries(services.checks?.configuredTags ?? {}));
     const isHandled = (name: string) => this.handlersOf(name, tags).some((handler) => deploys(handler, name));
     return retained.table.values.map(({ name }) => name)
@@ -212,7 +214,9 @@ export class HostState {
       .slice(0, REPORTED_MAX);
   }
 
-  /** The services that have never passed, and belong to a retained handler of a name in {@linkcode undeployed}. */
+  /**
+   * The services that have never been healthy and belong to a `retained` handler of an {@linkcode undeployed} event.
+   */
   get undeployedServices(): UndeployedService[] {
     const { records, services } = this.#host;
     return this.undeployed.flatMap((name) =>
@@ -222,7 +226,7 @@ export class HostState {
     ).slice(0, REPORTED_MAX);
   }
 
-  /** The retained names whose last run has failed. A further run changes that only when it ends. */
+  /** The retained events whose last run failed. A newer run does not clear the failure until it ends. */
   get failures(): FailedRun[] {
     const { records, retained } = this.#host;
     const { roster } = this.#cluster;
@@ -231,8 +235,8 @@ export class HostState {
       const { name } = value;
       const ahead = this.#runAhead(name);
       const last = ahead?.state === "failed" ? ahead : records.lastEnded(name);
-      // No run could end the failure of a name that has lost its handler. The doctor has a note for such a name
-      // instead.
+      // Skip events that no longer have a handler, because no run could clear the failure. The doctor shows a note for
+      // them instead.
       if (last?.state !== "failed" || this.unhandled.includes(name)) return [];
       const deployment = this.deploymentStateOf(name);
       const handlers = this.retainedHandlersOf(name);
@@ -252,7 +256,10 @@ export class HostState {
     }).slice(-REPORTED_MAX);
   }
 
-  /** True if this host has run the retained payload with other files since. A rollout without `-file` would take those. */
+  /**
+   * True if this host has since run the retained payload with different files. A rollout without `-file` would use
+   * those newer files.
+   */
   #hasNewerFiles(value: RetainedEntry): boolean {
     const { records, files } = this.#host;
     const { version } = versionIn(value);
@@ -262,7 +269,7 @@ export class HostState {
     return newest !== undefined && newest.set.id !== files.retainedOf(value.name)?.files;
   }
 
-  /** What a survey needs to tell who has released the version of a run. */
+  /** The fields that a survey needs in order to show who released a run's version. */
   #reasonOf(name: string, run: RecordedRun): Pick<HostRun, "intent" | "restored"> {
     const release = run.state === "ok" ? this.#host.history.releaseRestoredBy(name, run) : undefined;
     return {
@@ -288,15 +295,15 @@ export class HostState {
     });
   }
 
-  /** The handlers whose runs tell the version of the host. */
+  /** The handlers that determine the host's version. */
   #installers(name: string): EventHandler[] {
     const retained = this.retainedHandlersOf(name);
     return retained.length > 0 ? retained : this.handlersOf(name).filter((handler) => deploys(handler, name));
   }
 
   /**
-   * Handlers of one name can have different versions, if one of them has caught up with an older value after another
-   * one has run something newer. This returns that newer run, if it has another version or has failed.
+   * Handlers for the same event can be on different versions, if one caught up to an older value after another ran
+   * something newer. Returns that newer run, if it failed or has a different version.
    */
   #runAhead(name: string): RecordedRun | undefined {
     const { records, handlers } = this.#host;
@@ -312,7 +319,7 @@ export class HostState {
     return positions.some(({ revision }) => !isNewer(newest.revision, revision)) ? newest.run : undefined;
   }
 
-  /** The roll-outs and catch-ups that have begun, but have no record yet, in the form of recorded runs. */
+  /** Builds temporary run records for the open rollouts and catch-ups that are not recorded yet. */
   #unrecorded(name: string): RecordedRun[] {
     const { clock, records } = this.#host;
     return this.runs.nonEventRuns.filter(({ id, request, interruption }) =>

@@ -12,12 +12,12 @@ import { countedServices } from "./counted_checks.ts";
 import { checkedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 
-/** Those of these targets that no check has now. */
+/** Returns the targets that currently have no health check. */
 export function withoutCheck(services: HostServices, targets: readonly string[]): string[] {
   return targets.filter((target) => target !== ALL && services.namesOf([target]).length === 0);
 }
 
-/** The services of these handlers that the last run has lost, and that still have no check. */
+/** Returns these handlers' services that lost their health check in the last run and still have none. */
 export function lostServices(host: Host, name: string, handlers: readonly EventHandler[]): string[] {
   const last = begunRuns(host.records.of(name)).at(-1);
   const checked = checkedBy(handlers);
@@ -25,14 +25,17 @@ export function lostServices(host: Host, name: string, handlers: readonly EventH
   return lost.filter((target) => checked.includes(ALL) || checked.includes(target));
 }
 
-/** The targets that a run of these handlers must prove. Beside `ALL`, it names the services that this means now. */
+/**
+ * Returns the targets that must be healthy after these handlers run. If they include `ALL`, the services that it
+ * currently covers are also listed by name.
+ */
 export function targetsToProve(host: Host, name: string, handlers: readonly EventHandler[]): string[] {
   const checked = checkedBy(handlers);
   const present = checked.includes(ALL) ? countedServices(host.services, [ALL]) : [];
   return [...new Set([...checked, ...present, ...lostServices(host, name, handlers)])];
 }
 
-/** Why a service of these handlers fails, or that it is lost; "" if neither is the case. */
+/** Describes a failing or lost service of these handlers. Returns "" if there is none. */
 export function serviceFailure(host: Host, name: string, handlers: readonly EventHandler[]): string {
   const [lost] = lostServices(host, name, handlers);
   return lost === undefined ? host.services.failureOf(checkedBy(handlers)) : lostServiceText(lost);

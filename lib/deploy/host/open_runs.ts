@@ -2,17 +2,17 @@
 import { isSameRevision, type Revision } from "../model/revision.ts";
 import type { Run } from "./run.ts";
 
-/** The number of ended roll-outs whose leaders can still ask for the result. */
+/** How many finished rollouts to remember, so that their leaders can still ask for the result. */
 const ENDED_RUNS_MAX = 64;
 
 export class OpenRuns {
-  /** Roll-outs and catch-ups. Their callers bound their number. */
+  /** Rollouts and catch-ups. The callers limit how many can be open. */
   readonly #nonEventRuns = new Set<Run>();
-  /** Plain events, by name. The queues of the handlers bound their number. */
+  /** Plain events, by name. Bounded by the size of the handler queues. */
   readonly #events = new Map<string, Set<Run>>();
   #ended: readonly Run[] = [];
 
-  /** The open roll-outs and catch-ups. Unlike plain events, they drain and check. */
+  /** The open rollouts and catch-ups. Unlike plain events, they drain services and wait for health checks. */
   get nonEventRuns(): Run[] {
     return [...this.#nonEventRuns];
   }
@@ -40,7 +40,7 @@ export class OpenRuns {
     if (trigger === "rollout") this.#ended = [...this.#ended, run].slice(-ENDED_RUNS_MAX);
   }
 
-  /** The revisions of the open roll-outs and catch-ups with this name. */
+  /** The revisions of the open rollouts and catch-ups with this name. */
   revisionsOf(name: string): Revision[] {
     return this.nonEventRuns.flatMap(({ request }) => request.name === name ? request.revision! : []);
   }
@@ -55,7 +55,7 @@ export class OpenRuns {
     return this.#events.get(name)?.values().some(({ hasRetained }) => hasRetained) ?? false;
   }
 
-  /** The run of the roll-out with this revision. It also finds one that has ended lately, even if it has no record. */
+  /** Finds the rollout run with this revision. Includes recently finished runs, even if they were never recorded. */
   rolloutAt(revision: Revision): Run | undefined {
     return [...this.#nonEventRuns, ...this.#ended]
       .find(({ request }) => request.trigger === "rollout" && isSameRevision(request.revision, revision));

@@ -18,7 +18,7 @@ export class PostRunMonitor {
   readonly #host: Host;
   readonly #state: HostState;
   readonly #explanations: Explanations;
-  /** For each successful run, the time until which a failing check turns it into a failure. */
+  /** When each successful run's observation period ends. Until then, a failing health check fails the run. */
   readonly #observedUntilMs = new WeakMap<Run, number>();
 
   constructor(host: Host, state: HostState, explanations: Explanations) {
@@ -27,15 +27,15 @@ export class PostRunMonitor {
     this.#explanations = explanations;
   }
 
-  /** Runs the checks of a successful run often for this time, so that a failure shows within it. */
+  /** Runs a successful run's health checks more often for `forMs`, so that a failure is detected within that period. */
   observe(run: Run, forMs: number): void {
     this.#observedUntilMs.set(run, this.#host.clock.nowMs() + forMs);
     this.#host.services.observe(run.scope.checks, forMs);
   }
 
   /**
-   * Records an observed run as failed if its checks fail. So `-skip-current` does not skip a version that has crashed,
-   * and no rollback goes to it.
+   * Marks a run under observation as failed if its health checks are failing. This keeps `-skip-current` from skipping
+   * a host whose version crashed, and keeps rollbacks from returning to that version.
    */
   noteRelapses(): void {
     const { clock, records, services } = this.#host;
@@ -51,7 +51,7 @@ export class PostRunMonitor {
     }
   }
 
-  /** Takes back the success of the last run of a name. */
+  /** Changes the result of an event's last run from success to failure. */
   fail(name: string, failure: Failure): void {
     const { clock, records } = this.#host;
     const record = records.of(name);
@@ -75,10 +75,10 @@ export class PostRunMonitor {
   }
 
   /**
-   * Handles a last run that has failed only because its checks did not pass in time. If they pass now, the host may
-   * serve. A catch-up then counts as a success, and so does a rollback to the retained version, which has nothing left
-   * to do here. Any other roll-out stays failed, as its leader has reported.
-   * @returns true while the host still waits for such checks.
+   * Reconsiders the last run if it failed only because its health checks did not pass in time. If they pass now, the
+   * host may serve. A catch-up then counts as a success, and so does a rollback to the retained version, which has
+   * nothing left to do here. Any other rollout stays failed, to match what its leader reported.
+   * @returns true while the host is still waiting for those checks to pass.
    */
   notePass(record: NameRecord): boolean {
     const { records, services } = this.#host;

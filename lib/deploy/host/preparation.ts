@@ -7,7 +7,7 @@ import type { Admission, RunEnd, RunWatcher, ScriptRun } from "../../handlers/sc
 
 const CANCELLED: RunEnd = { failure: "its 'prepare' command did not start", lines: () => [] };
 
-/** It uses the queue of its handler, so that it never overlaps with an earlier run of either command. */
+/** Runs in the handler's queue, so that it never overlaps with an earlier run of the handler or of `prepare`. */
 export class Preparation {
   #state: "queued" | "started" | "cancelled" = "queued";
   readonly #end = Promise.withResolvers<RunEnd>();
@@ -33,7 +33,7 @@ export class Preparation {
     return this.#end.promise;
   }
 
-  /** Has no effect once the command has started. Only its signal ends it then. */
+  /** Has no effect once the command has started. From then on, only the abort signal can stop it. */
   cancel(): void {
     if (this.#state !== "queued") return;
     this.#state = "cancelled";

@@ -32,7 +32,8 @@ export class PreparedCopies {
   #indexFor(handler: EventHandler): number {
     const index = this.#entries.findIndex(({ owner }) => prepareAlike(owner, handler));
     if (index >= 0) return index;
-    // A reload may have removed `prepare` or `signers`. The handler keeps its copy, unless another handler still needs it.
+    // A reload may have removed `prepare` or `signers`. The handler keeps its copy, unless another handler still needs
+    // it.
     return this.#entries.findIndex(({ owner }) =>
       owner.script === handler.script && !this.#configured().some((other) => prepareAlike(owner, other))
     );

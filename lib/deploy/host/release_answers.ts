@@ -71,7 +71,7 @@ export class ReleaseAnswers {
     };
   }
 
-  /** Notes that a roll-out has its turn on this host. */
+  /** Records that a rollout has its turn on this host. */
   onLease({ name, version, files, by, from, claims, request }: LeaseMessage): void {
     if (request === undefined || claims.length === 0) return;
     const turn = { ...request, version, ...files && { files }, by, from };
@@ -82,7 +82,8 @@ export class ReleaseAnswers {
     if (!isValidName(name) || !isValidRelease(release)) return;
     this.#cluster.order.observeStamp(name, release.revision.stamp);
     const { records: { releases }, retained, files, clock } = this.#host;
-    // The new release may replace the retained value. A rollback then still needs to know that it was for every host.
+    // The new release may replace the retained value. A later rollback still needs to know that the old value applied
+    // to every host.
     const value = retained.table.valueOf(name);
     if (value !== undefined) releases.promote(name, files.retainedOf(name) ?? identityOf(versionIn(value)));
     releases.add(name, release, role, clock.wallMs());
@@ -92,11 +93,11 @@ export class ReleaseAnswers {
     const { records, history } = this.#host;
     if (!isValidName(name) || !isValidMark(mark)) return;
     this.#cluster.order.observeStamp(name, mark.until!.stamp);
-    // A member that is no target is told only the revision.
+    // A member that is not a target receives only the revision.
     if (mark.versions.length === 0 && mark.to === undefined) return;
     const runs = history.runsOf(name);
     records.releases.mark(name, mark, (earlier) => runs.some((run) => isMarkedBy(earlier, run)));
-    // Other sets of files may be needed now.
+    // The rollback may change which file sets are needed.
     this.#deployer.review();
   }
 }

@@ -19,7 +19,7 @@ import { RunOutput } from "./run_output.ts";
 import { type Installs, RunRecord } from "./run_record.ts";
 import { type DeploymentState, runVerdict } from "./verdict.ts";
 
-/** What a run asks of the deployer. */
+/** The part of the deployer that a run depends on. */
 export interface RunOwner {
   deploymentStateOf(run: Run): DeploymentState;
   runsAheadOf(request: RunRequest): readonly Run[];
@@ -32,7 +32,7 @@ export type Scope = Pick<Restart, "drains" | "checks">;
 /** One handler of a run. */
 interface HandlerTask {
   readonly handler: EventHandler;
-  /** `saving` while the record of its start goes to the disk, and `ready` afterwards. An event skips both. */
+  /** `saving` while the handler's start is being written to disk, then `ready`. Plain events skip both states. */
   state: "queued" | "saving" | "ready" | "started" | "ended";
   readonly end: PromiseWithResolvers<RunEnd>;
   result?: RunEnd;
@@ -44,7 +44,7 @@ export class Run {
   readonly output = new RunOutput();
   readonly files: HandlerCopyProvider;
   readonly prepared: PreparedCopies;
-  /** The services that have left its drain before its end. */
+  /** The services that returned to DNS before the run ended. */
   readonly returned = new Set<string>();
   readonly #host: Host;
   readonly #owner: RunOwner;
@@ -58,13 +58,13 @@ export class Run {
   #failure: Failure | undefined = undefined;
   #interruption: Failure | undefined = undefined;
   #preparation: Preparation | undefined = undefined;
-  /** True if it has failed while it got ready. The checks then say nothing about its version. */
+  /** True if the run failed during preparation. The health checks then say nothing about the run's version. */
   hasKeptVersion = false;
   #hasBegun = false;
   #isOlder = false;
   #isClosed = false;
 
-  /** @param recorded for a run that continues after a restart. */
+  /** @param recorded the saved state, if the run is resuming after a restart. */
   constructor(host: Host, owner: RunOwner, request: RunRequest, recorded?: RecordedRun) {
     this.#host = host;
     this.#owner = owner;
@@ -91,12 +91,12 @@ export class Run {
     return this.#restart;
   }
 
-  /** Why it has failed. While it is checking, the check that it waits for. */
+  /** Why the run failed. During the `checking` phase, describes the health check that the run is waiting for. */
   get failure(): Failure | undefined {
     return this.#failure;
   }
 
-  /** Why it must end early. */
+  /** Why the run must end early. */
   get interruption(): Failure | undefined {
     return this.#interruption;
   }
@@ -106,17 +106,17 @@ export class Run {
     return this.#scripts.signal;
   }
 
-  /** The number of the run in the record; undefined until a handler that installs has started. */
+  /** The run's ID in the record. Undefined until a handler that installs the version has started. */
   get id(): number | undefined {
     return this.#record.run?.id;
   }
 
-  /** True if a handler was skipped, because it has run something newer. */
+  /** True if a handler was skipped because a newer deployment exists. */
   get isOlder(): boolean {
     return this.#isOlder;
   }
 
-  /** True if it has failed before its handlers. */
+  /** True if the run failed before its handlers started. */
   get hasNotBegun(): boolean {
     return this.#record.run?.hasNotBegun === true;
   }
@@ -130,23 +130,23 @@ export class Run {
     return this.#tasks.some(({ handler }) => handler.retained);
   }
 
-  /** True while a handler runs, or is about to. */
+  /** True while a handler is running or about to start. */
   get hasRunningHandler(): boolean {
     return this.#tasks.some(({ state }) => state !== "queued" && state !== "ended");
   }
 
-  /** True while a command `prepare` waits for an earlier run of its handler. */
+  /** True while a `prepare` command is queued behind an earlier run of its handler. */
   get isPreparationQueued(): boolean {
     return this.#phase === "preparing" && this.#preparation?.isQueued === true;
   }
 
-  /** The variables for all commands of the run. A plain event has none. */
+  /** The environment variables added to all of the run's commands. Empty for a plain event. */
   get env(): Readonly<Record<string, string>> {
     const { trigger, intent } = this.request;
     return trigger === "event" ? {} : { SERF_TRIGGER: intent === "rollback" ? intent : trigger };
   }
 
-  /** Begins the next phase, and records it if the table of phases gives it a result. */
+  /** Moves to the next phase, and updates the record if `PHASES` defines a result for that phase. */
   enter(phase: RunPhase): void {
     const { result } = PHASES[phase];
     if (result !== undefined) this.#write(result);
@@ -154,8 +154,8 @@ export class Run {
   }
 
   /**
-   * Records the result at once, but enters the last phase, which the leader sees, only after `settle`.
-   * @param failure undefined for a success.
+   * Records the result immediately, but waits for `settle` before entering the final phase, which the leader sees.
+   * @param failure undefined if the run succeeded.
    */
   async end(failure: Failure | undefined, settle?: () => Promise<unknown>): Promise<void> {
     const phase = failure === undefined ? "ok" : "failed";
@@ -167,22 +167,21 @@ export class Run {
     this.#move(phase);
   }
 
-  /** Sets what the run drains and checks. */
   setScope(scope: Scope): void {
     this.#scope = scope;
   }
 
-  /** Call it before the handlers start, if one of them may restart. */
+  /** Call this before the handlers start, if any of them may restart the agent or the host. */
   expectRestart(restart: Restart): void {
     this.#restart = restart;
   }
 
-  /** Tells the leader which check fails for now. @param failure undefined if all pass. */
+  /** Sets the failing health check that is reported to the leader. @param failure undefined if all checks pass. */
   waitForCheck(failure: Failure | undefined): void {
     this.#failure = failure;
   }
 
-  /** Takes the output of `explain`. */
+  /** Stores the output of a health check's `explain` command. */
   explain(lines: readonly string[]): void {
     this.output.explanation = lines;
     if (!this.#isClosed) this.#record.change((run) => ({ ...run, output: this.output.log }));
@@ -206,7 +205,7 @@ export class Run {
       (failure === "" ? undefined : { ...failureOf(failure), isRefusal: true, isSignatureRejected });
   }
 
-  /** Adds a handler to the run. @returns what its queue needs. */
+  /** Adds a handler to the run. @returns the callbacks for the handler's queue. */
   watch(handler: EventHandler): RunWatcher {
     const task: HandlerTask = { handler, state: "queued", end: Promise.withResolvers() };
     this.#tasks.push(task);
@@ -221,12 +220,12 @@ export class Run {
   }
 
   /**
-   * Waits for all handlers. Afterwards, {@linkcode restart} is what they have asked for.
-   * @returns the failure of one.
+   * Waits for all handlers to finish. Afterwards, {@linkcode restart} holds the restart that they requested, if any.
+   * @returns one handler's failure, or undefined if none failed.
    */
   async handled(): Promise<Failure | undefined> {
     const ends = await Promise.all(this.#tasks.map(({ end }) => end.promise));
-    // The lines of a failure come last, where the user sees them.
+    // Put the output of failed handlers last, where the user will see it.
     const sorted = ends.toSorted((a, b) => Number(a.failure !== "") - Number(b.failure !== ""));
     if (this.request.trigger !== "event") this.output.lastLines = sorted.flatMap(({ lines }) => lines());
     const asked = this.#tasks.flatMap(({ handler, result }) => result!.isRestarting ? handler.restarts! : []);
@@ -240,8 +239,8 @@ export class Run {
   }
 
   /**
-   * Records a run that fails before these handlers start. A catch-up also advances their cursors, because the host
-   * would otherwise try it again at once.
+   * Records a run that failed before these handlers started. For a catch-up, also advances their cursors, because the
+   * host would otherwise retry immediately.
    */
   recordNotBegun(handlers: readonly EventHandler[]): void {
     this.hasKeptVersion = true;
@@ -258,12 +257,12 @@ export class Run {
     this.#record.markSkipped(handlers, this.#owner.deploymentStateOf(this));
   }
 
-  /** Waits for this time, or until an interruption. */
+  /** Waits for `forMs`, or until the run is interrupted. */
   wait(forMs: number): Promise<void> {
     return waitAtMost(this.#host.clock, this.#interrupted.promise, forMs);
   }
 
-  /** @returns undefined after `limitMs`, or after an interruption. */
+  /** @returns undefined if `work` takes longer than `limitMs`, or if the run is interrupted. */
   async resultOf<T>(work: Promise<T>, limitMs: number): Promise<T | undefined> {
     let result: T | undefined;
     const ended = work.then((value) => {
@@ -273,22 +272,22 @@ export class Run {
     return result;
   }
 
-  /** Ends the run with its scripts. */
+  /** Stops the run and kills its scripts. */
   kill(why: Failure): void {
     this.#interrupt(why);
     this.#scripts.abort(new Error(why.text));
     for (const task of this.#tasks) if (task.state !== "started") this.#skip(task, why.text);
   }
 
-  /** Ends the run for a newer one. A `prepare` that has started runs to its end, because it may be a migration. */
+  /** Stops the run in favor of a newer one. Lets a running `prepare` command finish, because it may be a migration. */
   replace(why: Failure): void {
     if (this.#phase === "preparing") this.#interrupt(why);
     else this.kill(why);
   }
 
   /**
-   * Call it when the agent ends. If the handlers have just asked for this restart, the record must say so, or else the
-   * next process would take the run for failed.
+   * Call this when the agent shuts down. If the handlers have just requested this restart, the record must say so.
+   * Otherwise, the next process would treat the run as failed.
    */
   close(): void {
     const results = this.#tasks.map(({ result }) => result);
@@ -306,7 +305,7 @@ export class Run {
     this.#phase = phase;
   }
 
-  /** Changes the state of the run in the record. It does nothing for a run that has no record. */
+  /** Updates the run's recorded state. Does nothing if the run is not recorded. */
   #write(state: Result, failure?: Failure): void {
     if (this.#isClosed) return;
     const lostServices = state === "failed" ? withoutCheck(this.#host.services, this.#scope.checks) : [];
@@ -323,7 +322,7 @@ export class Run {
     }));
   }
 
-  /** Ends all waits of the run. The first reason counts. */
+  /** Cancels everything that the run is waiting for. Only the first reason is kept. */
   #interrupt(why: Failure): void {
     this.#interruption ??= why;
     this.#interrupted.resolve();
@@ -336,7 +335,7 @@ export class Run {
     this.#record.begin(handlers, this.#owner.deploymentStateOf(this), this.#restart, this.files.set);
   }
 
-  /** Gives a command its environment, and records which process has the files. */
+  /** Provides a command's environment, and records which process is using the files. */
   #withFiles(files: () => HandlerFiles | undefined): Pick<RunWatcher, "files" | "env" | "onStart"> {
     return {
       files,
@@ -351,7 +350,7 @@ export class Run {
     };
   }
 
-  /** Tells the queue of a handler, in which this run is now the first, whether to start it, skip it, or wait. */
+  /** Called when this run is at the front of a handler's queue. Decides whether to start, skip or wait. */
   #onNext(task: HandlerTask): Admission {
     if (this.#interruption !== undefined) return this.#skip(task, this.#interruption.text);
     const admission = task.state === "queued"
@@ -367,7 +366,7 @@ export class Run {
     return admission;
   }
 
-  /** Asks for the verdict, and records the start. */
+  /** Applies the decision from verdict.ts, and records the start if the handler is to run. */
   #admit(task: HandlerTask): Admission {
     const request = { ...this.request, hasBegun: this.#hasBegun };
     const deployment = this.#owner.deploymentStateOf(this);
@@ -389,15 +388,15 @@ export class Run {
       void this.#saveStart(task);
       return "wait";
     }
-    // The handler of an event already waits until the note of this start (see older_agents.ts) is on the disk. So the
-    // record is saved in the background.
+    // A plain event's handler already waits until the note about its start is on disk (see older_agents.ts), so the
+    // record can be saved in the background.
     if (deployment.configured.some(({ retained }) => retained)) void this.#host.records.save();
     return "start";
   }
 
   /**
-   * Saves the record, and then lets the handler start. If the disk is full, only a run that restarts fails, because it
-   * could not continue. Any other handler may be the one that cleans the disk up.
+   * Saves the record, and then lets the handler start. A full disk fails the run only if it involves a restart, because
+   * it could not resume afterwards. Other runs go ahead, since the handler may be the one that frees up space.
    */
   async #saveStart(task: HandlerTask): Promise<void> {
     task.state = "saving";

@@ -10,7 +10,7 @@ const PART_BYTES = 4_096;
 const LINES_MAX = 10;
 const EXPLANATION_HEAD = "[the check explains]";
 
-/** Splits a recorded {@linkcode RunOutput.log} into the last lines of the handlers, and the explanation. */
+/** Splits a recorded {@linkcode RunOutput.log} into the last lines of handler output and the `explain` output. */
 export function partsOfLog(log: string): { readonly output: string[]; readonly explanation: string[] } {
   const lines = log.split("\n").filter((line) => line.trim() !== "");
   const head = lines.lastIndexOf(EXPLANATION_HEAD);
@@ -19,15 +19,15 @@ export function partsOfLog(log: string): { readonly output: string[]; readonly e
 }
 
 export class RunOutput {
-  /** The newest output of a check's command `explain`. */
+  /** The latest output of a health check's `explain` command. */
   explanation: readonly string[] = [];
-  /** The last lines of the handlers, once all have ended. */
+  /** The last lines of handler output, set once all handlers have exited. */
   lastLines: readonly string[] = [];
-  /** The log from before a restart. No handler runs after it. */
+  /** The log saved before a restart. No handlers run after the restart. */
   #restored: string | undefined = undefined;
   #head: Uint8Array = NO_BYTES;
   readonly #tail = new OutputTail(PART_BYTES);
-  /** The commands that have printed something. Their arguments can be secrets. */
+  /** The commands that produced output. Tracked because their arguments may be secrets. */
   readonly #scripts = new Set<string>();
 
   write(chunk: Uint8Array, script: string): void {
@@ -41,14 +41,14 @@ export class RunOutput {
     this.#restored = log;
   }
 
-  /** For the record. */
+  /** The output to store in the record. */
   get log(): string {
     const { text, explanation } = this;
     if (explanation.length === 0) return text;
     return [...text === "" ? [] : [text.trimEnd()], EXPLANATION_HEAD, ...explanation, ""].join("\n");
   }
 
-  /** For the leader. While the handlers run, it has only the newest line. */
+  /** The output to send to the leader. While the handlers are running, this is only the latest line. */
   get lines(): readonly string[] {
     return this.lastLines.length > 0
       ? this.lastLines.slice(-LINES_MAX)

@@ -10,11 +10,11 @@ import type { Host } from "./host.ts";
 import type { HostHistory } from "./host_history.ts";
 import { cursorFor, type DeploymentState, failedAttempt, isCopyOf } from "./verdict.ts";
 
-/** Returns false for a handler whose run says nothing about the version of the host, such as a logger. */
+/** Returns false for a handler that does not affect the host's version, such as a logger. */
 export type Installs = (handler: EventHandler, request: RunRequest) => boolean;
 
 export class RunRecord {
-  /** The runs that this one may overtake, because they were queued earlier. Each gets its ID when its first handler starts. */
+  /** Runs that were queued earlier, and that this run may overtake. Each gets its ID when its first handler starts. */
   runsAhead: readonly { readonly id: number | undefined }[] = [];
   readonly #records: Records;
   readonly #history: HostHistory;
@@ -24,7 +24,7 @@ export class RunRecord {
   /** True if the run shares its entry with an earlier attempt whose handler has started. */
   #hasBegunBefore = false;
 
-  /** @param run for a run that continues after a restart. */
+  /** @param run the saved state, if the run is resuming after a restart. */
   constructor({ records, history }: Host, installs: Installs, request: RunRequest, run?: RecordedRun) {
     this.#records = records;
     this.#history = history;
@@ -33,14 +33,14 @@ export class RunRecord {
     this.#run = run;
   }
 
-  /** Undefined until a handler that installs has started. */
+  /** Undefined until a handler that installs the version has started. */
   get run(): RecordedRun | undefined {
     return this.#run;
   }
 
   /**
-   * Records that these handlers need not run. If a repeated catch-up needs none, its failed attempt counts as a
-   * success.
+   * Records that these handlers don't need to run. If a retried catch-up skips all its handlers, the failed attempt
+   * becomes a success.
    */
   markSkipped(handlers: readonly EventHandler[], deployment: DeploymentState): void {
     const failed = this.#run === undefined && this.#request.trigger === "catch-up"
@@ -63,7 +63,7 @@ export class RunRecord {
     this.#records.put(record, this.#run);
   }
 
-  /** Records that these handlers start. @param restart what the next process needs if one of them restarts. */
+  /** Records that these handlers are starting. @param restart the state needed to resume the run after a restart. */
   begin(
     handlers: readonly EventHandler[],
     deployment: DeploymentState,
@@ -80,8 +80,8 @@ export class RunRecord {
   }
 
   /**
-   * Records a roll-out that has failed before its handlers, and advances no cursor. It replaces such a roll-out at the
-   * end of the record, so that failed builds do not push out the version that the host has.
+   * Records a rollout that failed before its handlers started, without advancing any cursor. Replaces the last entry if
+   * it is the same kind of failure, so that failed builds do not push the installed version out of the record.
    */
   addNotBegun(deployment: DeploymentState, files: RecordedRun["files"]): void {
     const last = deployment.record.runs.at(-1);
@@ -95,7 +95,7 @@ export class RunRecord {
     this.#records.put(deployment.record, this.#run);
   }
 
-  /** Records that no handler has started after all, although {@linkcode begin} was called. */
+  /** Records that no handler actually started, even though {@linkcode begin} was called. */
   markNotBegun(): void {
     if (!this.#hasBegunBefore) this.change((run) => ({ ...run, hasNotBegun: true }));
   }
@@ -107,15 +107,16 @@ export class RunRecord {
     const { id, retries, atMs } = this.#run;
     const stored = record.runs.find((run) => run.id === id);
     if (stored !== undefined && stored.retries !== retries) return;
-    // After a restart, run_notes.ts can have given the run its files again.
+    // After a restart, run_notes.ts may have restored the run's file set.
     const files = stored?.atMs === atMs ? stored.files : undefined;
     this.#run = change({ ...files && { files }, ...this.#run });
     this.#records.put(record, this.#run);
   }
 
   /**
-   * The last entry of a record tells what the host has. But an older event can get its entry after this run has begun
-   * in one handler, if it has waited in the queue of another one. This run then follows it there, and so does its entry.
+   * Keeps the record in order, because its last entry identifies the installed version. An older event that was waiting
+   * in one handler's queue can be recorded after this run has started in another handler. This run follows the event in
+   * that queue, so its entry must also move behind the event's entry.
    */
   #moveAfterOlderRuns({ record, wallMs }: DeploymentState): void {
     const run = this.#run;
@@ -130,7 +131,7 @@ export class RunRecord {
     this.#run = { ...run, id: nextRun(record, wallMs).id };
   }
 
-  /** @param files the id of the set that the run has got, or "". */
+  /** @param files the ID of the run's file set, or "". */
   #newRun(deployment: DeploymentState, files: string): RecordedRun {
     const { record, value, wallMs } = deployment;
     const { trigger, payload, by, from } = this.#request;
@@ -146,7 +147,7 @@ export class RunRecord {
       ...isOrdered(revision) && { revision: revision! },
       ...this.#history.reasonOf(this.#request, isOrdered(revision) ? revision : undefined, files),
       ...failed && { retries: failed.retries + 1 },
-      // The attempts of a catch-up share one entry, so that they leave room for the earlier payloads.
+      // All attempts of a catch-up share one entry, so that retries do not push out earlier payloads.
       ...failed && failed === record.runs.at(-1) && { id: failed.id },
     };
   }

@@ -30,9 +30,9 @@ import { lostServices, serviceFailure, targetsToProve, withoutCheck } from "./lo
 import type { Run } from "./run.ts";
 import { CHECK_PAUSE_MS, ServiceReturns } from "./service_returns.ts";
 
-/** The command `explain` of a failing check runs after this time, and then again at this interval. */
+/** The initial delay and the interval for running a failing check's `explain` command. */
 const EXPLAIN_MS = 5_000;
-/** The time limit for the test of whether the agent would start again, and for the checks of a skipped host. */
+/** Timeout for testing whether the agent can restart, and for running a skipped host's health checks. */
 const TRIAL_MS = 60_000;
 const FOREIGN_CHECK_ADVICE =
   "It also failed before the run. If it belongs to another application, set the handler's 'services' key";
@@ -40,9 +40,9 @@ const FOREIGN_CHECK_ADVICE =
 const FAULT_LENGTH_MAX = 360;
 
 export interface StepPlan extends RunLimits {
-  /** Finds the handlers. @param tags the tags of the checks that count. */
+  /** Finds the handlers to run. @param tags the health check tags that count for deployments. */
   find(tags: Tags): readonly EventHandler[];
-  /** True if the services are already out of DNS, so that the drain need not wait for their last requests. */
+  /** True if the services are already out of DNS, so the drain need not wait for in-flight requests. */
   readonly isUnused: boolean;
 }
 
@@ -53,12 +53,12 @@ export class RunSteps {
   readonly #publishHolds: () => Promise<void>;
   readonly #run: Run;
   readonly #returns: ServiceReturns;
-  /** The handlers whose `only_if` has said that they need not run, by their commands. */
+  /** The commands of the handlers that were skipped by `only_if`. */
   readonly #unneeded = new Set<string>();
-  /** The checks that failed before a roll-out whose handlers do not name their services. */
+  /** The checks that were already failing before the rollout. Set only if a handler does not list its services. */
   #failedBefore: readonly string[] = [];
 
-  /** @param publishHolds takes the services of the open runs out of DNS, and resolves when that is sent. */
+  /** @param publishHolds takes the open runs' services out of DNS, and resolves once the change is sent. */
   constructor(host: Host, explanations: Explanations, run: Run, publishHolds: () => Promise<void>) {
     this.#host = host;
     this.#explanations = explanations;
@@ -67,7 +67,7 @@ export class RunSteps {
     this.#returns = new ServiceReturns(host, run, publishHolds);
   }
 
-  /** If no handler needs to run, the run is in the phase `skipped` afterwards. */
+  /** Leaves the run in the `skipped` phase if no handler needs to run. */
   async deploy(plan: StepPlan): Promise<Failure | undefined> {
     const run = this.#run;
     const tags = this.#host.services.deploymentTags;
@@ -86,14 +86,14 @@ export class RunSteps {
     await this.#drain(handlers, plan.isUnused);
     const unneeded = plan.find(tags).filter(({ script }) => this.#unneeded.has(script));
     const handled = await this.#handle(handlers, find, plan, tags);
-    // Their cursors advance last, because a handler without a cursor would inherit them, and would not run.
+    // Advance the skipped handlers' cursors last. Otherwise, a handler with no cursor would inherit one and not run.
     if (run.id !== undefined && unneeded.length > 0) run.markSkipped(unneeded);
     const failure = handled ?? await this.#awaitRestart(plan.restartMs);
     if (failure?.cause === "killed") this.#recordAttempt(handlers);
     return await this.#check(failure, plan.checkMs);
   }
 
-  /** Continues a run in the process after the restart. @param waitedMs the time since its handlers have ended. */
+  /** Resumes a run after the agent has restarted. @param waitedMs the time since the run's handlers exited. */
   async resume(restart: Restart, waitedMs: number): Promise<Failure | undefined> {
     const isDone = restart.of === "agent" || hasBooted(restart.boot, await readBoot(this.#host.platform));
     const leftMs = Math.max(0, restart.restartMs - Math.max(0, waitedMs));
@@ -105,22 +105,19 @@ export class RunSteps {
     return eventOf({ ...request, revision: request.revision! });
   }
 
-  /**
-   * Records a catch-up that has ended before its handlers started. Without a record, the host would try it again at
-   * once.
-   */
+  /** Records a catch-up that ended before its handlers started. Otherwise, the host would retry it immediately. */
   #recordAttempt(handlers: readonly EventHandler[]): void {
     if (this.#run.request.trigger === "catch-up" && this.#run.id === undefined) {
       this.#run.recordNotBegun(handlers);
     }
   }
 
-  /** How many of these handlers make a deployment. */
+  /** Counts the handlers that make this event a deployment. */
   #count(handlers: readonly EventHandler[]): number {
     return handlers.filter((handler) => deploys(handler, this.#run.request.name)).length;
   }
 
-  /** Runs the `only_if` of each handler, and notes the handlers that need not run. */
+  /** Runs each handler's `only_if` command, and remembers which handlers to skip. */
   async #testConditions(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
     const run = this.#run;
     for (const handler of handlers.filter(({ onlyIf }) => onlyIf !== undefined)) {
@@ -141,8 +138,8 @@ export class RunSteps {
   }
 
   /**
-   * Ends a run that no handler needs. A condition such as "not installed yet" also declines a version that is installed
-   * and broken, so a roll-out fails instead if the last run has failed, and the services still do.
+   * Ends a run whose handlers were all skipped. A condition such as "not installed yet" also skips a version that is
+   * installed but broken. A rollout therefore fails instead if the last run failed and the services are still failing.
    */
   async #skip(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const { records, services } = this.#host;
@@ -159,7 +156,7 @@ export class RunSteps {
     return undefined;
   }
 
-  /** Before a rollback or a catch-up, failing checks are normal. */
+  /** Remembers which checks are already failing, except before a rollback or catch-up, when failures are expected. */
   #noteFailingChecks(): void {
     const { request: { trigger, intent }, scope } = this.#run;
     if (trigger !== "rollout" || intent === "rollback" || !scope.checks.includes(ALL)) return;
@@ -167,7 +164,10 @@ export class RunSteps {
     this.#failedBefore = failing.map(({ name }) => name);
   }
 
-  /** Sets the scope of the run, and tests what can be known before the drain. @returns why the host must not begin. */
+  /**
+   * Sets the run's scope, and looks for problems that are detectable before the drain.
+   * @returns the problem, if any.
+   */
   async #refusal(handlers: readonly EventHandler[]): Promise<Failure | undefined> {
     const { services, startFault } = this.#host;
     const run = this.#run;
@@ -187,11 +187,11 @@ export class RunSteps {
     return fault === "" ? undefined : failureOf(`its agent would fail to restart: ${fault}`);
   }
 
-  /** Fetches the files, and runs the commands `prepare`. After a failure, the host has not begun the version. */
+  /** Fetches the files and runs the `prepare` commands. If either step fails, the host keeps its current version. */
   async #getReady(handlers: readonly EventHandler[], tags: Tags): Promise<Failure | undefined> {
     const run = this.#run;
     const unfetched = await this.#fetch(handlers);
-    // A catch-up that lacks its files has no record, and waits for them again.
+    // A catch-up that could not get its files is not recorded, so it goes back to waiting for them.
     if (unfetched?.cause === "other" && run.request.trigger === "catch-up") return unfetched;
     const failure = unfetched ?? await this.#prepare(handlers, tags);
     if (failure !== undefined && !isCutShort(failure)) run.recordNotBegun(handlers);
@@ -252,8 +252,8 @@ export class RunSteps {
   }
 
   /**
-   * Queues the handlers, and waits for their end.
-   * @param planned the handlers before the drain. A reload can have changed them since.
+   * Queues the handlers, and waits for them to finish.
+   * @param planned the handlers selected before the drain. A reload may have changed them since.
    */
   async #handle(
     planned: readonly EventHandler[],
@@ -289,7 +289,7 @@ export class RunSteps {
     return await run.handled();
   }
 
-  /** Waits for the restart that a handler has asked for. If it comes, this process ends during the wait. */
+  /** Waits for the restart that a handler requested. If the restart happens, this process exits while waiting. */
   async #awaitRestart(leftMs: number): Promise<Failure | undefined> {
     const run = this.#run;
     if (run.restart === undefined) return undefined;
@@ -301,8 +301,8 @@ export class RunSteps {
   }
 
   /**
-   * Waits for the checks. After a failure, it runs them only once, so that the end of the drain brings no broken
-   * service into DNS.
+   * Waits for the health checks to pass. If an earlier step failed, runs them just once, so that ending the drain does
+   * not put a broken service back into DNS.
    * @param failure the failure of an earlier step, if any.
    */
   async #check(failure: Failure | undefined, checkMs: number): Promise<Failure | undefined> {
@@ -313,7 +313,7 @@ export class RunSteps {
     return failure;
   }
 
-  /** Waits until each check has passed in new runs, as often in a row as its threshold says. */
+  /** Reruns the health checks until each has passed `threshold` times in a row. */
   async #verify(limitMs: number): Promise<Failure | undefined> {
     const { clock, services } = this.#host;
     const run = this.#run;
@@ -357,7 +357,7 @@ export class RunSteps {
     return failureOf(checkTimeoutText(formatGoDuration(limitMs), fault), "checks");
   }
 
-  /** True if a later run has installed another version, which the checks would judge instead. */
+  /** True if a later run installed a different version, so the health checks would be testing that version instead. */
   #isReplaced(): boolean {
     const runs = begunRuns(this.#host.records.of(this.#run.request.name));
     const own = runs.find(({ id }) => id === this.#run.id);
@@ -365,7 +365,9 @@ export class RunSteps {
   }
 }
 
-/** True if a newer deployment or the end of the agent has ended the run, which says nothing about its version. */
+/**
+ * True if a newer deployment or an agent shutdown interrupted the run. Neither says anything about the run's version.
+ */
 function isCutShort({ cause }: Failure): boolean {
   return cause === "replaced" || cause === "ended";
 }

@@ -10,18 +10,18 @@ import { checkedBy } from "./handler_scope.ts";
 import type { Host } from "./host.ts";
 import type { Run } from "./run.ts";
 
-/** The time from one run of the checks to the next. */
+/** The interval between rounds of health checks. */
 export const CHECK_PAUSE_MS = 1_000;
-/** A longer line is no notice, because all tags together have at most 512 bytes. */
+/** A longer line cannot be a restart notice, because a member's tags total at most 512 bytes. */
 const LINE_LENGTH_MAX = 1_000;
 
 export class ServiceReturns {
   readonly #host: Host;
   readonly #run: Run;
   readonly #publishHolds: () => Promise<void>;
-  /** For each handler that has not succeeded: its services that it may still interrupt. */
+  /** For each handler, the services that it may still interrupt. Cleared when the handler succeeds. */
   readonly #unfinished: Set<string>[] = [];
-  /** For each drained service: how often in a row all its checks have passed. */
+  /** For each drained service, the number of consecutive rounds in which all its checks passed. */
   readonly #passes = new Map<string, number>();
   #runningHandlers = 0;
   #isChecking = false;
@@ -32,7 +32,7 @@ export class ServiceReturns {
     this.#publishHolds = publishHolds;
   }
 
-  /** Follows a handler of the run. It is done with a service when it succeeds, or prints a notice for that service. */
+  /** Tracks a handler. The handler is done with a service once it succeeds or prints `serf: restarted SERVICE`. */
   watch(handler: EventHandler, watcher: RunWatcher): RunWatcher {
     const unfinished = new Set(this.#host.services.namesOf(checkedBy([handler])));
     const decoder = new TextDecoder();
@@ -61,7 +61,7 @@ export class ServiceReturns {
     };
   }
 
-  /** Counts a run of the checks that has begun when these services were known to run the new version. */
+  /** Counts a round of health checks. The services must have been on the new version when the round started. */
   count(results: readonly CheckResult[], services: readonly string[] = this.#due): void {
     for (const service of services) {
       const own = results.filter((result) => result.services.includes(service));
@@ -74,14 +74,17 @@ export class ServiceReturns {
     }
   }
 
-  /** The drained services with which all handlers are done. */
+  /** The services that are still drained, but that all handlers are done with. */
   get #due(): string[] {
     return this.#host.services.namesOf(this.#run.scope.drains).filter((service) =>
       !this.#run.returned.has(service) && !this.#unfinished.some((services) => services.has(service))
     );
   }
 
-  /** After the handlers, the run itself checks. A restart of the agent or the host would interrupt each service again. */
+  /**
+   * False once the handlers finish, because the run then does its own checking. Also false if an agent restart or a
+   * reboot is expected, because that would interrupt every service again.
+   */
   get #mayCheck(): boolean {
     const { interruption, restart } = this.#run;
     return this.#runningHandlers > 0 && interruption === undefined && restart === undefined;

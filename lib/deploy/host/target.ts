@@ -43,7 +43,7 @@ import { ReleaseAnswers } from "./release_answers.ts";
 import type { Run } from "./run.ts";
 import { runVerdict } from "./verdict.ts";
 
-/** The maximum number of roll-outs that run on this host. */
+/** Maximum number of concurrent rollouts on this host. */
 const RUNNING_MAX = 16;
 
 const UNKNOWN: RunState = { step: "unknown", failure: "", output: [] };
@@ -56,7 +56,7 @@ export class RolloutTarget {
   readonly #leases: GrantedLeases;
   readonly #heard: HeardRollouts;
   readonly #releases: ReleaseAnswers;
-  /** A random number by which leaders notice a restart of this agent. */
+  /** A random ID that lets leaders detect when this agent has restarted. */
   readonly #process: number;
 
   constructor(
@@ -107,10 +107,10 @@ export class RolloutTarget {
       : [];
   }
 
-  /** Answers PLAN with the facts of this host. If the request has a lease, it also gives or renews that. */
+  /** Answers PLAN with this host's facts. Also grants or renews the lease, if the request includes one. */
   #plan({ name, version, files, stamp, lease }: Of<typeof PLAN.request>): HostFacts {
     const { roster, order } = this.#cluster;
-    // A stamp counts only with a lease, because a leader of version 1.3.0 sends one even for a dry run.
+    // Ignore a stamp that comes without a lease, because a 1.3.0 leader sends a stamp even for a dry run.
     if (lease !== undefined) {
       order.observeStamp(name, stamp);
       this.#heard.onLease(lease, stamp);
@@ -177,7 +177,7 @@ export class RolloutTarget {
     };
   }
 
-  /** Answers START. A repeated request gets the state of the run that the first one has started. */
+  /** Answers START. A duplicate request gets the state of the existing run. */
   #start(request: Of<typeof START.request>): RunState {
     const { name, payload, lTime, revision, files = "", intent, release } = request;
     if (!isValidEvent(request)) return UNKNOWN;
@@ -199,7 +199,7 @@ export class RolloutTarget {
     if (failure !== undefined) {
       return { step: "failed", failure: failure.text, cause: failure.cause, hasNotBegun: true, output: [] };
     }
-    // Any target may be the only one that can tell a later host that the retained version has no files.
+    // This target may end up as the only member that can tell new hosts that the retained version has no files.
     if (intent === "rollback" && files === "") this.#host.files.linkSet(name, revision, EMPTY_SET);
     const { calls, roster } = this.#cluster;
     const onEnded = () =>
@@ -219,8 +219,8 @@ export class RolloutTarget {
   }
 
   /**
-   * The state of the roll-out with this revision, from memory or else from the record; undefined if it has not begun
-   * here.
+   * Looks up the state of the rollout with this revision, first in memory and then in the record. Returns undefined if
+   * the rollout has not started here.
    */
   #find(name: string, revision: Revision): RunState | undefined {
     const { records } = this.#host;
@@ -232,7 +232,7 @@ export class RolloutTarget {
     if (recorded === undefined) return undefined;
     const { state: result, failure, hasNotBegun = false } = recorded;
     const cause = causeOf(recorded);
-    // The result is unknown after the end of the agent, because the handler can have outlived it.
+    // If the agent exited during the run, the result is unknown, because the handler may have kept running.
     if (cause === "ended") return UNKNOWN;
     return {
       step: PHASES[result].step,
@@ -271,7 +271,8 @@ export class RolloutTarget {
   }
 
   /**
-   * The state of a successful run whose services another deployment keeps out of DNS. `ok` would say that they serve.
+   * Returns the state to report if a run succeeded, but another deployment is keeping its services out of DNS.
+   * Reporting `ok` would imply that they are serving.
    */
   #heldState({ scope }: Run): Omit<RunState, "output"> | undefined {
     const { services } = this.#host;
@@ -300,8 +301,8 @@ export class RolloutTarget {
   }
 
   /**
-   * Advances the cursors to the revision of a roll-out, without a run.
-   * @returns false if the host does not have its version.
+   * Advances the cursors to a rollout's revision without running any handlers.
+   * @returns false if this host does not have the rollout's version.
    */
   #markCurrent(event: Of<typeof MARK_CURRENT.request>): boolean {
     const { records, files } = this.#host;

@@ -12,23 +12,23 @@ import { catchUpWith, type RunRequest } from "../model/run_request.ts";
 import { newestRevision, type Position, positionOf } from "../records/handler_cursors.ts";
 import { failedRetainedRun, isOver, type NameRecord, type RecordedRun } from "../records/record.ts";
 
-/** The pause before a failed catch-up is repeated doubles within these limits. */
+/** Bounds of the exponential backoff for retrying a failed catch-up. */
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 300_000;
 
-/** All that the host knows about one name at this moment. It is the input of the verdict. */
+/** Everything that the host currently knows about one event name. The decisions in this file are based on it. */
 export interface DeploymentState {
   readonly record: NameRecord;
-  /** The handlers for the name, whatever their tags are. */
+  /** The event's handlers, regardless of their tags. */
   readonly configured: readonly EventHandler[];
   readonly value: RetainedEntry | undefined;
   /** False while the cluster may have a value that this host lacks. */
   readonly knowsValues: boolean;
-  /** The revisions of the other roll-outs and catch-ups that have not ended. */
+  /** The revisions of other rollouts and catch-ups that are still in progress. */
   readonly openRevisions: readonly Revision[];
-  /** True if an event waits for a handler with `retained`, or is running. */
+  /** True if a plain event with a `retained` handler is queued or running. */
   readonly hasEvents: boolean;
-  /** True if the host has ever served what the handlers with `retained` drain. */
+  /** True if the host has ever served one of the services that the `retained` handlers drain. */
   readonly hasServed: boolean;
   /** The first unused Lamport time. */
   readonly time: LamportTime;
@@ -37,9 +37,9 @@ export interface DeploymentState {
 
 export type Verdict =
   | { readonly action: "run" }
-  /** `isOlder` is true if something newer is the reason. The user may then have expected a run. */
+  /** `isOlder` is true if a newer deployment caused the skip. In that case, the user may have expected a run. */
   | { readonly action: "skip"; readonly isOlder: boolean }
-  /** Without `forMs`, until the state of the deployment changes. */
+  /** If `forMs` is omitted, wait until the deployment state changes. */
   | { readonly action: "wait"; readonly forMs?: number };
 
 const RUN: Verdict = { action: "run" };
@@ -68,7 +68,7 @@ export function runVerdict(
   return handler.retained ? forEventWithoutRevision(request, position, deployment) : RUN;
 }
 
-/** Compares the run with the last revision of a handler, so that nothing runs twice, or after something newer. */
+/** Compares the request with a handler's last revision, so that nothing runs twice or out of order. */
 function byOrder({ revision, hasBegun }: RunRequest, last: Revision | undefined): Verdict {
   if (last === undefined || isNewer(revision!, last)) return RUN;
   if (isNewer(last, revision!)) return OLDER;
@@ -90,27 +90,27 @@ function forCatchUp(
   if (failed === undefined) return RUN;
   const ageMs = wallMs - failed.changedAtMs;
   const forMs = pauseAfter(failed) - ageMs;
-  // After a step of the clock, the age says nothing.
+  // If the clock jumped backwards, the age is meaningless.
   return forMs > 0 && ageMs > -RETRY_MS_MIN ? { action: "wait", forMs } : RUN;
 }
 
-/** If only the checks were late, the service may still be starting, and a new run would make it begin anew. */
+/** Uses the maximum delay if only the checks timed out: the service may still be starting, and a retry restarts it. */
 function pauseAfter(failed: RecordedRun): number {
   return causeOf(failed) === "checks"
     ? RETRY_MS_MAX
     : Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** failed.retries);
 }
 
-/** The last run, if it was for the retained value and has failed. */
+/** Returns the last run, if it was a failed attempt to deploy the retained value. */
 export function failedAttempt({ record, value }: DeploymentState): RecordedRun | undefined {
   const failed = failedRetainedRun(record);
   return isSameRevision(failed?.revision, value?.revision) ? failed : undefined;
 }
 
 /**
- * True if `retries` allows a further attempt. Only catch-ups are repeated, and the event that brings a new host its
- * first value counts as one. Two kinds of runs are never repeated: one that may have restarted the host would do so in
- * a loop, and one that an operator has killed would hang again.
+ * True if `retries` allows another attempt. Only catch-ups are retried, including the event that gives a new host its
+ * first value. A run that may have restarted the host is never retried, because it could cause a reboot loop. Neither
+ * is a run that an operator killed, because it would hang again.
  */
 function isRepeated(failed: RecordedRun, { hasServed, configured }: DeploymentState): boolean {
   const isCatchUp = failed.way === "catch-up" || failed.way !== "rollout" && !hasServed;
@@ -128,8 +128,8 @@ function forEvent(
   const isCaughtUp = value !== undefined && isNewer(value.revision, revision) ||
     openRevisions.some((other) => isSameRevision(other, revision));
   if (retained && isCaughtUp) return NEEDLESS;
-  // An event that still waited at the end of the agent must still run, even if its start was recorded. It is done only
-  // after a run that has reached its own end, or after a catch-up.
+  // An event that was still queued when the agent exited must run, even if its start was recorded. It counts as done
+  // only if a run finished without being cut off by the agent's exit, or if a catch-up covered it.
   const hasRun = (run: RecordedRun) => run.way === "catch-up" || isOver(run) && causeOf(run) !== "ended";
   const isOwed = request.isRestored &&
     !record.runs.some((run) => isSameRevision(run.revision, revision) && hasRun(run));
@@ -137,14 +137,14 @@ function forEvent(
   return byOrder(isOwed ? { ...request, hasBegun: true } : request, position?.revision);
 }
 
-/** Only the Lamport time can order the event of an older member, or a copy that one has passed on. */
+/** An event that was sent or relayed by an older agent can only be ordered by its Lamport time. */
 function forEventWithoutRevision(
   request: RunRequest,
   position: Position | undefined,
   deployment: DeploymentState,
 ): Verdict {
   const { value, time, openRevisions } = deployment;
-  // A time ahead of the cluster's clock is from before that clock was lost.
+  // A time that is ahead of the cluster's Lamport clock must date from before the clock was reset.
   const isLater = ({ lTime }: Position) => BigInt(lTime) > BigInt(request.lTime) && BigInt(lTime) <= time;
   if (value && isLater(value) || position && isLater(position)) return OLDER;
   if (!isCopyOf(request, value)) return RUN;
@@ -152,14 +152,14 @@ function forEventWithoutRevision(
   return byOrder({ ...request, revision: value!.revision }, position?.revision);
 }
 
-/** True if an event without a revision is the one that has set the retained value. */
+/** True if this event, which has no revision, is the event that set the retained value. */
 export function isCopyOf({ lTime, payload }: RunRequest, value: RetainedEntry | undefined): boolean {
   return value?.lTime === lTime && value.payload === payload;
 }
 
 /**
- * The cursor that a handler gets when it starts; undefined for none. An event without a revision gives it the cursor of
- * the retained value, so that no catch-up takes the host back to that value.
+ * Returns the cursor to store when a handler starts, if any. An event without a revision uses the retained value's
+ * position, so that a catch-up does not revert the host to that value.
  */
 export function cursorFor(
   { revision, lTime }: RunRequest,
@@ -171,10 +171,11 @@ export function cursorFor(
 }
 
 /**
- * Whether the services of these handlers stay out of DNS: `held` until a deployment has ended, `failing` after it has
- * failed. Only a host that has never served stays out after a failure. Otherwise a power cut could empty DNS for good.
- * @param handlers the matching ones with `retained`.
- * @param isStarting true if the services have not been in DNS since the start of the agent.
+ * Decides whether these handlers' services stay out of DNS. Returns `held` while a deployment is pending, and `failing`
+ * if it failed. Only a host that has never served stays out after a failure. Otherwise, a power outage could leave DNS
+ * permanently empty.
+ * @param handlers the matching `retained` handlers.
+ * @param isStarting true if the services have not been in DNS since the agent started.
  */
 export function holdOf(
   handlers: readonly EventHandler[],
