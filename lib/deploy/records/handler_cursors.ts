@@ -11,12 +11,12 @@ import { isNewer } from "../../serf/event_log/newest_events.ts";
 import type { Revision } from "../model/revision.ts";
 import type { HandlerCursor, NameRecord } from "./record.ts";
 
-/** The maximum number of cursors of one name. The one that has been unchanged for the longest time is forgotten. */
+/** Maximum number of cursors per event name. The least recently updated cursor is dropped first. */
 const CURSORS_MAX = 32;
 
-/** How far a handler has come: a revision, and the Lamport time of its event. */
+/** A handler's position in the sequence of deployments: a revision, and the Lamport time of its event. */
 export type Position = Pick<HandlerCursor, "revision" | "lTime">;
-/** The part of a cursor that says to which handler it belongs. */
+/** The part of a cursor that identifies its handler. */
 type HandlerKey = Omit<HandlerCursor, keyof Position>;
 
 const handlerKeys = new WeakMap<EventHandler, HandlerKey>();
@@ -39,15 +39,16 @@ export function positionOf(
 ): Position | undefined {
   const own = handlerKeyOf(handler);
   const present = configured.map(handlerKeyOf);
-  // If no handler has the command of a cursor, that handler was edited. The handlers with the same tags inherit the
-  // cursor. If the cursor has `retained`, and no retained handler has its tags any more, every handler inherits it.
+  // If a cursor's command matches no handler, its handler was edited, and handlers with the same tags inherit the
+  // cursor. If the cursor belonged to a `retained` handler, and no `retained` handler has its tags any more, every
+  // handler inherits it.
   const isOrphan = (cursor: HandlerCursor) =>
     cursor.isRetained && !present.some((each) => each.isRetained && each.tags === cursor.tags);
   const isPredecessor = (cursor: HandlerCursor) =>
     !present.some(({ script }) => script === cursor.script) && (cursor.tags === own.tags || isOrphan(cursor));
   const inherited = cursors.filter((cursor) => cursor.script === own.script || isPredecessor(cursor));
-  // A new handler with the same tags as another one is often a part that was split off. So it begins at that one's
-  // cursor.
+  // A new handler has often been split off from an existing handler with the same tags, so it starts at the existing
+  // handler's cursor.
   const siblings = cursors.filter((cursor) =>
     own.isRetained && cursor.isRetained && cursor.tags === own.tags
   );
@@ -63,7 +64,7 @@ export function newestRevision({ cursors, older }: NameRecord): Revision | undef
   return newestOf([...cursors, ...older ? [{ revision: older.any }] : []])?.revision;
 }
 
-/** Advances the cursors of these handlers. No cursor goes back. */
+/** Advances these handlers' cursors. Never moves a cursor backwards. */
 export function withCursors(
   record: NameRecord,
   handlers: readonly EventHandler[],
@@ -78,7 +79,7 @@ export function withCursors(
   return { ...record, cursors: cursors.slice(-CURSORS_MAX) };
 }
 
-/** Moves a handler's cursor before all deployments. Without a cursor, the handler could inherit another one. */
+/** Rewinds a handler's cursor to before all deployments. Deleting it instead could let the handler inherit another. */
 export function withRewoundCursor({ name, cursors, runs }: NameRecord, command: string): NameRecord {
   const start = { revision: { stamp: 0, log: 0, number: 0 }, lTime: "0" };
   const script = hashScript(command);

@@ -26,7 +26,7 @@ const HEARD_MAX = 16;
 export class HeardRollouts {
   readonly #clock: Pick<Clock, "wallMs">;
   readonly #extras: Pick<ExtraFile, "set">;
-  /** The oldest first. */
+  /** Oldest first. */
   #heard: readonly Of<typeof HEARD>[];
 
   constructor(clock: Pick<Clock, "wallMs">, extras: Pick<ExtraFile, "get" | "set">) {
@@ -35,7 +35,7 @@ export class HeardRollouts {
     this.#heard = extras.get(KEY, listOf(HEARD)) ?? [];
   }
 
-  /** Notes the roll-out of a lease, once it has started a host. */
+  /** Records the rollout that holds this lease, once it has started on at least one host. */
   onLease({ name, version, files = "", by, from, claims, hasBegun }: LeaseMessage, stamp: number): void {
     const isBounded = name.length <= NAME_BYTES_MAX &&
       [version, files, by, from].every(({ length }) => length <= SENDER_LENGTH_MAX);

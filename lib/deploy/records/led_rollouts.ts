@@ -14,7 +14,7 @@ const LED_ROLLOUT = objectOf({
   version: TEXT,
   by: TEXT,
   isRollback: FLAG,
-  /** The revision of its release. Missing for a repair and a rollback. */
+  /** The revision of the rollout's release. Missing for repairs and rollbacks. */
   release: REVISION,
 }, ["release"]);
 export type LedRollout = Of<typeof LED_ROLLOUT>;
@@ -30,7 +30,7 @@ export class LedRollouts {
     return this.#extras.keys(PREFIX).flatMap((key) => this.#extras.get(key, LED_ROLLOUT) ?? []);
   }
 
-  /** Adds or replaces a note. It must survive a power failure, which is one of the restarts that it is for. */
+  /** Adds or replaces an entry. Saves it immediately, because the restart may be caused by a power failure. */
   put(rollout: LedRollout): void {
     this.#extras.set(PREFIX + rollout.id, rollout);
     void this.#extras.save();

@@ -13,7 +13,7 @@ export interface MarkedRun extends Omit<PastRun, "ageMs"> {
 
 type Described = Omit<MarkedRun, "intent" | "isTakenBack"> & Pick<RecordedRun, "way" | "intent">;
 
-/** A cache, because a version can be a hash. A recorded run is replaced, never changed, so it can be the key. */
+/** Cached because computing a version may involve hashing. Recorded runs are immutable, so they are safe as keys. */
 const described = new WeakMap<RecordedRun, Described>();
 
 function describe(recorded: RecordedRun): Described {
@@ -33,7 +33,7 @@ function describe(recorded: RecordedRun): Described {
   return run;
 }
 
-/** The runs that have begun a version, the oldest first. */
+/** Returns the runs whose handlers started, oldest first, each with its intent and whether it was rolled back. */
 export function markRuns(runs: readonly RecordedRun[], marks: readonly RollbackMark[]): MarkedRun[] {
   const isMarked = (run: Described) => marks.some((mark) => isMarkedBy(mark, { intent: "release", ...run }));
   const read = withIntents(runs.filter(({ hasNotBegun }) => !hasNotBegun).map(describe), isMarked);
@@ -42,8 +42,8 @@ export function markRuns(runs: readonly RecordedRun[], marks: readonly RollbackM
 }
 
 /**
- * Drops the oldest runs above the limit. It spares the last release, and the first success of each good version, so
- * that repeats and failures do not push out what a rollback needs.
+ * Drops the oldest runs that exceed the limit. Keeps the last release and the first success of each good version, so
+ * that repeats and failures do not push out the runs that a rollback needs.
  */
 export function withinLimit(
   runs: readonly RecordedRun[],

@@ -36,7 +36,7 @@ export interface OlderState {
   handlersOf(name: string): readonly EventHandler[];
 }
 
-/** The record as version 1.3.0 reads it; undefined if it has no cursor. */
+/** Converts a record to the 1.3.0 format. Returns undefined if the record has no cursor. */
 export function noteOf(record: NameRecord): Note | undefined {
   const { name, runs, older } = record;
   const any = newestRevision(record);
@@ -57,12 +57,12 @@ export function noteOf(record: NameRecord): Note | undefined {
   };
 }
 
-/** Cancels the earlier notes of a name, which would bring its forgotten record back. */
+/** Returns a note that cancels an event's earlier notes, which would otherwise restore its deleted record. */
 export function emptyNote(name: string): Pick<Note, "name"> {
   return { name };
 }
 
-/** Adds what older agents have run. Call it at each start. */
+/** Adds the runs performed by older agents to the records. Call this at every startup. */
 export function mergeOlderState(records: Records, older: OlderState): void {
   const notes = new Map<string, Note>();
   for (const stored of older.notes) {
@@ -80,7 +80,7 @@ export function mergeOlderState(records: Records, older: OlderState): void {
   }
 }
 
-/** Records the run that a note of version 1.3.0 tells of, if it is newer than all cursors. */
+/** Records the run described by a 1.3.0 note, if it is newer than all cursors. */
 function mergeNote(
   records: Records,
   { name, any, all, atMs, isRunning, ...note }: Note,
@@ -100,15 +100,15 @@ function mergeNote(
 }
 
 /**
- * Sets the cursors for an event that version 1.2.0 has delivered. The handler may have been added after that delivery.
- * So the cursors lie just before the event, and only older events count as done.
+ * Sets the cursors for an event that version 1.2.0 delivered. The handler may have been added after the delivery, so
+ * the cursors are placed just before the event, and only older events count as done.
  */
 function mergeDelivery(records: Records, name: string, revision: Revision, older: OlderState): void {
   const record = records.of(name);
   const handlers = older.handlersOf(name);
   const before = { stamp: revision.stamp, log: revision.log, number: Math.max(0, revision.number - 1) };
   if (handlers.length === 0 || !isNewerThanRecord(record, revision)) return;
-  // The last recorded run no longer tells what the host has.
+  // The last recorded run no longer reflects what is installed, so add a run with an unknown version.
   const run = record.runs.length === 0
     ? undefined
     : { ...nextRun(record, older.wallMs), state: "ok" as const };

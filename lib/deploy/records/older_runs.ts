@@ -9,10 +9,10 @@ import { identityKey, identityOf } from "../model/version_identity.ts";
 type Run = Pick<RunSummary, "version" | "files" | "way"> & { readonly intent?: Intent };
 
 /**
- * Gives each run of one host an intent, if it has none. For those versions of the program, a return to an earlier
- * version was a rollback, which took back the versions in between.
- * @param runs the oldest first.
- * @param isMarked true for a run that a recorded rollback has taken back. A return to its version is a new release.
+ * Fills in the missing intents in one host's runs. Older agents treated any return to an earlier version as a rollback
+ * of the versions in between.
+ * @param runs oldest first.
+ * @param isMarked returns true for a run that a recorded rollback undid. Returning to its version is a new release.
  */
 export function withIntents<T extends Run>(
   runs: readonly T[],
@@ -39,10 +39,10 @@ export function withIntents<T extends Run>(
 }
 
 /**
- * Corrects the runs of an older host if a newer member has recorded the host's last roll-out as a release. The first run
- * of that roll-out gets the intent `release`. Otherwise, a version that the host has had before would count as a rollback.
- * @param runs the oldest first.
- * @param isLogged true if a run has that version.
+ * Corrects an older agent's runs when a newer member has logged that host's last rollout as a release. The rollout's
+ * first run gets the `release` intent. Otherwise, redeploying an earlier version would count as a rollback.
+ * @param runs oldest first.
+ * @param isLogged returns true if a run has the logged release's version.
  */
 export function withLastRelease<T extends Run>(runs: readonly T[], isLogged: (run: T) => boolean): T[] {
   const first = runs.findLastIndex((run) => !isLogged(run)) + 1;

@@ -25,11 +25,11 @@ const HANDLER_CURSOR = objectOf({
 });
 export type HandlerCursor = Of<typeof HANDLER_CURSOR>;
 
-/** Tells one boot of a host from another. `id` is "" where the system has none. */
+/** Identifies one boot of a host. `id` is "" if the system has no boot ID. */
 const BOOT = objectOf({ id: TEXT, uptimeMs: NUMBER, atMs: NUMBER });
 export type Boot = Of<typeof BOOT>;
 
-/** All that the next process needs to finish a run. */
+/** The state needed to finish a run after a restart. */
 const RESTART = objectOf({
   of: oneOf("agent", "host"),
   boot: BOOT,
@@ -40,21 +40,21 @@ const RESTART = objectOf({
 export type Restart = Of<typeof RESTART>;
 
 /**
- * A run in `SNAPSHOT.deployed`. Version 1.4.0 must still read that file, so new fields belong in {@linkcode
- * RUN_EXTRAS}.
+ * A run as stored in `SNAPSHOT.deployed`. Version 1.4.0 must still be able to read that file, so add new fields to
+ * {@linkcode RUN_EXTRAS} instead.
  */
 const RUN = objectOf({
-  /** Counts the runs of the name. */
+  /** A sequence number, counted separately for each event name. */
   id: NUMBER,
-  /** Missing for an event outside the order. */
+  /** Missing for an event that is not part of the deployment sequence. */
   revision: REVISION_FIELD,
-  /** In base64. Missing if an older agent has run it. */
+  /** Base64-encoded. Missing if an older agent performed the run. */
   payload: TEXT,
   by: TEXT,
   from: TEXT,
-  /** The trigger, under the name that clients know. */
+  /** The trigger. Clients know this field as `way`. */
   way: TRIGGER,
-  /** The start and the last change, by the wall clock. */
+  /** The wall-clock times of the run's start and its last change. */
   atMs: NUMBER,
   changedAtMs: NUMBER,
   state: RESULT,
@@ -62,9 +62,9 @@ const RUN = objectOf({
   output: TEXT,
   /** True if a handler with `retained` takes part. */
   hasRetained: FLAG,
-  /** How often it was repeated. */
+  /** The number of retries so far. */
   retries: NUMBER,
-  /** Missing unless a restart may follow or has followed. */
+  /** Present only if a restart is expected or has happened. */
   restart: RESTART,
 }, ["revision", "payload", "restart"]);
 
@@ -72,17 +72,17 @@ const RUN = objectOf({
 export const RUN_EXTRAS = objectOf({
   cause: CAUSE,
   files: FILE_SET,
-  /** Missing if an agent or a leader before version 1.6.0 has started the run. See older_runs.ts. */
+  /** Missing if the run was started by an agent or leader older than 1.6.0. See older_runs.ts. */
   intent: INTENT,
-  /** For an event without a revision: where it stands among the releases. */
+  /** Orders an event that has no revision relative to the releases. */
   eventRevision: storedAs("eventPlace", REVISION),
-  /** True if the run has failed before a handler started. It says nothing about the version of the host. */
+  /** True if the run failed before any handler started. Such a run says nothing about the host's version. */
   hasNotBegun: FLAG,
-  /** True if a command `prepare` has failed. */
+  /** True if a `prepare` command failed or the signature was not verified. */
   isRefused: FLAG,
-  /** The services that a failed run had to prove, and has left without a check. */
+  /** The services that had to be healthy after this run, but had no health check when it failed. */
   lostServices: listOf(TEXT),
-  /** The revision at which its version was last retained without a new run. The cursors have advanced to it. */
+  /** The revision at which this version was last retained without a new run. The cursors have advanced to it. */
   currentAt: REVISION,
 }, ["cause", "files", "intent", "eventRevision", "hasNotBegun", "isRefused", "lostServices", "currentAt"]);
 export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
@@ -90,9 +90,9 @@ export type RecordedRun = Of<typeof RUN> & Of<typeof RUN_EXTRAS>;
 export const NAME_RECORD = objectOf({
   name: TEXT,
   cursors: storedAs("marks", listOf(HANDLER_CURSOR)),
-  /** The cursors of version 1.3.0: `any` stands for the handlers with `retained`, and `all` for the others. */
+  /** The cursors from version 1.3.0. `any` applies to `retained` handlers, and `all` to the other handlers. */
   older: objectOf({ any: REVISION, all: REVISION }, ["all"]),
-  /** The oldest first. */
+  /** Oldest first. */
   runs: listOf(RUN),
 }, ["older"]);
 export type NameRecord = Omit<Of<typeof NAME_RECORD>, "runs"> & { readonly runs: readonly RecordedRun[] };
@@ -101,7 +101,7 @@ export function isOver({ state }: Pick<RecordedRun, "state">): boolean {
   return state === "ok" || state === "failed";
 }
 
-/** The runs that tell which version the host has, the oldest first. */
+/** The runs whose handlers started, oldest first. Only these runs determine the host's version. */
 export function begunRuns({ runs }: Pick<NameRecord, "runs">): RecordedRun[] {
   return runs.filter(({ hasNotBegun }) => !hasNotBegun);
 }
@@ -111,7 +111,7 @@ export function isSameVersion(a: RecordedRun, b: RecordedRun): boolean {
   return a.payload === b.payload && a.files?.digest === b.files?.digest;
 }
 
-/** A new run for this record, with only its id and its start filled in. */
+/** Creates the record's next run, with only its ID and start time filled in. */
 export function nextRun({ runs }: NameRecord, wallMs: number): RecordedRun {
   return {
     id: (runs.at(-1)?.id ?? 0) + 1,
@@ -128,7 +128,7 @@ export function nextRun({ runs }: NameRecord, wallMs: number): RecordedRun {
   };
 }
 
-/** The last run of the handlers with `retained`, if it has failed. */
+/** Returns the last run of the `retained` handlers, if it failed. */
 export function failedRetainedRun({ runs }: NameRecord): RecordedRun | undefined {
   const last = runs.findLast((run) => run.hasRetained && (isOver(run) || run.way === "catch-up"));
   return last?.state === "failed" ? last : undefined;
@@ -156,8 +156,8 @@ export function summaryOf(
 }
 
 /**
- * Call it at the start of the agent.
- * @returns a function that tells for how long the last run of a name has waited for this restart; 0 if it has not.
+ * Call this at agent startup.
+ * @returns a function that gives how long an event's last run waited for this restart, or 0 if it was not waiting.
  */
 export function awayTimes(records: readonly NameRecord[], wallMs: number): (name: string) => number {
   const waiting = records.filter(({ runs }) => runs.at(-1)?.state === "restarting");

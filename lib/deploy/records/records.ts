@@ -12,7 +12,7 @@ import { ReleaseLog } from "./release_log.ts";
 import { RunExtras } from "./run_extras.ts";
 
 const NAMES_MAX = 4_096;
-/** The limit for all records together, as JSON. The file can have twice this size. */
+/** Maximum total size of the records as JSON. The file can grow to twice this size. */
 const BYTES_MAX = 8 * 1024 * 1024;
 const SERVICES_MAX = 256;
 
@@ -20,14 +20,14 @@ const HOST_LINE = objectOf({
   node: TEXT,
   /** False if the host had run before this file existed. It then counts as having served every service. */
   isNew: FLAG,
-  /** The services that it has had in DNS. */
+  /** The services that this host has ever published in DNS. */
   served: listOf(TEXT),
-  /** The JSON of the roll-out that this agent leads over its own restart; "" for none. */
+  /** The rollout that this agent is leading across its own restart, as JSON. "" if there is none. */
   leading: TEXT,
 });
 type HostLine = Of<typeof HOST_LINE>;
 
-/** A line of the file is about the host, or about one name. The latter has only the runs that have changed. */
+/** Each line of the file describes either the host or one event name. An event's line lists only the changed runs. */
 type Line = HostLine | NameRecord;
 
 const FORMAT: LineFormat<Line> = {
@@ -43,8 +43,8 @@ const FORMAT: LineFormat<Line> = {
   write: (line) => "node" in line ? line : toStored(NAME_RECORD, line),
   subject: "The records of deployments",
   damageText: "The runs recorded on the damaged lines are lost",
-  // Only the lines of plain events wait for this flush. If the agent is killed before it, the notes of older_agents.ts
-  // still tell that these events have run.
+  // Only plain events rely on this delayed flush. If the agent is killed first, the notes in older_agents.ts still show
+  // that the events ran.
   flushMs: 500,
 };
 
@@ -52,7 +52,7 @@ export interface RecordStorage {
   readonly storage: Storage;
   /** True if the snapshot was empty. */
   readonly isNewHost: boolean;
-  /** True if the files come from the image of another host. */
+  /** True if the files come from another host's disk image. */
   readonly isFromImage?: boolean;
 }
 
@@ -67,18 +67,18 @@ export interface RecordsOptions {
 }
 
 export class Records {
-  /** True if this host had no file at the start. */
+  /** True if the records file did not exist at startup. */
   readonly isFirstStart: boolean;
   readonly releases: ReleaseLog;
   readonly #options: RecordsOptions;
   readonly #file: LineFile<Line> | undefined;
   readonly #extras: RunExtras;
-  /** The most recently changed one last. */
+  /** Ordered from least to most recently changed. */
   readonly #names = new Map<string, NameRecord>();
   readonly #sizes = new WeakMap<object, number>();
-  /** For a repeated run that has not ended: the failed attempt that it has replaced in the record. */
+  /** Maps a retry that is in progress to the failed attempt that it replaced in the record. */
   readonly #replaced = new WeakMap<RecordedRun, RecordedRun>();
-  /** A cache, because each review of the files needs the marks of all names. */
+  /** Cached because every review of the file sets needs the marked runs of every event name. */
   readonly #marked = new WeakMap<object, { readonly marks: unknown; readonly runs: readonly MarkedRun[] }>();
   #bytes = 0;
   #host: HostLine;
@@ -93,7 +93,7 @@ export class Records {
     const lines = this.#file?.saved.splice(0) ?? [];
     const host = lines.findLast((line) => "node" in line);
     const isNewHost = saved?.isNewHost ?? false;
-    // Beside a new snapshot, the file of another node is from the image of that host.
+    // If the snapshot is new but this file names another node, the file came from that host's disk image.
     const isForeign = isNewHost && host !== undefined && host.node !== node && !saved?.isFromImage;
     this.isFirstStart = host === undefined;
     this.releases = new ReleaseLog(options.extras, isForeign);
@@ -121,7 +121,7 @@ export class Records {
     return this.#names.get(name) ?? { name, cursors: [], runs: [] };
   }
 
-  /** The runs that have begun a version, with their intents and marks. The oldest first. */
+  /** The runs whose handlers started, oldest first, each with its intent and whether it was rolled back. */
   markedRuns(name: string): readonly MarkedRun[] {
     const { runs } = this.of(name);
     const { marks } = this.releases.of(name);
@@ -132,7 +132,7 @@ export class Records {
     return marked;
   }
 
-  /** Takes the cursors of `record`, and adds or replaces one run. */
+  /** Stores the cursors from `record`, and adds or replaces `run`. */
   put(record: NameRecord, run?: RecordedRun): void {
     const line = { ...record, runs: run === undefined ? [] : [run] };
     const old = this.of(record.name).runs.find(({ id }) => id === run?.id);
@@ -145,7 +145,7 @@ export class Records {
     this.#options.onChanged(this.of(record.name));
   }
 
-  /** Deletes one run, so that it can be put again with a later id. */
+  /** Deletes one run, so that it can be added again with a higher ID. */
   drop(name: string, id: number): void {
     const record = this.of(name);
     this.#set({ ...record, runs: record.runs.filter((run) => run.id !== id) });
@@ -159,8 +159,8 @@ export class Records {
   }
 
   /**
-   * The last run that has ended, also while a repetition has replaced it in the record. A roll-out that has not begun
-   * does not count, because it has left the host as it was.
+   * Returns the last finished run, even if a retry in progress has replaced it in the record. Ignores rollouts that
+   * failed before their handlers started, because they left the host unchanged.
    */
   lastEnded(name: string): RecordedRun | undefined {
     const runs = this.of(name).runs.filter(({ hasNotBegun, way }) => !hasNotBegun || way !== "rollout");
@@ -181,15 +181,15 @@ export class Records {
     return this.#host.leading;
   }
 
-  /** @returns like {@linkcode save}. */
+  /** @returns the same result as {@linkcode save}. */
   saveLeading(leading: string): Promise<string> {
     return this.#change({ leading });
   }
 
-  /** @returns why the records may not survive a power failure; "" if they do. */
+  /** @returns the reason why the records may not survive a power failure, or "" if they are safely on disk. */
   async save(): Promise<string> {
     if (this.#file === undefined) return "the agent has no snapshot";
-    // Without its newer fields, a run would pass for one that has had no files.
+    // Save the extra fields too. Without them, a run would appear to have had no files.
     const [fault] = await Promise.all([this.#file.save(), this.#options.extras.save()]);
     return fault;
   }
@@ -208,7 +208,7 @@ export class Records {
     return this.save();
   }
 
-  /** Applies a line of the file to the record of its name. @param limit chooses the runs that stay. */
+  /** Merges a line of the file into the matching record. @param limit selects the runs to keep. */
   #merge(line: NameRecord, limit: (runs: readonly RecordedRun[]) => readonly RecordedRun[]): void {
     const others = this.of(line.name).runs.filter(({ id }) => !line.runs.some((run) => run.id === id));
     const record = { ...line, runs: limit(others.concat(line.runs).sort((a, b) => a.id - b.id)) };
@@ -219,8 +219,8 @@ export class Records {
   }
 
   /**
-   * Above a limit, the names that have been unchanged for the longest time lose their earlier runs and their output.
-   * If that is not enough, they lose their whole record.
+   * Enforces the size limits, starting with the least recently changed records. First drops their earlier runs and
+   * their output. If that is not enough, drops entire records.
    */
   #trim(): void {
     for (const record of this.#names.values()) {

@@ -44,7 +44,7 @@ const ENTRY = objectOf(
 );
 export type LoggedRelease = Of<typeof ENTRY>;
 
-/** Each list has the oldest first. */
+/** All lists are ordered oldest first. */
 const NAME_LOG = objectOf({
   releases: listOf(ENTRY),
   outcomes: listOf(RELEASE_OUTCOME),
@@ -56,21 +56,21 @@ const EMPTY: NameLog = { releases: [], outcomes: [], marks: [] };
 const PREFIX = "releases of ";
 const NAMES_MAX = 256;
 /**
- * For the releases of this host, and again for the others, so that those of staging do not push out production's. The
- * same limit applies to the outcomes.
+ * Applies separately to this host's releases and to all other releases, so that staging releases do not push out
+ * production releases. Outcomes are limited in the same way.
  */
 const RELEASES_MAX = 16;
-/** The newest marks stay even if they apply to no recorded run, because a run may still be open. */
+/** This many recent rollback marks are kept even if they match no recorded run, because a run may still be open. */
 const NEWEST_MARKS = 4;
 const MARKS_MAX = 24;
 
 export class ReleaseLog {
   readonly #extras: ExtraFile;
-  /** The most recently changed one last. */
+  /** Ordered from least to most recently changed. */
   readonly #names = new Map<string, NameLog>();
   readonly #turns = new Map<string, Turn>();
 
-  /** @param isForeign true if the stored logs come from the image of another host. */
+  /** @param isForeign true if the stored logs come from another host's disk image. */
   constructor(extras: ExtraFile, isForeign: boolean) {
     this.#extras = extras;
     for (const key of extras.keys(PREFIX)) {
@@ -79,12 +79,12 @@ export class ReleaseLog {
     }
   }
 
-  /** The most recently changed one first. */
+  /** Most recently changed first. */
   get names(): string[] {
     return [...this.#names.keys()].reverse();
   }
 
-  /** A log is replaced, never changed. */
+  /** The returned log is immutable. Each update replaces it with a new object. */
   of(name: string): NameLog {
     return this.#names.get(name) ?? EMPTY;
   }
@@ -96,7 +96,7 @@ export class ReleaseLog {
       ?.revision;
   }
 
-  /** The roll-out that was requested last among those that have had their turn here since the start of the agent. */
+  /** The most recently requested rollout that has had its turn here since the agent started. */
   lastTurn(name: string): Turn | undefined {
     return this.#turns.get(name);
   }
@@ -124,11 +124,11 @@ export class ReleaseLog {
     const groups = Map.groupBy(all, (each) => each.role === "other").values();
     const releases = [...groups].flatMap((group) => group.slice(-RELEASES_MAX)).sort(byRevision);
     this.#set(name, { ...log, releases });
-    // After a power failure, the leader needs this entry to record that the release was cut.
+    // After a power failure, the leader needs this entry to record that the release was interrupted.
     void this.#extras.save();
   }
 
-  /** Records how a release that this member has led has ended. */
+  /** Records how a release led by this member ended. */
   end(name: string, revision: Revision, end: ReleaseEnd): void {
     const log = this.of(name);
     const releases = log.releases.map((each) =>
@@ -138,8 +138,8 @@ export class ReleaseLog {
   }
 
   /**
-   * Records that a restart of this member has stopped a release that it led. That marks the version bad, unless it has
-   * succeeded before. Only this member knows, because it has no contact to the others yet.
+   * Records that this member's restart interrupted a release that it was leading. Marks the version bad, unless it
+   * succeeded before. The other members are not told, because this member has not reconnected to them yet.
    * @param self the name of this member.
    */
   cut(name: string, revision: Revision, self: string): void {
@@ -159,7 +159,7 @@ export class ReleaseLog {
   }
 
   /**
-   * Adds an outcome. The list gets a success only after another outcome of its version, which it then clears.
+   * Adds an outcome. A success is added to the list only if it clears an earlier, unsuccessful outcome of its version.
    * @param self the name of this member.
    */
   addOutcome(name: string, outcome: ReleaseOutcome, self: string): void {
@@ -192,7 +192,7 @@ export class ReleaseLog {
     this.#set(name, { ...log, releases });
   }
 
-  /** Adds the mark of a rollback. @param isInUse tells whether an earlier mark still applies to a run. */
+  /** Adds a rollback mark. @param isInUse returns true if an earlier mark still applies to a run. */
   mark(name: string, mark: RollbackMark, isInUse: (mark: RollbackMark) => boolean): void {
     const log = this.of(name);
     const others = log.marks.filter(({ until }) => !isSameRevision(until, mark.until));

@@ -11,8 +11,7 @@ const PREFIX = "run ";
 const KEPT_PREFIX = "runs of ";
 const IDS = listOf(NUMBER);
 /**
- * `atMs` is the start of the run. An older agent can have recorded another run with the same number since, and the
- * start tells them apart.
+ * `atMs` is the run's start time. It distinguishes the run from any later run to which an older agent gave the same ID.
  */
 const VALUE = objectOf({ atMs: NUMBER, fields: RUN_EXTRAS });
 
@@ -23,7 +22,7 @@ export class RunExtras {
     this.#file = file;
   }
 
-  /** Adds the stored fields to the runs of these records, and deletes those of all other runs. */
+  /** Adds the stored fields to the runs in these records, and deletes any stored fields that match no run. */
   restore(records: readonly NameRecord[]): NameRecord[] {
     const orphans = new Set(this.#file.keys(PREFIX));
     const restored = records.map((record) => ({
@@ -49,15 +48,15 @@ export class RunExtras {
   }
 
   /**
-   * Notes which runs a record keeps, unless they are simply its last ones. The file of records can still have lines of
-   * dropped runs, and they must not return without their fields.
+   * Saves the IDs of the runs that a record keeps, unless they are simply the most recent runs. The records file may
+   * still contain lines for dropped runs, which must not be loaded again without their extra fields.
    */
   noteKept({ name, runs }: NameRecord): void {
     const hasGap = runs.length > 0 && runs.at(-1)!.id - runs[0]!.id >= runs.length;
     this.#file.set(KEPT_PREFIX + name, hasGap ? runs.map(({ id }) => id) : undefined);
   }
 
-  /** Chooses the runs that stay while the file of records is read. An older agent can have added some. */
+  /** Selects the runs to keep when loading the records file. An older agent may have added runs since `noteKept`. */
   stillKept(name: string, runs: readonly RecordedRun[]): RecordedRun[] {
     const ids = this.#file.get(KEPT_PREFIX + name, IDS) ?? [];
     const later = runs.filter(({ id }) => id > (ids.at(-1) ?? 0)).slice(-RUNS_MAX);

@@ -12,7 +12,8 @@ import { fitting } from "../peers/peer_calls.ts";
 import type { RetainedTable } from "./retained_table.ts";
 
 /**
- * The request has the hashes of the revisions that its sender has. `isSettled` is false if the other member is new too.
+ * The request lists the hashes of the revisions that the sender already has. In the reply, `isSettled` is false if the
+ * responder has also just started.
  */
 const PULL = {
   kind: "retained-pull",
@@ -21,36 +22,36 @@ const PULL = {
 };
 const PUSH = { kind: "retained-push", request: objectOf({ entries: listOf(ENTRY) }), reply: objectOf({}) };
 
-/** After its start, a member waits at most this long for the table of another one. */
+/** How long a member waits for a peer's table after startup. */
 const SYNC_MS = 10_000;
-/** Until then, a member with a handler that catches up asks this many members at a time, at this interval. */
+/** While waiting, a member with a `retained` handler asks this many peers at a time, at this interval. */
 const PULLS_MAX = 4;
 const PULL_INTERVAL_MS = 200;
 const REPLY_BYTES = 40_000;
-/** The number of members that get a new entry at once. Each further round of probes doubles their number. */
+/** How many members are sent a new entry immediately. Each round of probes then doubles the number that have it. */
 const PUSHED_MAX = 16;
 
 /** The owner of the table. */
 export interface SyncListener {
-  /** Takes valid entries, and returns how many were new. */
+  /** Merges entries that have already been validated, and returns how many were new. */
   merge(entries: readonly RetainedEntry[]): number;
-  /** Called when `isSynced` has become true, or `isKnown` after a call of `requestSync`. */
+  /** Called when `isSynced` becomes true, or when `isKnown` becomes true after a call to `requestSync`. */
   onKnown(): void;
 }
 
 export class RetainedSync {
   /**
-   * True once this member has had the table of a settled member, or those of all live ones. A member is _settled_ once
-   * it has run for {@linkcode SYNC_MS}, or has had the table of a settled one.
+   * True once this member has received the table of a settled member, or the tables of all live members. A member is
+   * _settled_ once it has been running for {@linkcode SYNC_MS}, or has received a settled member's table.
    */
   isSynced = false;
   readonly #cluster: Cluster;
   readonly #table: RetainedTable;
   readonly #listener: SyncListener;
   readonly #timer = new Timer(() => this.#pullFromPeers());
-  /** When this member becomes settled. Until then, others must not take its table for that of the cluster. */
+  /** When this member becomes settled. Until then, peers must not assume that its table is complete. */
   #settledMs: number;
-  /** The members that are being asked, and those that have answered before {@linkcode isSynced}. */
+  /** The members with a pull in progress, and the members that answered before {@linkcode isSynced} became true. */
   readonly #pulling = new Set<string>();
   readonly #answered = new Set<string>();
 
@@ -72,12 +73,12 @@ export class RetainedSync {
     });
   }
 
-  /** True if it is synced, or has waited for that in vain. */
+  /** True if this member is synced, or has given up waiting. */
   get isKnown(): boolean {
     return this.isSynced || this.#isSettled;
   }
 
-  /** Asks other members until {@linkcode isKnown}. Idempotent. */
+  /** Keeps pulling from peers until {@linkcode isKnown} is true. Idempotent. */
   requestSync(): void {
     if (!this.isKnown && !this.#timer.armed) this.#cluster.clock.arm(this.#timer, PULL_INTERVAL_MS);
   }
@@ -86,7 +87,7 @@ export class RetainedSync {
     this.#cluster.clock.disarm(this.#timer);
   }
 
-  /** Resolves when one other member has the entry. @returns false if there are others, and none has answered. */
+  /** Resolves as soon as one peer has the entry. @returns false if there are peers, but none answered. */
   async push(entry: RetainedEntry): Promise<boolean> {
     const others = peersOf(this.#cluster.roster);
     const pushes = this.#rotated(others).slice(0, PUSHED_MAX).map(async (name) => {
@@ -110,7 +111,7 @@ export class RetainedSync {
     this.#cluster.clock.arm(this.#timer, PULL_INTERVAL_MS);
   }
 
-  /** Asks a member for the entries that this one lacks, until a reply has nothing new. */
+  /** Fetches missing entries from a peer, until a reply contains nothing new. */
   async #pull(member: string): Promise<void> {
     const { calls } = this.#cluster;
     const ask = () =>
@@ -131,13 +132,14 @@ export class RetainedSync {
     if (this.isSynced) return;
     this.isSynced = true;
     this.#answered.clear();
-    // An ack can be the cause, and the engine must not be changed while it handles one.
+    // Defer the callback, because the engine may be handling an ack, and must not be modified while it does.
     queueMicrotask(() => this.#listener.onKnown());
   }
 
   /**
-   * The entries that the asking member lacks, as far as they fit into a reply. It rejects those for which it has newer
-   * ones, so it lacks them again in its next request. A random start keeps these from filling every reply.
+   * Returns as many of the requester's missing entries as fit in a reply. The requester rejects an entry if it has a
+   * newer one, so the entry still looks missing in the next request. Starting at a random position keeps such entries
+   * from filling every reply.
    */
   #missing(keys: ReadonlySet<number>): RetainedEntry[] {
     return fitting(

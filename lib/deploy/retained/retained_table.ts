@@ -10,7 +10,7 @@ export const VALUES_MAX = 256;
 const DELETIONS_MAX = 1_024;
 
 export class RetainedTable {
-  /** A hash of all entries, with 32 bits. */
+  /** A 32-bit hash of all entries. */
   digest = 0;
   readonly #entries = new Map<string, RetainedEntry>();
 
@@ -32,7 +32,10 @@ export class RetainedTable {
     return entry?.isDeleted ? undefined : entry;
   }
 
-  /** Takes the entries that are newer. Above a limit, the oldest ones are dropped. @param entries valid ones. */
+  /**
+   * Accepts the entries that are newer than the stored ones. Drops the oldest entries if a limit is exceeded.
+   * @param entries must already be validated.
+   */
   merge(entries: readonly RetainedEntry[]): { taken: RetainedEntry[]; dropped: RetainedEntry[] } {
     const newer = entries.filter((entry) => {
       const known = this.#entries.get(entry.name);

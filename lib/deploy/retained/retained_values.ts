@@ -32,7 +32,7 @@ import type { PeerCalls } from "../peers/peer_calls.ts";
 import { RetainedSync } from "./retained_sync.ts";
 import { RetainedTable, VALUES_MAX } from "./retained_table.ts";
 
-/** The maximum burst and rate of log lines about dropped and replaced values. */
+/** Rate limit for logging dropped and replaced values. */
 const LINES_BURST = VALUES_MAX;
 const LINES_PER_SECOND = 0.1;
 /** Clocks that are set correctly differ by less than this. */
@@ -57,7 +57,7 @@ export function checkName(name: string): void {
   }
 }
 
-/** @throws {Error} if this member cannot send a retained event or a roll-out with this name. */
+/** @throws {Error} if this member cannot send a retained event or a rollout with this name. */
 export function checkDeployable(serf: RetainingSerf, name: string): void {
   if (serf.state !== "alive") throw new StateError("This member has left the cluster");
   checkName(name);
@@ -76,7 +76,7 @@ export class RetainedValues {
   readonly #onChanged: (entries: readonly RetainedEntry[]) => void;
   readonly #sync: RetainedSync;
 
-  /** @param onChanged called after a change of the table, of `isSynced` or of `isKnown`. */
+  /** @param onChanged called when the table, `isSynced` or `isKnown` changes. */
   constructor(
     serf: RetainingSerf,
     calls: PeerCalls,
@@ -102,7 +102,7 @@ export class RetainedValues {
     this.#sync = new RetainedSync(cluster, serf.extension, this.table, {
       merge: (entries) => {
         const taken = this.#take(entries);
-        // The file logs its failures.
+        // The result can be ignored, because `LineFile` logs its own errors.
         if (taken.length > 0) void this.#file?.save();
         return taken.length;
       },
@@ -137,7 +137,7 @@ export class RetainedValues {
     );
   }
 
-  /** Sends a coalescing event, and retains it. @throws like {@linkcode keep}, and like `Serf.userEvent`. */
+  /** Sends a coalescing event and retains it. @throws the same errors as {@linkcode keep} and `Serf.userEvent`. */
   async send(name: string, payload: Uint8Array | null): Promise<void> {
     this.checkRoom(name);
     this.#order.observeStamp(name, this.table.get(name)?.revision.stamp);
@@ -146,15 +146,15 @@ export class RetainedValues {
   }
 
   /**
-   * Retains a value without an event. Resolves when it is on the disk, and another member has it.
-   * @throws {Error} that says whether it is retained.
+   * Retains a value without sending an event. Resolves once the value is on disk and another member has it.
+   * @throws {Error} with a message that says whether the value was retained.
    */
   async keep(event: OrderedEvent): Promise<void> {
     this.checkRoom(event.name);
     await this.#set(createEntry(event, this.#serf.localMember().name, this.#platform.clock.wallMs()));
   }
 
-  /** @returns false if there is no such value. @throws like {@linkcode keep}. */
+  /** @returns false if there is no such value. @throws the same errors as {@linkcode keep}. */
   async delete(name: string): Promise<boolean> {
     checkDeployable(this.#serf, name);
     if (this.table.valueOf(name) === undefined) return false;
@@ -176,7 +176,7 @@ export class RetainedValues {
     this.#file?.close();
   }
 
-  /** Makes a change of this member's own, and waits until it is saved and another member has it. */
+  /** Applies a local change, and waits until it is saved and another member has it. */
   async #set(entry: RetainedEntry): Promise<void> {
     if (this.#take([entry]).length === 0) throw new Error("The cluster has a newer value, and keeps it");
     const [isPushed, fault] = await Promise.all([this.#sync.push(entry), this.#file?.save() ?? ""]);
@@ -210,7 +210,7 @@ export class RetainedValues {
     return taken;
   }
 
-  /** Warns if an entry replaces one that was made later by the clocks. A wrong clock may then have chosen the value. */
+  /** Warns if an entry replaces one with a later wall-clock time, because a wrong clock may have picked the winner. */
   #warnIfEarlier(entry: RetainedEntry, replaced: RetainedEntry | undefined): void {
     if (replaced === undefined || replaced.atMs <= entry.atMs + CLOCKS_DIFFER_MS) return;
     const textOf = (each: RetainedEntry) =>

@@ -9,17 +9,17 @@ import { newestSet } from "../file_sets/set_policy.ts";
 import type { SetSearch } from "../file_sets/set_search.ts";
 import type { Deployment } from "../model/inventory.ts";
 
-/** This follows a survey of up to 5 s, and a diagnosis must end within 9 s. */
+/** Timeout for the lookups. They follow a survey of up to 5 s, and a diagnosis must finish within 9 s. */
 const LIMIT_MS = 2_000;
-/** Each lookup asks all members. */
+/** Limited because each lookup queries every member. */
 const LOOKUPS_MAX = 8;
 
-/** @returns the id of the set; "" if the rollout would have no files; undefined if that is unknown. */
+/** @returns the file set ID, "" if the rollout would have no files, or undefined if the answer is unknown. */
 export type DefaultFiles = (name: string, version: string) => string | undefined;
 
 /**
  * Asks the members only about the deployments for which the doctor may suggest a command.
- * @param hasFailingService true if a copy of any service fails.
+ * @param hasFailingService true if a copy of any service is failing.
  */
 export async function findDefaultFiles(
   { search, clock }: { readonly search: Pick<SetSearch, "knownSets">; readonly clock: Clock },
@@ -46,7 +46,7 @@ export async function findDefaultFiles(
     withFiles.some((each) => each.name === name) ? found.get(keyOf(name, version)) : "";
 }
 
-/** True if a rollout of this version without `-file` is known to install these files. A run without files fits any. */
+/** True if rolling out this version without `-file` is known to install these files. Always true if there are none. */
 export function installsSameFiles(
   defaultFiles: DefaultFiles,
   name: string,

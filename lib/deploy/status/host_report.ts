@@ -17,7 +17,7 @@ import { causeOf } from "../model/failure.ts";
 import { isGoodRun } from "../model/release.ts";
 import { begunRuns, isSameVersion } from "../records/record.ts";
 
-/** A report has room for this many names, and for this many services of each. */
+/** Maximum number of event names in a report, and of services per name. */
 const NAMES_MAX = 16;
 const SERVICES_MAX = 8;
 
@@ -36,8 +36,8 @@ export class HostReport {
 
   get installations(): Installation[] {
     const names = this.#names;
-    // A handler without `services` checks all of them. But if another one drains or names services, this one probably
-    // deploys something else, such as a message of the day.
+    // A handler without `services` checks every service. However, if another handler drains or lists services, the
+    // unscoped handler probably deploys something else, such as a message of the day.
     const isAnyScoped = names.some((name) => this.#state.handlersOf(name).some(isScoped));
     return names.map((name) => {
       const handlers = this.#state.handlersOf(name);
@@ -55,7 +55,7 @@ export class HostReport {
     });
   }
 
-  /** Looks for the kept files, and for the room on the disk. */
+  /** Checks that the kept files are still on disk, and how much space is free. */
   async inspectDisk(): Promise<DiskReport> {
     const keptSets = (await Promise.all(this.#names.map((name) => this.#keptSets(name)))).flat();
     const unremovedCopies = await this.#host.files.sets?.directory.unremoved() ?? [];
@@ -97,14 +97,14 @@ export class HostReport {
     };
   }
 
-  /** Undefined unless the handlers of the name have checks, and all of them pass. */
+  /** Returns undefined unless the event's handlers have health checks and all of them are passing. */
   #passingSinceMs(name: string): number | undefined {
     const checks = countedChecks(this.#host.services, checkedBy(this.#state.handlersOf(name)));
     const isPassing = checks.length > 0 && checks.every(({ status }) => status === "passing");
     return isPassing ? Math.max(...checks.map(({ sinceMs }) => sinceMs)) : undefined;
   }
 
-  /** The set of the retained value, and the one that a rollback would go to. */
+  /** The file sets of the retained value and of the rollback target. */
   async #keptSets(name: string): Promise<KeptSet[]> {
     const { files, records } = this.#host;
     const { sets } = files;

@@ -8,7 +8,7 @@ import type { ToldRelease } from "../peers/calls.ts";
 export type MemberRelease = ToldRelease & { readonly member: string };
 
 /**
- * @param told the last release of each member. One that was down can have missed the newest.
+ * @param told the last release reported by each member. A member that was down may have missed the newest.
  * @param retained the retained value, if there is one.
  */
 export function lastReleaseOf(
@@ -27,7 +27,7 @@ export function lastReleaseOf(
     ...files && { files },
     by,
     from,
-    // A member that has heard of it late tells too low an age.
+    // Use the maximum, because a member that heard about the release late underestimates its age.
     ageMs: same.reduce((oldest, { ageMs }) => Math.max(oldest, ageMs), 0),
     ...isSelection !== undefined && { isSelection },
     isRetained: retained !== undefined && isCompatible(retained, identityOf({ version, files })),

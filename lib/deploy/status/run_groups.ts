@@ -40,7 +40,10 @@ export function deploymentOf(
   };
 }
 
-/** A version is taken back if its last run is marked on some host, and no host still has it without a mark. */
+/**
+ * Flags a version as rolled back if its last run has a rollback mark on some host, and no host is still running it
+ * unmarked.
+ */
 export function withTakenBack(deployment: Deployment, hosts: readonly OfMember<HostRuns>[]): Deployment {
   const histories = hosts.map(({ runs }) => runs.filter((run) => !run.hasNotBegun)).map((runs) =>
     runs[0]?.isTakenBack === undefined ? withIntents(runs.toReversed()).reverse() : runs
@@ -56,7 +59,9 @@ export function withTakenBack(deployment: Deployment, hosts: readonly OfMember<H
   return { ...deployment, runs };
 }
 
-/** Marks the installed versions whose files are gone. An older host doesn't report its files, so it may still have them. */
+/**
+ * Flags installed versions whose files are gone. An older agent doesn't report its files, so it may still have them.
+ */
 export function withGoneFiles(deployment: Deployment, hosts: readonly HostRuns[]): Deployment {
   const stored = new Set(
     hosts.flatMap(({ storedSets, runs }) => storedSets ?? runs.flatMap(({ files }) => files ?? [])),
@@ -68,8 +73,9 @@ export function withGoneFiles(deployment: Deployment, hosts: readonly HostRuns[]
 }
 
 /**
- * Describes runs with one version and state by the newest release among them. A run that has returned a host to the
- * version stands for its release. Catch-ups come last, because they know neither the user nor the time of the roll-out.
+ * Summarizes runs with the same version and state, using the newest release among them. A run that restored the version
+ * represents the release that it restored. Catch-ups are the last choice, because they record neither the rollout's
+ * user nor its time.
  */
 function groupOf(
   runs: readonly OfMember<HostRun>[],
@@ -94,9 +100,10 @@ function groupOf(
 }
 
 /**
- * A host that takes no files records none. Its run gets the set of the run with the same payload that is nearest in
- * time, so that `serf deployed` shows one roll-out as one version on all its targets. No decision depends on this.
- * @returns a function that completes one of these runs.
+ * A host that does not accept files records no file set. Its run borrows the set from the run with the same payload
+ * that is closest in time, so that `serf deployed` shows a rollout as one version on all targets. This only affects the
+ * display.
+ * @returns a function that fills in the file set for one of these runs.
  */
 function completing(runs: readonly RunSummary[]): <T extends RunSummary>(run: T) => T {
   const byVersion = Map.groupBy(runs.filter(({ files }) => files), ({ version }) => version);

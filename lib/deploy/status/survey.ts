@@ -23,14 +23,13 @@ import { checkName } from "../retained/retained_values.ts";
 import { deploymentOf, withGoneFiles, withoutReason, withTakenBack } from "./run_groups.ts";
 
 /**
- * The time limits for the answer of one member, and for the whole survey. A diagnosis includes a survey, and must end
- * within 10 s.
+ * Timeouts for one member's reply and for the whole survey. A diagnosis includes a survey, and must finish within 10 s.
  */
 const ANSWER_MS = 2_000;
 const SURVEY_MS = 5_000;
-/** The maximum number of different surveys at a time. Each calls all members. */
+/** Maximum number of distinct concurrent surveys. Each survey queries every member. */
 const RUNNING_MAX = 16;
-/** The length of a list in a request. See peer_calls.ts. */
+/** The maximum length of a list in a request. See peer_calls.ts. */
 const STOPPED_TARGETS_MAX = 2_048;
 
 type SurveyResult<Reply> = Pick<Deployed, "down" | "silent" | "older"> & {
@@ -51,9 +50,9 @@ export class Survey {
   }
 
   /**
-   * Asks all members for their runs. Equal requests at the same time share one survey.
-   * @param name "" for all.
-   * @param withHistory true for the earlier runs too.
+   * Asks all members for their runs. Identical concurrent requests share one survey.
+   * @param name the event name, or "" for all events.
+   * @param withHistory true to include earlier runs.
    */
   async deployed(name: string, withHistory: boolean): Promise<Deployed> {
     checkName(name);
@@ -68,7 +67,10 @@ export class Survey {
     return await running;
   }
 
-  /** The last run of a name on a member, with its output. @throws {Error} if the member has none, or cannot tell. */
+  /**
+   * Fetches a member's last run of an event, including its output.
+   * @throws {Error} if the member has no such run, or cannot report it.
+   */
   async log(member: string, name: string): Promise<RunLog> {
     checkName(name);
     const { roster, calls } = this.#cluster;
@@ -95,7 +97,7 @@ export class Survey {
     return { run: withoutReason(run), output, ...takenBack && { takenBack } };
   }
 
-  /** @throws {Error} if the leader no longer knows the roll-out, or is gone. */
+  /** @throws {Error} if the leader no longer knows the rollout, or is gone. */
   async watch(leader: string, id: number, known: number): Promise<RolloutView> {
     const { calls } = this.#cluster;
     const ask = () => calls.ask(leader, WATCH, { id, known });
@@ -113,13 +115,13 @@ export class Survey {
   }
 
   /**
-   * Stops the roll-outs of a name on all members. With `kill`, it also ends the runs of that name. A roll-out that has
-   * waited for such a run then goes on.
+   * Stops an event's rollouts on all members. With `kill`, also kills the event's runs. A rollout that was waiting for
+   * one of the killed runs then continues.
    */
   async stop(name: string, kill: boolean, user: string, sparesWaiting = kill): Promise<RolloutStopped> {
     checkName(name);
     const request = { name, by: userOf(user), from: this.#cluster.roster.localMember().name, sparesWaiting };
-    // The leaders stop before any run is ended. Otherwise a leader could start the next host when a run ends.
+    // Stop the leaders before killing any run. Otherwise, a leader could start the next host when a run ends.
     const stopped = await this.#askAll(STOP, { ...request, kill: false, spared: [] }, Infinity);
     const spared = stopped.replies.flatMap(([, reply]) => reply.spared);
     const { replies, silent, older } = kill
@@ -140,9 +142,9 @@ export class Survey {
   }
 
   /**
-   * Stops the roll-outs of a name that have one of these targets.
-   * @param targets undefined for all. A list that is too long for a request also stands for all.
-   * @returns true if one was stopped.
+   * Stops an event's rollouts that include any of these targets.
+   * @param targets undefined for all hosts. A list that is too long for a request also means all hosts.
+   * @returns true if a rollout was stopped.
    */
   async stopOn(targets: readonly string[] | undefined, name: string, user: string): Promise<boolean> {
     const fits = targets !== undefined && targets.length <= STOPPED_TARGETS_MAX &&
@@ -201,7 +203,7 @@ export class Survey {
     return [...running, ...ended.values()];
   }
 
-  /** Asks all members that can be called. @param limitMs after this time, the remaining ones count as silent. */
+  /** Sends a request to every callable member. @param limitMs members not asked within this time count as silent. */
   async #askAll<Request, Reply extends SurveyReply>(
     call: PeerCall<Request, Reply>,
     request: NoInfer<Request>,
@@ -236,7 +238,7 @@ function hasRecords(answer: SurveyReply): boolean {
   return capabilityOf(answer) >= Capability.records;
 }
 
-/** The view of a roll-out whose leader is away, as far as its lease tells it. */
+/** Builds a partial view of a rollout from its lease, for when the leader is unreachable. */
 function viewWithoutLeader({ ownerId: id, name, version, by, from, awayMs }: Lease): RolloutView {
   const waiting = `Waiting for the leader ${from}, which ${awayMs > 0 ? "restarts" : "does not answer"}`;
   const hosts = { total: 0, done: 0, results: [], running: [], pending: [] };

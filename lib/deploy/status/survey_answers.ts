@@ -30,11 +30,11 @@ import { fitting } from "../peers/peer_calls.ts";
 import type { HeardRollouts } from "../records/heard_rollouts.ts";
 import { summaryOf } from "../records/record.ts";
 
-/** More would not fit into a reply. */
+/** More event names would not fit in a reply. */
 const NAMES_MAX = 256;
-/** The room that a message has beside {@linkcode REPLY_BYTES_MAX}. It holds about 40 releases. */
+/** The space left in a message beyond {@linkcode REPLY_BYTES_MAX}. Enough for about 40 releases. */
 const RELEASES_BYTES_MAX = 10_000;
-/** The limits for a line of a failed run, and for its output and its explanation each. */
+/** Limits for reporting a failed run. The byte limit applies separately to the output and to the explanation. */
 const LINE_LENGTH_MAX = 300;
 const LINES_BYTES_MAX = 2_400;
 
@@ -109,7 +109,7 @@ export class SurveyAnswers {
     };
   }
 
-  /** @param name undefined for all. A leader knows releases of names for which it has neither a handler nor a run. */
+  /** @param name undefined for all events. A leader may know of releases for which it has no handler and no run. */
   #lastReleases(name: string | undefined): ToldRelease[] {
     const { history, records } = this.#host;
     const names = name === undefined
@@ -135,7 +135,7 @@ export class SurveyAnswers {
     return { ...release, failedRun };
   }
 
-  /** Nothing while the failed run is still the last one. */
+  /** Returns the output of the failed run that was rolled back, unless it is still the last run. */
   #takenBackOutput(name: string): Pick<RunsReply, "takenBack"> {
     const { history, records, clock } = this.#host;
     const failed = history.failedRun(name);
@@ -147,7 +147,7 @@ export class SurveyAnswers {
     const { history, records } = this.#host;
     const newest = <T>(items: readonly T[], share: number) =>
       fitting(items.toReversed(), REPLY_BYTES_MAX * share).reverse();
-    // The shares also use the room that a message has beside `REPLY_BYTES_MAX`.
+    // The shares add up to more than 1, because a message has some space beyond `REPLY_BYTES_MAX`.
     return {
       runs: newest(history.runsOf(name, this.#state.allRuns(name)), 0.55),
       releases: newest(history.releasesOf(name), 0.3),
@@ -161,7 +161,9 @@ export class SurveyAnswers {
     };
   }
 
-  /** A leader before version 1.6.0 does not tell which release it leads. Its lease and its run on this host do. */
+  /**
+   * A leader older than 1.6.0 does not report which release it is leading. Infers it from the lease and the local run.
+   */
   #runningForOlderLeader(name: string): Revision[] {
     const last = this.#state.allRuns(name).at(-1);
     if (last?.revision === undefined || last.recorded.intent !== undefined) return [];
@@ -176,7 +178,7 @@ export class SurveyAnswers {
     const { name, kill, by, from, sparesWaiting, spared, targets } = request;
     const requester = requesterText({ by: userOf(by), from: from.slice(0, SENDER_LENGTH_MAX) });
     const stopped = this.#leader.stop(name, `It was stopped ${requester}`, sparesWaiting, targets);
-    // The leases of an absent leader end here, because it may never return to give them back.
+    // Revoke an absent leader's leases, because it may never return to release them.
     const orphans = this.#leases.running.filter((lease) => {
       const member = roster.member(lease.from);
       const isOnTarget = targets === undefined ||
