@@ -11,7 +11,7 @@ const IDLE_MAX = 16;
 
 export class ChannelPool {
   readonly #transport: ChannelTransport;
-  /** The channel that was used last is at the end. The peer closes the connection of one that stays idle. */
+  /** Ordered from least to most recently used. If a channel stays idle, the peer closes its connection. */
   readonly #idle: Channel[] = [];
 
   constructor(transport: ChannelTransport) {
@@ -39,7 +39,10 @@ function newReplyReader(): FrameReader {
   return new FileFrameReader(REPLY_BYTES_MAX);
 }
 
-/** A channel on a transport that has none, such as the simulated one. Each exchange has its own connection, and no window. */
+/**
+ * Emulates a channel on a transport that does not support them, such as the simulator's. Each exchange uses a new
+ * connection, and there is no flow control.
+ */
 class ExchangeChannel implements Channel {
   readonly to: Address;
   hasConnected = false;

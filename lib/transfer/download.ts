@@ -17,28 +17,31 @@ import type { TransferContext } from "./transfer_context.ts";
 
 const TICK_MS = 500;
 /**
- * The pause after a reply without a piece. It grows with each such reply in a row. A peer that delivers a piece in less
- * than the shortest pause is still asked.
+ * Exponential backoff for consecutive replies that contain no piece. Requests continue during the pause to any peer
+ * that delivers a piece in less than `PAUSE_MS_MIN`.
  */
 const PAUSE_MS_MIN = 40;
 const PAUSE_MS_MAX = 500;
 const PAUSE_GROWTH = 1.15;
-/** The first peer that a reply names probably has a piece. So it is asked before peers that had none within this time. */
+/**
+ * The first peer listed in a reply probably has a piece, so it is ranked ahead of peers that sent an empty reply within
+ * this period.
+ */
 const HEAD_START_MS = 1_000;
-/** After a piece that took this long, the download tries whether another peer is faster. */
+/** If a piece takes this long, the download tries another peer in case it is faster. */
 const SLOW_PIECE_MS = 1_000;
 /** If no piece arrives for this long, the download searches for more holders. The time doubles with each search. */
 const SEARCH_MS_MIN = 2_000;
 const SEARCH_MS_MAX = 16_000;
-/** The download fails if no holder has accepted a connection, although each was tried for this time. */
+/** The download fails if every holder has been tried for this long and none has accepted a connection. */
 const UNREACHABLE_MS = 10_000;
-/** A peer whose probe has no answer after this time is probably behind a firewall. */
+/** A peer that does not answer a probe within this time is probably behind a firewall. */
 const BLOCKED_MS = 1_000;
 
 export class Download {
-  /** Resolves with "" when the set is whole, and otherwise with the reason of the end. */
+  /** Resolves to "" when the download is complete, or to the reason why it stopped. */
   readonly ended: Promise<string>;
-  /** When the download began, was renewed, got a piece, or heard that a peer has one but is busy. */
+  /** The last time the download started, was renewed, received a piece, or heard that a peer has one but is busy. */
   progressAtMs: number;
   readonly #context: TransferContext;
   readonly #stored: StoredSet;
@@ -58,8 +61,8 @@ export class Download {
   #isOver = false;
 
   /**
-   * @param window is shared by all downloads of this member, as their link is.
-   * @param copies how many the handlers will get. With 0, the download ends as soon as it has the list.
+   * @param window shared by all of this member's downloads, because they share one network link.
+   * @param copies returns how many copies the handlers need. If 0, the download ends as soon as it has the file list.
    */
   constructor(
     context: TransferContext,
@@ -84,13 +87,13 @@ export class Download {
     return this.#isOver;
   }
 
-  /** The name of a holder whose requests fail, and the last error. */
+  /** The name and last error of a holder to which requests are failing. */
   get holderError(): string | undefined {
     const failing = this.#livePeers.find(({ isHolder, failure }) => isHolder && failure !== undefined);
     return failing && `${failing.name}: ${failing.failure!.text}`;
   }
 
-  /** Searches for holders at once, and counts the time without a piece from now. */
+  /** Makes a search for holders due immediately, and resets the idle time. */
   renew(): void {
     if (this.#isOver) return;
     this.#onProgress();
@@ -115,25 +118,25 @@ export class Download {
     if (this.#stored.list !== undefined && !this.#stored.isWhole) await this.#makeRoom();
   }
 
-  /** A set is of no use without room for a handler's copy. */
+  /** Also makes room for a handler's copy, because the set is useless without one. */
   #makeRoom(): Promise<void> {
     if (this.#copies() === 0) return Promise.resolve();
     const bytes = totalBytes(this.#stored.set);
     return this.#context.store.makeRoom(2 * bytes - this.#stored.presentBytes, (this.#copies() - 1) * bytes);
   }
 
-  /** An error of `work` is one of this host, such as a full disk, and ends the download. */
+  /** Any error from `work` is a local problem, such as a full disk, and ends the download. */
   async #step(work: () => Promise<void>): Promise<void> {
     try {
       await work();
       this.#advance();
     } catch (error) {
-      // The user needs to know how much room the whole set needs, not the one piece.
+      // If the disk is full, report the space needed for the whole set rather than for one piece.
       this.end(errorText(await this.#makeRoom().then(() => error, (lackOfRoom) => lackOfRoom)));
     }
   }
 
-  /** Begins all that is due. It runs after each result, and on a timer. */
+  /** Starts any searches and requests that are due. Called after every step, and on a timer. */
   #advance(): void {
     if (this.#isOver) return;
     if (this.#stored.isWhole) return this.end("");
@@ -190,7 +193,7 @@ export class Download {
     }
   }
 
-  /** True if no peer but this one answers, and some other one is out of reach. */
+  /** True if no other peer is responding, and at least one appears to be unreachable. */
   #isIsolatedWith(peer: Peer): boolean {
     const others = this.#livePeers.filter((other) => other !== peer);
     if (others.some(({ isResponsive }) => isResponsive)) return false;
@@ -203,7 +206,7 @@ export class Download {
     const { clock, members } = this.#context;
     const { kind, peer, startMs } = request;
     const nowMs = clock.nowMs();
-    // Otherwise, each probe would bring new peers to probe.
+    // Ignore the peers listed in a probe's reply. Otherwise, every probe would lead to more probes.
     if (kind === "probe") return;
     reply.peers.slice(0, NAMED_MAX).forEach((name, index) => {
       if (members.addressOf(name) === undefined) return;
@@ -234,7 +237,7 @@ export class Download {
     this.end(`it cannot fetch the files from ${peer.name}: ${text}. Allow TCP connections to that address`);
   }
 
-  /** A holder that has accepted a connection before can come back, as after a restart. So the download waits for it. */
+  /** False if a peer has ever accepted a connection. It may just be restarting, so the download waits for it. */
   #areHoldersUnreachable(nowMs: number): boolean {
     return this.#livePeers.every(({ isHolder, hasConnected, failure }) =>
       !hasConnected && (!isHolder || failure !== undefined && nowMs - failure.sinceMs >= UNREACHABLE_MS)
@@ -270,7 +273,7 @@ export class Download {
     return true;
   }
 
-  /** Undefined if the reply does not fit the request. */
+  /** Returns undefined if the reply does not match the request. */
   #expectedHash({ kind, wanted }: PendingRequest, { index, content }: PieceReply): string | undefined {
     if (kind === "list") return index === LIST_INDEX ? this.#stored.set.digest : undefined;
     const piece = wanted.includes(index) ? this.#stored.pieces[index] : undefined;

@@ -3,8 +3,9 @@ import type { PieceStore } from "./piece_store.ts";
 import type { StoredSet } from "./stored_set.ts";
 
 /**
- * How many of these sets, from the first, are needed to free so many bytes. A piece counts only if no set that stays has it.
- * @returns 0 if all of them are not enough, because their loss would then be in vain.
+ * Counts how many sets must be deleted from the front of `spare` to free `bytes`. A piece is freed only if no remaining
+ * set uses it.
+ * @returns 0 if even deleting every set would not be enough, so that none is deleted for nothing.
  */
 export function countEvicted(spare: readonly StoredSet[], bytes: number, store: PieceStore): number {
   const unpins = new Map<string, number>();

@@ -11,7 +11,7 @@ import { faultOfFiles, FILES_MAX, type NamedSize, PIECE_BYTES, SET_BYTES_MAX } f
 
 const HASH_BYTES = 32;
 export const PIECES_MAX = SET_BYTES_MAX / PIECE_BYTES + FILES_MAX;
-/** The hashes, and room for the names. */
+/** Enough for the piece hashes and the file names. */
 export const LIST_BYTES_MAX = PIECES_MAX * HASH_BYTES + 4_096;
 
 const LIST = record({
@@ -39,7 +39,7 @@ export function hexOf(hash: Uint8Array): string {
   return Buffer.from(hash).toString("hex");
 }
 
-/** The names of the files that only one of the lists has, or that have another content in the other. */
+/** The names of the files that were added, removed or modified between two lists. */
 export function changedNames(a: FileList, b: FileList): string[] {
   const contentOf = ({ files }: FileList, name: string) =>
     files.find((file) => file.name === name)?.pieces.map(({ hash }) => hash).join("");

@@ -13,24 +13,25 @@ import type { Random } from "../base/ports.ts";
 import { listOf, NUMBER, objectOf, type Of, TEXT } from "../base/schema.ts";
 
 export const FILES_MAX = 16;
-/** The size of a piece, except for the last one of a file. It takes 42 ms at 100 Mbit/s. */
+/** The size of every piece except a file's last. Sending one piece takes 42 ms at 100 Mbit/s. */
 export const PIECE_BYTES = 512 * 1024;
-/** The default and the highest value of the option for the size of a set. */
+/** The default and maximum values of the `files_size_limit` option. */
 export const SET_BYTES_DEFAULT = 2 * 1024 ** 3;
 export const SET_BYTES_MAX = 16 * 1024 ** 3;
 export const ID_DIGITS = 8;
 
 const FILE_NAME = /^(?!-|\.+$)[\w.+@%~-]{1,128}$/;
 
-/** What everybody may know about a set. */
+/** The fields of a set that are safe to show to anyone. */
 export const SET_SUMMARY_FIELDS = {
   id: TEXT,
   files: listOf(objectOf({ name: TEXT, bytes: NUMBER })),
 };
 
 /**
- * `digest` is the SHA-256 of the list of the set (file_list.ts), so two sets have the same files if their digests are equal.
- * It must not leave the agents: with it, anybody could test guesses of a short secret. People use the random `id`.
+ * `digest` is the SHA-256 hash of the set's file list (file_list.ts), so sets with equal digests have identical files.
+ * Only agents may see the digest, because anyone who has it could brute-force a short secret. Users see the random `id`
+ * instead.
  */
 export const FILE_SET = objectOf({ ...SET_SUMMARY_FIELDS, digest: TEXT });
 export type FileSet = Of<typeof FILE_SET>;
@@ -57,7 +58,7 @@ export function newSetId(random: Random): string {
   return random.below(16 ** ID_DIGITS).toString(16).padStart(ID_DIGITS, "0");
 }
 
-/** Checks a set from another member, or from the disk. */
+/** Validates a set received from another member or read from disk. */
 export function isValidSet({ id, digest, files }: FileSet): boolean {
   return isSetId(id) && isHash(digest) && faultOfFiles(files, SET_BYTES_MAX) === "";
 }
@@ -66,7 +67,7 @@ export function isFileName(name: string): boolean {
   return FILE_NAME.test(name);
 }
 
-/** @returns why these files cannot be a set, or "". */
+/** @returns the reason why these files are not a valid set, or "" if they are. */
 export function faultOfFiles(files: readonly NamedSize[], bytesMax: number): string {
   if (files.length === 0) return "at least one file is required";
   if (files.length > FILES_MAX) {
@@ -77,7 +78,7 @@ export function faultOfFiles(files: readonly NamedSize[], bytesMax: number): str
     return `'${invalid.name.slice(0, 128)}' is not a valid file name. ` +
       "Use -file=NAME=PATH, with a name of up to 128 letters, digits and ._-+@%~";
   }
-  // Some file systems ignore the case.
+  // Some file systems are case-insensitive.
   const names = files.map(({ name }) => name.toLowerCase());
   const repeated = files.find((_, index) => names.indexOf(names[index]!) < index);
   if (repeated !== undefined) {
@@ -88,7 +89,7 @@ export function faultOfFiles(files: readonly NamedSize[], bytesMax: number): str
   return `the files total more than ${bytesMax} bytes. Raise the agent's files_size_limit option`;
 }
 
-/** Such as `38 MB` or `1.5 kB`. */
+/** Formats a size, such as `38 MB` or `1.5 kB`. */
 export function sizeText(bytes: number): string {
   const units = ["kB", "MB", "GB", "TB"];
   if (bytes < 1_000) return `${bytes} B`;
@@ -99,7 +100,7 @@ export function sizeText(bytes: number): string {
   return `${value < 9.95 ? value.toFixed(1) : value.toFixed(0)} ${units[power]}`;
 }
 
-/** Such as `app.tar.gz (38 MB)` or `3 files (38 MB)`. */
+/** Describes a set, such as `app.tar.gz (38 MB)` or `3 files (38 MB)`. */
 export function filesText(set: { readonly files: readonly NamedSize[] }): string {
   const { files } = set;
   const names = files.length > 2 ? `${files.length} files` : files.map(({ name }) => name).join(" and ");

@@ -42,7 +42,9 @@ export interface FileSetsOptions extends MemberDirectory {
   readonly logger: Logger;
   readonly metrics: MetricsSink;
   readonly setBytesMax: number;
-  /** What the next process is to find with {@linkcode FileDisk.readNote}. It is kept as long as a set is. */
+  /**
+   * Returns text for the next process to read with {@linkcode FileDisk.readNote}. Kept as long as any set is stored.
+   */
   readonly note?: () => string;
   /** See {@linkcode PieceStore.load}. */
   readonly untilUnused?: UntilUnused;
@@ -50,7 +52,7 @@ export interface FileSetsOptions extends MemberDirectory {
   readonly pieceBytes?: number;
 }
 
-/** Names a set by its content. */
+/** Identifies a set by its content. */
 interface Digested {
   readonly digest: string;
 }
@@ -58,18 +60,18 @@ interface Digested {
 export interface Progress {
   readonly presentBytes: number;
   readonly isWhole: boolean;
-  /** The time without a new piece; 0 unless it is fetching. */
+  /** The time since the download last made progress, or 0 if no download is running. */
   readonly idleMs: number;
-  /** Why the last download has failed; "" if it has not. */
+  /** Why the last download failed, or "" if it did not. */
   readonly failure: string;
-  /** Why the requests to a member with the set fail, while the download goes on. */
+  /** Why requests to a member that has the set are failing, even though the download continues. */
   readonly holderError?: string | undefined;
 }
 
-/** The sets that stay without a claim. */
+/** The sets to keep on disk even if they are not claimed. */
 export interface KeptSets {
   readonly required: readonly FileSet[];
-  /** Unless they are required too, they are deleted when the disk is full. The first goes first. */
+  /** Sets that are deleted in this order when the disk is full, unless they are also required. */
   readonly spare: readonly FileSet[];
 }
 
@@ -78,27 +80,27 @@ export interface ClaimOptions {
   readonly holder?: string;
   /** True for a set that was just uploaded, and that many members are about to fetch. */
   readonly isOrigin?: boolean;
-  /** True if it fetches only the list. It still keeps the pieces that are here, and others can fetch them. */
+  /** True to fetch only the file list. Pieces that are already stored are still kept and served to other members. */
   readonly isListOnly?: boolean;
-  /** How many handlers need a copy at once. No old set is deleted unless all copies fit then. @default {1} */
+  /** How many handlers need a copy at once. Old sets are evicted only if all the copies would then fit. @default {1} */
   readonly copies?: number;
 }
 
-/** Keeps a set, and fetches what is missing of it. */
+/** Keeps a set on disk, and fetches any missing pieces. */
 export interface Claim {
   readonly set: FileSet;
   readonly progress: Progress;
-  /** Resolves when {@linkcode progress} counts the pieces that the disk had already. */
+  /** Resolves once {@linkcode progress} includes the pieces that were already on disk. */
   readonly loaded: Promise<unknown>;
   /**
-   * Waits without a time limit until the set is whole, and makes a verified copy. The kept set then survives
-   * a power failure.
-   * @throws {Error} without room, after another failure of the disk, and after {@linkcode release}.
+   * Waits until the set is complete, with no timeout, and makes a verified copy. Also syncs the stored set, so that it
+   * survives a power failure.
+   * @throws {Error} if the disk is full or fails, or if {@linkcode release} was called.
    */
   copy(): Promise<PrivateCopy>;
-  /** Waits without a time limit for the list. @throws {Error} like {@linkcode copy}. */
+  /** Waits for the file list, with no timeout. @throws {Error} in the same cases as {@linkcode copy}. */
   list(): Promise<FileList>;
-  /** Idempotent. Copies stay. */
+  /** Idempotent. Does not delete the copies. */
   release(): void;
 }
 
@@ -117,9 +119,9 @@ export class FileSets {
   readonly #limits: SetLimits;
   readonly #store: PieceStore;
   readonly #window = new ReceiveWindow();
-  /** By digest. The caller bounds its claims and what it keeps. */
+  /** Keyed by digest. The caller limits how many sets it claims and keeps. */
   readonly #entries = new Map<string, Entry>();
-  /** The kept sets that may make room, in that order. */
+  /** The kept sets that may be deleted to free up space, in eviction order. */
   #spare = new Set<Entry>();
   #isClosed = false;
 
@@ -152,7 +154,7 @@ export class FileSets {
     return this.#context.reporter.counters;
   }
 
-  /** The size of all sets on the disk. Pieces that they share count for each. */
+  /** The total size of the stored sets. A shared piece is counted once for each set. */
   get keptBytes(): number {
     return this.#entries.values().reduce((sum, { stored }) => sum + stored.presentBytes, 0);
   }
@@ -166,7 +168,7 @@ export class FileSets {
     return this.#entries.get(digest)?.stored.isWhole ?? false;
   }
 
-  /** Like {@linkcode hasWhole}, but it also notices a deleted directory: it looks for the list and the last piece. */
+  /** Like {@linkcode hasWhole}, but also detects a deleted directory by looking for the list and the last piece. */
   async isOnDisk(set: Digested): Promise<boolean> {
     if (!this.hasWhole(set)) return false;
     const ends = [set.digest, this.#entries.get(set.digest)!.stored.hashes.at(-1)!];
@@ -186,7 +188,7 @@ export class FileSets {
     return this.#entries.has(digest) && this.#store.has(digest);
   }
 
-  /** Begins a new set. Claim it before the upload is closed. */
+  /** Starts uploading a new set. Claim the set before closing the upload. */
   upload(use: UploadUse = {}): Upload {
     return new Upload(
       this.#store,
@@ -196,7 +198,7 @@ export class FileSets {
     );
   }
 
-  /** A directory without files for a handler. */
+  /** Creates an empty directory for a handler. */
   async emptyCopy(): Promise<PrivateCopy> {
     const directory = newCopyName(this.#context.random);
     const path = await this.#store.disk.makeSubdirectory(directory);
@@ -209,7 +211,7 @@ export class FileSets {
   ): Claim {
     const entry = this.#entryOf(set);
     if (this.#context.members.addressOf(holder) !== undefined) entry.stored.peers.addHolder(holder);
-    // A download that has long found no holder searches rarely. The new claim may know of a holder.
+    // A download that cannot find a holder backs off. Reset the backoff, because the new claim may know of a holder.
     entry.download?.renew();
     const released = Promise.withResolvers<string>();
     const progressOf = () => this.#progressOf(entry);
@@ -235,7 +237,10 @@ export class FileSets {
     return claim;
   }
 
-  /** Replaces the sets that stay without a claim. Their missing pieces are fetched only after damage. Never rejects. */
+  /**
+   * Replaces the list of sets to keep without a claim. Their missing pieces are fetched only if corruption is detected.
+   * Never rejects.
+   */
   async keep({ required, spare }: KeptSets): Promise<void> {
     for (const entry of this.#entries.values()) entry.isKept = false;
     for (const set of [...required, ...spare]) this.#entryOf(set).isKept = true;
@@ -245,12 +250,12 @@ export class FileSets {
     await this.#sweep();
   }
 
-  /** Call it when the option `note` has a new result. */
+  /** Call this when the text returned by the `note` option changes. */
   saveNote(): void {
     this.#store.saveNote();
   }
 
-  /** Ends all downloads. The pieces stay, unless the directory is a temporary one. */
+  /** Stops all downloads. The pieces stay on disk, unless the directory is temporary. */
   close(): void {
     this.#isClosed = true;
     this.#port.files = undefined;
@@ -281,7 +286,7 @@ export class FileSets {
     };
   }
 
-  /** Starts a download, unless one runs. @returns its result. */
+  /** Starts a download, unless one is already running. @returns the download's failure, or "". */
   async #fetch(entry: Entry): Promise<string> {
     const { stored } = entry;
     if (entry.download?.isOver === false) return await entry.download.ended;
@@ -295,7 +300,7 @@ export class FileSets {
     return failure;
   }
 
-  /** Why the set must not be fetched, or "". The limit of the size does not apply to a set that is already whole. */
+  /** Why the set must not be fetched, or "". The size limit does not apply to a set that is already complete. */
   #refusal(stored: StoredSet): string {
     return faultOfFiles(stored.set.files, stored.isWhole ? totalBytes(stored.set) : this.#limits.setBytesMax);
   }
@@ -309,14 +314,14 @@ export class FileSets {
 
   async #copy(entry: Entry, claim: Claim, released: Promise<string>): Promise<PrivateCopy> {
     const isWanted = () => entry.claims.has(claim) && !this.#isClosed;
-    // The list is in memory, so nothing else would notice that its file is gone.
+    // Reread the list from disk. It is cached in memory, so nothing else would notice if its file were missing.
     await entry.stored.readList();
     for (let tries = 0; tries < COPY_TRIES; tries++) {
       const failure = entry.claims.has(claim)
         ? await Promise.race([this.#fetch(entry), released])
         : RELEASED_TEXT;
       if (failure !== "") throw new Error(failure);
-      // The name is random, because a copy that could not be deleted must not be used again.
+      // Use a random name, so that a copy that could not be deleted is never reused.
       const directory = newCopyName(this.#context.random);
       const [copy] = await Promise.all([
         makeCopy(this.#store, entry.stored.list!, directory, isWanted),
@@ -337,7 +342,7 @@ export class FileSets {
     }
   }
 
-  /** The spare sets that free so many bytes; none if all of them do not. */
+  /** The spare sets to delete in order to free `bytes`. Empty if even deleting all of them would not be enough. */
   #evictedFor(bytes: number): Entry[] {
     const candidates = [...this.#spare].filter(({ claims, stored }) =>
       claims.size === 0 && stored.presentBytes > 0

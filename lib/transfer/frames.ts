@@ -23,7 +23,7 @@ const HEADER_BYTES = PREFIX_BYTES + 1;
 const PLAIN = 0;
 const SEALED = 1;
 
-/** The parts of a frame, as views of it. */
+/** The parts of a frame, as views into its buffer. */
 export interface Frame {
   readonly header: Uint8Array;
   /** Undefined without encryption. */
@@ -68,7 +68,6 @@ export function splitFrame(frame: Uint8Array): Frame {
   return { header, nonce: frame.subarray(HEADER_BYTES, bodyAt), body: frame.subarray(bodyAt) };
 }
 
-/** Puts messages into frames, and takes them out. */
 export class FrameCodec {
   readonly #crypto: FileCrypto;
   readonly #random: Random;
@@ -82,7 +81,7 @@ export class FrameCodec {
     this.#label = encodeText(label);
   }
 
-  /** @param message is freed. */
+  /** Frees the buffer of `message`. */
   async encode(message: Uint8Array): Promise<Uint8Array> {
     const keyring = this.#keyring;
     if (!keyring?.verifyOutgoing) return join([headerOf(PLAIN, 1 + message.length), message]);
@@ -99,7 +98,7 @@ export class FrameCodec {
     return join([header, nonce, ...sealed]);
   }
 
-  /** @param frame is freed, unless the result is a view of it. @throws {WireError} */
+  /** Frees the buffer of `frame`, unless the result is a view into it. @throws {WireError} */
   async decode(frame: Uint8Array): Promise<Uint8Array> {
     const keyring = this.#keyring;
     const { header, nonce, body } = splitFrame(frame);
@@ -123,7 +122,7 @@ function headerOf(form: number, length: number): Uint8Array {
   return header;
 }
 
-/** Frees the parts. */
+/** Concatenates the parts and frees their buffers. */
 function join(parts: readonly Uint8Array[]): Uint8Array {
   const frame = concatBytes(parts);
   parts.forEach(freeBuffer);

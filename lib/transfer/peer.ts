@@ -1,12 +1,12 @@
 /** Tracks what this member has learned about a peer while requesting files from it. */
 
-/** The pause after a failed request. It doubles with each failure in a row, except for a holder. */
+/** The retry delay after a failed request. It doubles with each consecutive failure, unless the peer is a holder. */
 const RETRY_MS_MIN = 2_000;
 const RETRY_MS_MAX = 32_000;
 
 /** A series of failed requests. */
 export interface PeerFailure {
-  /** The error of the last one. */
+  /** The most recent error message. */
   readonly text: string;
   readonly count: number;
   readonly sinceMs: number;
@@ -15,22 +15,25 @@ export interface PeerFailure {
 
 export class Peer {
   readonly name: string;
-  /** True if a search or a claim says that it has the set. Other peers were only named, and may have no piece yet. */
+  /**
+   * True if a search or claim says that this peer has the set. Other peers are known only from requests and replies,
+   * and may not have any pieces yet.
+   */
   isHolder = false;
-  /** True if it has ever accepted a connection. */
+  /** True if the peer has ever accepted a connection. */
   hasConnected = false;
-  /** True if it has answered its last request. */
+  /** True if the peer answered the last request. */
   isResponsive = false;
-  /** True if it limits a reply to the window in the request. */
+  /** True if the peer respects the flow control window in a request. */
   obeysWindow = false;
-  /** The shortest time that one of its replies has taken. */
+  /** The peer's fastest response time so far. */
   roundTripMs = Infinity;
-  /** The time that its last piece took; undefined if its last reply had none. */
+  /** How long the last piece took to arrive. Undefined if the last reply contained no piece. */
   pieceMs: number | undefined = undefined;
-  /** When it last had no piece to give. The earlier that was, the more likely it has one now. */
+  /** When the peer last had no piece to send. The longer ago that was, the more likely it has one now. */
   emptyAtMs: number;
   deliveredAtMs = -Infinity;
-  /** Undefined unless its last request has failed. */
+  /** Defined only if the last request to this peer failed. */
   failure: PeerFailure | undefined = undefined;
 
   constructor(name: string, emptyAtMs: number) {
@@ -56,7 +59,7 @@ export class Peer {
     this.emptyAtMs = nowMs;
   }
 
-  /** @param startMs the start of the failed request. */
+  /** @param startMs when the failed request started. */
   onFailure(text: string, startMs: number, nowMs: number): void {
     const { count = 0, sinceMs = startMs } = this.failure ?? {};
     const pauseMs = this.isHolder ? RETRY_MS_MIN : Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** count);

@@ -7,16 +7,19 @@ import { shuffle } from "../base/sampling.ts";
 import { Peer } from "./peer.ts";
 
 export const PEERS_MAX = 16;
-/** The number of names in a reply. */
+/** Maximum number of peers listed in a reply. */
 export const NAMED_MAX = 3;
 const RECEIVERS_MAX = 4;
-/** So many of the peers that have delivered last are not replaced. Behind a firewall, no others may be in reach. */
+/**
+ * How many of the peers that most recently delivered a piece are protected from eviction. Behind a firewall, they may
+ * be the only reachable peers.
+ */
 const PROVEN_MAX = 4;
 
 export class PeerTable {
   readonly #random: Random;
   readonly #peers = new Map<string, Peer>();
-  /** The last members to which this one has sent a piece. */
+  /** The members that we most recently sent a piece to. */
   #receivers: readonly string[] = [];
 
   constructor(random: Random) {
@@ -27,7 +30,7 @@ export class PeerTable {
     return [...this.#peers.values()];
   }
 
-  /** Returns the peer with this name. A new one gets `emptyAtMs`, and replaces another one if the table is full. */
+  /** Finds or adds a peer. A new peer starts with `emptyAtMs`, and evicts another peer if the table is full. */
   add(name: string, emptyAtMs: number): Peer {
     const known = this.#peers.get(name);
     if (known !== undefined) return known;
@@ -37,7 +40,7 @@ export class PeerTable {
     return peer;
   }
 
-  /** Among the peers that do not deliver, a holder is asked first. */
+  /** Adds a peer that has the set. It ranks first among the peers that are not currently delivering pieces. */
   addHolder(name: string): void {
     const peer = this.add(name, -Infinity);
     peer.isHolder = true;
@@ -49,8 +52,8 @@ export class PeerTable {
   }
 
   /**
-   * Random names for a reply to `requester`. If possible, the first is a member that has received a piece, because few
-   * members of a large cluster have one at the start.
+   * Picks random peers to list in a reply to `requester`. If possible, the first is a member that has received a piece,
+   * because few members of a large cluster have any pieces early in a transfer.
    */
   sample(requester: string): string[] {
     const receivers = [...this.#receivers];
@@ -62,7 +65,7 @@ export class PeerTable {
     return [...names].slice(0, NAMED_MAX);
   }
 
-  /** A random peer, but none of those that have delivered last. */
+  /** Picks a random peer to evict, excluding the peers that most recently delivered a piece. */
   #chooseReplaced(): Peer {
     const delivered = this.all.filter(({ deliveredAtMs }) => deliveredAtMs > -Infinity);
     const proven = delivered.sort((a, b) => b.deliveredAtMs - a.deliveredAtMs).slice(0, PROVEN_MAX);

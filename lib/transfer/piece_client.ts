@@ -14,11 +14,11 @@ import type { OpenRequest, PlannedRequest } from "./request_scheduler.ts";
 import { OVERDUE_MS } from "./stream_slots.ts";
 import { EXCHANGE_MS, type TransferContext } from "./transfer_context.ts";
 
-/** After this time, a download goes on beside a probe that has no answer yet. */
+/** If a probe is unanswered for this long, the download leaves it open and moves on. */
 export const PROBE_WAIT_MS = 100;
-/** A request fails when no byte has arrived for this time. A piece gets longer, because its bytes would be lost. */
+/** A request fails if no data arrives for this long. Pieces get more time, because a timeout discards partial data. */
 const SILENCE_MS_MAX = { probe: 5_000, list: 20_000, piece: 20_000 };
-/** A piece that still arrives is overdue only after this multiple of the time of the fastest piece. */
+/** A piece that is still arriving becomes overdue only after taking this many times as long as the fastest piece. */
 const OVERDUE_FACTOR = 4;
 
 export interface PendingRequest extends OpenRequest {
@@ -48,7 +48,7 @@ export class PieceClient {
     this.#channels = new ChannelPool(context.transport);
   }
 
-  /** The peer must be alive. @throws {Error} without a valid reply. */
+  /** The peer must be alive. @throws {Error} if no valid reply arrives. */
   async send(request: PendingRequest, isIsolated: boolean): Promise<PieceReply> {
     const { clock, members } = this.#context;
     const { peer, startMs } = request;
@@ -70,12 +70,12 @@ export class PieceClient {
     }
   }
 
-  /** Call it for each piece of the full size. */
+  /** Call this for each full-size piece received. */
   onFullPiece(durationMs: number): void {
     this.#fastestPieceMs = Math.min(this.#fastestPieceMs, durationMs);
   }
 
-  /** Call it several times in a second. It marks the overdue requests, and lets those fail that are past a time limit. */
+  /** Marks overdue requests, and aborts requests that have timed out. Call this several times per second. */
   checkTimes(nowMs: number): void {
     const pieceMsMax = Math.max(OVERDUE_MS, OVERDUE_FACTOR * this.#fastestPieceMs);
     for (const [request, { channel, heardAtMs }] of this.#exchanges) {
@@ -88,7 +88,7 @@ export class PieceClient {
     }
   }
 
-  /** Lets all requests fail. */
+  /** Aborts all pending requests. */
   close(): void {
     this.#isClosed = true;
     for (const { channel } of this.#exchanges.values()) channel.close();

@@ -4,7 +4,7 @@
  */
 import type { Random } from "../base/ports.ts";
 
-/** The origin does not repeat a piece for this time, in which its first receiver can pass it on. */
+/** The origin waits this long before resending a piece, to give the first receiver time to pass it on. */
 const REPEAT_MS = 2_000;
 
 interface SentPiece {
@@ -14,7 +14,7 @@ interface SentPiece {
 
 export class PiecePicker {
   readonly #random: Random;
-  /** By the index of the piece. */
+  /** Keyed by piece index. */
   readonly #sent = new Map<number, SentPiece>();
 
   constructor(random: Random) {
@@ -22,9 +22,10 @@ export class PiecePicker {
   }
 
   /**
-   * Picks a piece, and counts it as sent. @returns undefined for none.
-   * @param candidates the pieces that the requester wants, and this member has.
-   * @param skipsRecent true if the requester should get the pieces that were just sent from their receivers.
+   * Picks a piece and counts it as sent.
+   * @param candidates the pieces that the requester wants and this member has.
+   * @param skipsRecent true if the requester should get recently sent pieces from the members that received them.
+   * @returns undefined if no piece is eligible.
    */
   pick(candidates: readonly number[], skipsRecent: boolean, nowMs: number): number | undefined {
     const countOf = (index: number) => this.#sent.get(index)?.count ?? 0;

@@ -24,19 +24,19 @@ import type { StoredSet } from "./stored_set.ts";
 import { freeSlots, OVERDUE_MS, STREAMS_MAX } from "./stream_slots.ts";
 import { EXCHANGE_MS, type TransferContext } from "./transfer_context.ts";
 
-/** Further requests get no reply. A request takes the main thread about 0.3 ms. */
+/** Requests beyond this rate limit get no reply. Each request takes about 0.3 ms on the main thread. */
 const REQUESTS_BURST = 2_000;
 const REQUESTS_PER_SECOND = 1_000;
-/** The maximum number of requests that wait for their decryption, or for the disk. */
+/** Maximum number of requests waiting for decryption or disk I/O. */
 const ANSWERING_MAX = 256;
 
-/** A piece that was verified within this time is not hashed again before it is sent. Its receiver verifies it anyway. */
+/** A piece verified this recently is not hashed again before it is sent. The receiver verifies it anyway. */
 const VERIFIED_MS = 30_000;
 
 type Content = Omit<PieceReply, "peers">;
 const NO_CONTENT: Content = { index: NO_PIECE_INDEX, content: NO_BYTES, isBusy: false, obeysWindow: true };
 
-/** One request, until its reply has arrived or its connection has ended. */
+/** The state of one request, until its reply is delivered or its connection closes. */
 interface Exchange {
   isOver: boolean;
   windowBytes: number;
@@ -47,7 +47,7 @@ export class PieceServer implements FileRequestSink {
   readonly #context: TransferContext;
   readonly #findSet: (digest: string) => StoredSet | undefined;
   readonly #requests: TokenBucket;
-  /** The exchanges whose reply has content, each with the time of its start. {@linkcode freeSlots} bounds them. */
+  /** The start time of each exchange that is sending content. Bounded by {@linkcode freeSlots}. */
   readonly #sending = new Map<Exchange, number>();
   #answering = 0;
 
@@ -137,7 +137,7 @@ export class PieceServer implements FileRequestSink {
     return contentOf(index, await store.read(hash, bytes, VERIFIED_MS));
   }
 
-  /** @returns false if too many replies with content are on their way. */
+  /** @returns false if too many replies with content are in flight. */
   #takeSlot(exchange: Exchange): boolean {
     const nowMs = this.#context.clock.nowMs();
     const overdue = [...this.#sending.values()].filter((startMs) => nowMs - startMs >= OVERDUE_MS);

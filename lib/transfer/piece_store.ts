@@ -12,27 +12,30 @@ import type { Reporter } from "./reporter.ts";
 import { StoreDirectory } from "./store_directory.ts";
 import { roleOf } from "./store_layout.ts";
 
-/** This much of the disk stays free for the snapshot, the records and the service itself. */
+/** Disk space to keep free for the snapshot, the records and the service itself. */
 export const RESERVE_BYTES = 32_000_000;
-/** The free room is checked each time this much was written. */
+/** How many bytes may be written between checks of the free space. */
 const UNCHECKED_BYTES_MAX = RESERVE_BYTES / 8;
 
-/** So many pieces are read, hashed or synced at a time, because other threads do that work. */
+/** How many pieces to read, hash or sync concurrently. This work runs on other threads. */
 export const DISK_CONCURRENCY = 4;
 
-/** Returns a promise if a handler of an earlier process still uses this entry. It resolves when that handler has exited. */
+/**
+ * If a handler started by an earlier agent process is still using this directory entry, returns a promise that resolves
+ * when the handler exits.
+ */
 export type UntilUnused = (name: string) => Promise<void> | undefined;
 
 export interface StoreObserver {
-  /** The store has gained or lost this piece. */
+  /** Called when a piece is added to or removed from the store. */
   onChanged(hash: string): void;
   /** The text for the note in the directory. */
   note(): string;
-  /** This piece was missing or changed when it was read. */
+  /** Called when a read finds a piece missing or corrupted. */
   onDamaged(hash: string): void;
-  /** True if the deletion of the sets that can be spared would free so many bytes. */
+  /** True if deleting spare sets could free this many bytes. */
   canFree(bytes: number): boolean;
-  /** Resolves when enough of those sets are deleted. */
+  /** Deletes enough spare sets to free this many bytes. */
   free(bytes: number): Promise<void>;
 }
 
@@ -45,11 +48,13 @@ export class PieceStore {
   readonly #observer: StoreObserver;
   /** When each piece on the disk was last verified. */
   readonly #present = new Map<string, number>();
-  /** How many sets and uploads need each piece. All others may be deleted. */
+  /** How many sets and uploads need each piece. Unpinned pieces may be deleted. */
   readonly #pins = new Map<string, number>();
-  /** For each file that is being written, synced or deleted, the end of its last queued change. */
+  /**
+   * For each file being written, synced or deleted, a promise that resolves when its last queued operation finishes.
+   */
   readonly #changes = new Map<string, Promise<void>>();
-  /** The pieces that this process has not synced. Includes pieces from an earlier process, which may have been killed. */
+  /** The pieces that this process has not synced, including any from an earlier process, which may have been killed. */
   readonly #unsynced = new Set<string>();
   /** The pieces that must not be deleted, because they may be the files of another program. */
   #protected: ReadonlySet<string> = new Set();
@@ -68,9 +73,9 @@ export class PieceStore {
   }
 
   /**
-   * Finds the pieces, and deletes what an earlier process has left besides. In a directory with foreign entries, it
-   * deletes nothing that it finds, now or later: any of it can belong to somebody else.
-   * @param untilUnused delays the deletion of a copy.
+   * Scans the directory for pieces, and deletes an earlier process's leftovers. If the directory contains unrecognized
+   * entries, nothing found by the scan is ever deleted, because any of it could belong to another program.
+   * @param untilUnused delays deleting a copy that is still in use.
    */
   async load(untilUnused?: UntilUnused): Promise<void> {
     const entries = Object.groupBy(await this.disk.list(), roleOf);
@@ -105,8 +110,8 @@ export class PieceStore {
   }
 
   /**
-   * @param verifiedMs a piece that was verified less than this time ago is not hashed again.
-   * @returns undefined if the piece is missing. A damaged one is deleted.
+   * @param verifiedMs skips hashing if the piece was verified this recently.
+   * @returns undefined if the piece is missing or damaged. A damaged piece is deleted.
    */
   async read(hash: string, bytesMax: number, verifiedMs = 0): Promise<Uint8Array | undefined> {
     const verifiedAtMs = this.#present.get(hash);
@@ -125,15 +130,15 @@ export class PieceStore {
   /**
    * The caller must have verified the hash, and pinned it.
    * @param laterBytes see {@linkcode checkRoom}.
-   * @throws {Error} without room.
+   * @throws {Error} if there is not enough disk space.
    */
   async write(hash: string, bytes: Uint8Array, laterBytes = 0): Promise<void> {
-    // This can wait for a sweep. So it is not a part of the change, because a sweep waits for all changes.
+    // This must stay outside `#change` to avoid a deadlock: it may wait for a sweep, and a sweep waits for all changes.
     await this.#reserveRoom(bytes.length, laterBytes);
     await this.writeList(hash, bytes);
   }
 
-  /** Like {@linkcode write}, but it may use the reserve. A dry run needs lists too, and must delete nothing for them. */
+  /** Like {@linkcode write}, but may use the reserved space. Dry runs also store lists, and must not evict anything. */
   async writeList(hash: string, bytes: Uint8Array): Promise<void> {
     if (!this.#pins.has(hash)) return;
     await this.#change(hash, async () => {
@@ -144,7 +149,7 @@ export class PieceStore {
     });
   }
 
-  /** Lets these pieces survive a power failure. Writes do not wait for that, because it takes long. Never rejects. */
+  /** Syncs these pieces so that they survive a power failure. Writes don't sync, because it is slow. Never rejects. */
   async sync(hashes: readonly string[]): Promise<void> {
     const queue = hashes.values();
     const work = async () => {
@@ -160,10 +165,10 @@ export class PieceStore {
   }
 
   /**
-   * Deletes nothing.
-   * @param laterBytes what these bytes need besides to be of use here. No old set is deleted unless that fits too.
-   * @returns the number of bytes that old sets would have to free.
-   * @throws {Error} if they cannot.
+   * Checks whether `bytes` would fit on the disk, without deleting anything.
+   * @param laterBytes additional space needed later to use the data. Old sets are evicted only if this would fit too.
+   * @returns the number of bytes that must be freed by evicting old sets.
+   * @throws {Error} if eviction cannot free enough space.
    */
   async checkRoom(bytes: number, laterBytes = 0): Promise<number> {
     if (await this.disk.freeBytes() >= bytes + RESERVE_BYTES) return 0;
@@ -177,7 +182,10 @@ export class PieceStore {
     );
   }
 
-  /** Deletes old sets as far as {@linkcode checkRoom} finds it necessary. Calls take turns, or each would delete one. */
+  /**
+   * Evicts as many old sets as {@linkcode checkRoom} requires. Calls are serialized, because concurrent calls would
+   * each evict a set.
+   */
   makeRoom(bytes: number, laterBytes = 0): Promise<void> {
     const made = this.#roomMade.then(async () => {
       const lacking = await this.checkRoom(bytes, laterBytes);
@@ -189,13 +197,13 @@ export class PieceStore {
     return made;
   }
 
-  /** Protects a piece from {@linkcode sweep}, until as many calls of {@linkcode unpin}. */
+  /** Protects a piece from {@linkcode sweep}. Each call must be matched by a call to {@linkcode unpin}. */
   pin(hash: string): void {
     if (this.#pins.size === 0) this.saveNote();
     this.#pins.set(hash, (this.#pins.get(hash) ?? 0) + 1);
   }
 
-  /** True if the piece would be deleted after so many calls of {@linkcode unpin}. */
+  /** True if the piece would be deleted after this many calls to {@linkcode unpin}. */
   isFreedBy(hash: string, unpins: number): boolean {
     const isProtected = this.#protected.has(hash) || this.directory.otherUser !== undefined;
     return this.has(hash) && !isProtected && this.#pins.get(hash) === unpins;
@@ -209,7 +217,7 @@ export class PieceStore {
 
   /**
    * Deletes the pieces that are not pinned. Never rejects.
-   * @param mayDelete is asked before each piece.
+   * @param mayDelete called before each piece is deleted.
    */
   sweep(mayDelete: () => Promise<boolean>): Promise<void> {
     this.#sweep = this.#sweep.then(async () => {
@@ -227,13 +235,13 @@ export class PieceStore {
     return this.#sweep;
   }
 
-  /** The directory has the observer's note while a piece is pinned. */
+  /** Writes the observer's note to the directory, or removes the note if no piece is pinned. */
   saveNote(): void {
     const save = () => this.directory.saveNote(this.#pins.size > 0 ? this.#observer.note() : undefined);
     void this.#change("note", save);
   }
 
-  /** Asks the disk only once for several pieces. @throws {Error} without room. */
+  /** Checks the free space only once every few pieces. @throws {Error} if there is not enough disk space. */
   async #reserveRoom(bytes: number, laterBytes: number): Promise<void> {
     this.#uncheckedBytes += bytes;
     if (this.#uncheckedBytes < UNCHECKED_BYTES_MAX) return;
@@ -258,7 +266,7 @@ export class PieceStore {
   #remove(hash: string): Promise<void> {
     this.#markMissing(hash);
     return this.#change(hash, async () => {
-      // A write that had begun earlier has marked the piece as present again.
+      // A write that was already in progress may have marked the piece as present again.
       this.#markMissing(hash);
       this.#unsynced.delete(hash);
       if (!this.#protected.has(hash)) await this.directory.remove(hash);
@@ -269,7 +277,7 @@ export class PieceStore {
     if (this.#present.delete(hash)) this.#observer.onChanged(hash);
   }
 
-  /** Runs `work` after the earlier changes of the same file. */
+  /** Runs `work` after all earlier operations on the same file have finished. */
   #change(hash: string, work: () => Promise<void>): Promise<void> {
     const result = (this.#changes.get(hash) ?? Promise.resolve()).then(work);
     const ended = result.catch(() => {}).then(() => {

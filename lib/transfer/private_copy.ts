@@ -15,9 +15,9 @@ export interface PrivateCopy {
 }
 
 /**
- * Verifies each piece.
- * @param directory the name of a new entry of the store's directory.
- * @returns undefined if a piece is damaged, or the copy is no longer wanted. Nothing is left on the disk then.
+ * Assembles a copy of the files, verifying each piece.
+ * @param directory the name of the subdirectory to create in the store.
+ * @returns undefined if a piece is damaged or the copy is no longer wanted. The partial copy is then deleted.
  */
 export async function makeCopy(
   store: PieceStore,
@@ -70,7 +70,7 @@ async function* readAhead(
   const reads: Promise<Uint8Array | undefined>[] = [];
   for (const piece of pieces) {
     const read = readExactly(store, piece);
-    // The caller gets the error when it reaches this piece. If it stops earlier, the error must not be unhandled.
+    // The caller sees the error when it reaches this piece. Avoid an unhandled rejection if it stops before then.
     read.catch(() => {});
     if (reads.push(read) === DISK_CONCURRENCY) yield reads.shift();
   }

@@ -11,9 +11,9 @@
  * is still below the failure detector's 500 ms timeout.
  */
 const QUEUE_MS = 150;
-/** A longer round trip counts as this one. */
+/** Round-trip times are capped at this value. */
 const ROUND_TRIP_MS_MAX = 1_000;
-/** The window of one stream is at least this large. */
+/** The minimum window per stream. */
 const WINDOW_BYTES_MIN = 8 * 1024;
 /** Arrivals within this time are counted together. */
 const BUCKET_MS = 20;
@@ -24,7 +24,7 @@ interface Bucket {
 }
 
 export class ReceiveWindow {
-  /** The oldest is first. They cover the longest queue and round trip. */
+  /** Oldest first. The buckets span the queueing target plus the maximum round-trip time. */
   readonly #buckets: Bucket[] = [];
 
   onBytes(bytes: number, nowMs: number): void {
@@ -34,12 +34,12 @@ export class ReceiveWindow {
     while (nowMs - this.#buckets[0]!.atMs > QUEUE_MS + ROUND_TRIP_MS_MAX) this.#buckets.shift();
   }
 
-  /** The number of streams that fit the measured rate. A fast link needs several, to stay busy between two replies. */
+  /** How many streams the measured throughput supports. A fast link needs several to stay busy between replies. */
   streams(pieceBytes: number, nowMs: number): number {
     return 1 + Math.floor(this.#bytesWithin(QUEUE_MS, nowMs) / pieceBytes);
   }
 
-  /** The share of one of several streams. It includes the bytes that fill the path to its peer. */
+  /** One stream's share of the window, including the bytes in flight during a round trip to its peer. */
   bytesPerStream(streams: number, roundTripMs: number, nowMs: number): number {
     const bytes = this.#bytesWithin(QUEUE_MS + Math.min(roundTripMs, ROUND_TRIP_MS_MAX), nowMs);
     return Math.max(WINDOW_BYTES_MIN, Math.floor(bytes / Math.max(1, streams)));

@@ -9,11 +9,11 @@ const WARNINGS_PER_SECOND = 0.2;
 export interface FileCounters {
   sentBytes: number;
   receivedBytes: number;
-  /** Pieces from other members with a wrong hash. */
+  /** Received pieces that had the wrong hash. */
   rejectedPieces: number;
-  /** Stored pieces that were missing or changed when they were read. */
+  /** Stored pieces that were missing or corrupted when they were read. */
   damagedPieces: number;
-  /** Requests that were malformed, had a wrong key, or were too many. */
+  /** Requests that were malformed, used the wrong key, or exceeded a limit. */
   refusedRequests: number;
 }
 
@@ -46,7 +46,7 @@ export class Reporter {
     if (amount > 0) this.#metrics.counter(METRICS[counter], amount);
   }
 
-  /** Logs at a bounded rate. */
+  /** Logs a rate-limited warning. */
   warn(text: string): void {
     this.#log.log(LogLevel.warn, `agent: ${text}`);
   }

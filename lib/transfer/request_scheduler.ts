@@ -11,18 +11,18 @@ import type { Peer } from "./peer.ts";
 import { PEERS_MAX } from "./peer_table.ts";
 import { freeSlots } from "./stream_slots.ts";
 
-/** One peer does not get all streams, so that one is left to try other peers. */
+/** Keeps a single peer from using every stream, so that one is left for trying other peers. */
 const OPEN_PER_PEER_MAX = 3;
 
 export interface PlannedRequest {
   readonly kind: "probe" | "list" | "piece";
   readonly peer: Peer;
-  /** The indexes of the pieces of which the peer may send one. Empty for the other kinds. */
+  /** The indexes of the pieces that the peer may choose from. Empty for probes and list requests. */
   readonly wanted: readonly number[];
 }
 
 export interface OpenRequest extends PlannedRequest {
-  /** True if the download no longer waits for the reply, and may ask another peer for the same. */
+  /** True if the download has stopped waiting for the reply, and may request the same data from another peer. */
   readonly isOverdue: boolean;
 }
 
@@ -32,13 +32,13 @@ export interface DownloadState {
   readonly open: readonly OpenRequest[];
   /** Returns some of the missing pieces; undefined while the list is missing. */
   firstMissing(): readonly number[] | undefined;
-  /** The number of streams that fit the measured rate. */
+  /** How many streams the measured throughput supports. */
   readonly streamLimit: number;
-  /** A peer that has just been slow. It is asked only if there is no other one, which could be faster. */
+  /** A peer whose last piece was slow. It is chosen only as a last resort, because another peer may be faster. */
   readonly slowPeer: Peer | undefined;
 }
 
-/** @returns undefined if no further request should begin now. */
+/** @returns undefined if no more requests should start now. */
 export function nextRequest(state: DownloadState, random: Random): PlannedRequest | undefined {
   const { open, streamLimit } = state;
   const streams = open.filter(({ kind, isOverdue }) => kind !== "probe" || !isOverdue);
@@ -47,7 +47,7 @@ export function nextRequest(state: DownloadState, random: Random): PlannedReques
   if (slots <= 0) return undefined;
   const missing = state.firstMissing();
   if (missing === undefined && awaited.length > 0) return undefined;
-  // Requests at the same time name different pieces, so that no piece comes twice.
+  // Concurrent requests ask for different pieces, so that no piece is downloaded twice.
   const requested = new Set(awaited.flatMap(({ wanted }) => wanted));
   const free = missing?.filter((index) => !requested.has(index));
   const peer = free?.length === 0 ? undefined : choosePeer(state, random);
@@ -72,7 +72,10 @@ function choosePeer({ peers, open, slowPeer }: DownloadState, random: Random): P
   return (candidates.find(({ peer }) => peer !== slowPeer) ?? candidates[0])?.peer;
 }
 
-/** Peers that deliver come first, the fastest before the others. Then come those that had the most time to get pieces. */
+/**
+ * Sorts peers that are delivering pieces first, by speed. The rest follow, starting with the peer that has had the most
+ * time to get new pieces.
+ */
 function comparePeers(a: Peer, b: Peer): number {
   // The difference of two infinite times is NaN, which counts as equal.
   return (a.pieceMs ?? Infinity) - (b.pieceMs ?? Infinity) || a.emptyAtMs - b.emptyAtMs || 0;

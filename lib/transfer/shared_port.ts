@@ -8,7 +8,7 @@ import type { Address } from "../base/address.ts";
 import type { TransportError } from "../base/errors.ts";
 import type { ExchangeStream, FrameReader, LateReply, TransportSink } from "../base/ports.ts";
 
-/** No message of memberlist has this type. */
+/** Does not collide with any memberlist message type. */
 export const FRAME_TYPE = 0xf5;
 
 export interface FileRequestSink {
@@ -18,10 +18,13 @@ export interface FileRequestSink {
 }
 
 export class SharedPort {
-  /** Without it, requests for files get no reply. */
+  /** While this is undefined, file requests get no reply. */
   files: FileRequestSink | undefined = undefined;
 
-  /** Returns the sink for the transport. @param gossip gets all other traffic. It also decides which addresses may connect. */
+  /**
+   * Returns the sink to give to the transport.
+   * @param gossip receives all traffic except file requests, and decides which addresses may connect.
+   */
   around(gossip: TransportSink): TransportSink {
     return {
       onPacket: (from, bytes) => gossip.onPacket(from, bytes),

@@ -11,11 +11,11 @@ import { isCopyName } from "./store_layout.ts";
 const UNREMOVED_MAX = 16;
 
 export class StoreDirectory {
-  /** The path of another agent that had sets here at the last {@linkcode isShared}. */
+  /** The path under which another agent stores sets in this directory, as of the last {@linkcode isShared} call. */
   otherUser: string | undefined = undefined;
   readonly #disk: FileDisk;
   readonly #reporter: Reporter;
-  /** The error for each of the last copies that could not be deleted, by its name. */
+  /** The errors for the most recent copies that could not be deleted, keyed by directory name. */
   readonly #unremoved = new Map<string, string>();
   /** Null until this process has written or removed the note. */
   #note: string | undefined | null = null;
@@ -25,7 +25,10 @@ export class StoreDirectory {
     this.#reporter = reporter;
   }
 
-  /** Warns when it has found another agent. Each can need the pieces of the other, so neither may delete any. */
+  /**
+   * Checks whether another agent is using this directory, and warns if so. Each agent may need the other's pieces, so
+   * neither may delete any.
+   */
   async isShared(): Promise<boolean> {
     const other = await this.#disk.findOtherUser();
     if (other !== undefined && other !== this.otherUser) {

@@ -16,10 +16,10 @@ import { LIST_BYTES_MAX } from "./file_list.ts";
 import { isHash, isSetId, newSetId } from "./file_set.ts";
 
 const COPY_PREFIX = "copy-";
-/** The root of a file system can have this directory. */
+/** This directory may exist if the store is at the root of a file system. */
 const LOST_AND_FOUND = "lost+found";
 
-/** A `leftover` is of no use after its agent and the agent's handlers have exited. */
+/** A `leftover` is no longer needed once the agent that created it and that agent's handlers have exited. */
 export type EntryRole = "piece" | "leftover" | "system" | "foreign";
 
 export function newCopyName(random: Random): string {
@@ -35,7 +35,8 @@ export function roleOf({ name, type, bytes }: DiskEntry): EntryRole {
     if (name === LOST_AND_FOUND) return "system";
     return isCopyName(name) ? "leftover" : "foreign";
   }
-  // Other programs name files by their hashes too, such as container images. No piece is longer than the longest list.
+  // Check the size too, because other programs also name files by hash, as in container images. Our files are never
+  // larger than the largest file list.
   if (type !== "file" || bytes > LIST_BYTES_MAX) return "foreign";
   if (isHash(name)) return "piece";
   return isHash(name.replace(/\.part$/, "")) ? "leftover" : "foreign";

@@ -9,22 +9,22 @@ import { PeerTable } from "./peer_table.ts";
 import { PiecePicker } from "./piece_picker.ts";
 import type { PieceStore } from "./piece_store.ts";
 
-/** A download chooses among so many missing pieces, and a reply among so many wanted ones. They are 67 MB. */
+/** How many missing pieces a download chooses from, and how many wanted pieces a reply chooses from (67 MB of data). */
 const CHOICE_MAX = 128;
 
 export class StoredSet {
   readonly set: FileSet;
   readonly peers: PeerTable;
   readonly picker: PiecePicker;
-  /** True on the member to which a command has uploaded the set, while that roll-out lasts. All targets ask it first. */
+  /** True during a rollout on the member that received the upload. All targets ask this member first. */
   isOrigin = false;
   /** Undefined until it is read or fetched. */
   list: FileList | undefined = undefined;
-  /** The pieces of all files, in their order. */
+  /** The pieces of all files, in order. */
   pieces: readonly Piece[] = [];
   presentBytes = 0;
   readonly #store: PieceStore;
-  /** Equal pieces have one hash and several indexes. */
+  /** Identical pieces share a hash, so one hash can have several indexes. */
   #indexesByHash: ReadonlyMap<string, readonly number[]> = new Map();
   /** 1 for each piece that the store has, and 0 for the others. */
   #presence = new Uint8Array(0);
@@ -45,7 +45,7 @@ export class StoredSet {
     return this.firstMissing(1)?.length === 0;
   }
 
-  /** The hashes of the list and of the pieces, each once. */
+  /** The distinct hashes of the file list and the pieces. */
   get hashes(): string[] {
     return [this.set.digest, ...this.#indexesByHash.keys()];
   }
@@ -68,7 +68,7 @@ export class StoredSet {
     return missing;
   }
 
-  /** The first of these pieces that the store has. */
+  /** Returns up to `CHOICE_MAX` of these pieces that are in the store, in the order given. */
   firstPresent(indexes: Iterable<number>): number[] {
     const present: number[] = [];
     for (const index of indexes) {
@@ -78,7 +78,7 @@ export class StoredSet {
     return present;
   }
 
-  /** Call it when the store has gained or lost a piece, of whatever set. */
+  /** Call this whenever the store gains or loses a piece, even one from another set. */
   onStoreChanged(hash: string): void {
     const presence = Number(this.#store.has(hash));
     for (const index of this.#indexesByHash.get(hash) ?? []) {
@@ -98,7 +98,10 @@ export class StoredSet {
     return this.#store.read(this.set.digest, LIST_BYTES_MAX);
   }
 
-  /** @param encoded has the digest of the set. @throws {Error} if it has other files than the set has announced. */
+  /**
+   * @param encoded the file list. Its hash must match the set's digest.
+   * @throws {Error} if the list does not match the files announced for the set.
+   */
   setList(encoded: Uint8Array): void {
     if (this.list !== undefined || this.#isDropped) return;
     const list = decodeFileList(encoded);

@@ -14,7 +14,7 @@ export const EXCHANGE_MS = 120_000;
 export interface MemberDirectory {
   /** The name of this member. */
   readonly self: string;
-  /** Undefined unless it is another member, and alive. */
+  /** Returns undefined unless `member` is a live peer. */
   addressOf(member: string): Address | undefined;
   /** Finds some members that have the set, or probably have it. Never rejects. */
   findHolders(set: FileSet): Promise<readonly string[]>;

@@ -12,7 +12,7 @@ export interface SetLimits {
 }
 
 export interface UploadUse {
-  /** True if the set needs only its list. The pieces are hashed, and not stored. */
+  /** True to store only the file list. The pieces are hashed but not stored. */
   readonly isDryRun?: boolean;
   /** How many copies the handlers of this host will get. @default {0} */
   readonly copies?: number;
@@ -21,21 +21,21 @@ export interface UploadUse {
 interface UploadedFile {
   readonly name: string;
   bytes: number;
-  /** The promises never reject. `#error` has their failure. */
+  /** These promises never reject. Failures are stored in `#error`. */
   readonly pieces: Promise<Piece>[];
 }
 
-/** Call one method at a time. After an error, only {@linkcode close} is of use. */
+/** Method calls must not overlap. After an error, the only useful call is {@linkcode close}. */
 export class Upload {
   readonly #store: PieceStore;
   readonly #random: Random;
   readonly #options: SetLimits & UploadUse;
   readonly #onClosed: () => void;
   readonly #files: UploadedFile[] = [];
-  /** The pieces that are being stored, the oldest first. */
+  /** The pieces that are being stored, oldest first. */
   readonly #storing: Promise<Piece>[] = [];
   readonly #pinned: string[] = [];
-  /** Collects short parts until they make a piece. */
+  /** Buffers small chunks until they fill a piece. */
   readonly #piece: Uint8Array;
   #pieceLength = 0;
   #error: unknown = undefined;
@@ -50,13 +50,19 @@ export class Upload {
     this.#piece = new Uint8Array(options.pieceBytes);
   }
 
-  /** Refuses files before their content is sent, and deletes nothing. @param files with the size 0 where it is unknown. */
+  /**
+   * Rejects invalid or oversized files before their contents are sent. Does not evict anything.
+   * @param files the names and sizes. An unknown size is given as 0.
+   */
   async announce(files: readonly NamedSize[]): Promise<void> {
     this.#check(files);
     await this.#store.checkRoom(totalBytes({ files }), this.#bytesOfCopies(files));
   }
 
-  /** Adds bytes to the last file, or begins the next one. @param bytes must not change until the promise settles. */
+  /**
+   * Appends to the current file, or starts a new file if the name differs.
+   * @param bytes must not change until the promise settles.
+   */
   async append(name: string, bytes: Uint8Array): Promise<void> {
     if (this.#files.at(-1)?.name !== name) {
       await this.#endPiece();
@@ -67,15 +73,16 @@ export class Upload {
     for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + this.#piece.length - this.#pieceLength);
       at += part.length;
-      // The command sends whole pieces, which need only one copy.
+      // Fast path: the CLI sends whole pieces, which only need to be copied once.
       if (part.length === this.#piece.length) await this.#addPiece(new Uint8Array(part));
       else await this.#collect(part);
     }
   }
 
   /**
-   * The store keeps the set until {@linkcode close}. Its digest does not depend on the order of the files.
-   * @param base its files with other names join the set, without their pieces. A later call can use another base.
+   * Creates the set, which the store keeps until {@linkcode close}. The digest does not depend on the file order.
+   * @param base a list whose files are added to the set, without their pieces, unless an uploaded file has the same
+   *   name. A later call may use a different base.
    */
   async finish(base?: FileList): Promise<FileSet> {
     const { pieceBytes } = this.#options;
@@ -142,7 +149,7 @@ export class Upload {
     this.#storing.shift();
   }
 
-  /** If the store already has the piece, it is verified. It could be damaged, and the upload can be its only source. */
+  /** Verifies the piece if it is already stored, because it may be damaged and this upload may be its only source. */
   async #keep(hash: string, bytes: Uint8Array, kind: "piece" | "list"): Promise<void> {
     const store = this.#store;
     store.pin(hash);

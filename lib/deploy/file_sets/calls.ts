@@ -6,10 +6,10 @@ import { FLAG, listOf, NUMBER, objectOf, type Of, storedAs, TEXT } from "../../b
 import { FILE_SET } from "../../transfer/file_set.ts";
 import { REVISION_FIELD } from "../model/revision.ts";
 
-/** A set with which a member has run a version. */
+/** A file set that a member has used to deploy a version. */
 const KNOWN_SET = objectOf({
   set: FILE_SET,
-  /** The stamp of its last run, or of the run that has taken it back. */
+  /** The stamp of the set's last run, or of the run that rolled it back. */
   stamp: NUMBER,
   isTakenBack: FLAG,
   isWhole: FLAG,
@@ -17,41 +17,41 @@ const KNOWN_SET = objectOf({
 export type KnownSet = Of<typeof KNOWN_SET>;
 
 /**
- * Asks which sets a member knows for a version. Hosts also learn the set of a retained value with this request: the
- * value has no field for it, because version 1.4.0 would remove that field.
+ * Asks which file sets a member knows for a version. Hosts also use this request to find a retained value's set. The
+ * value itself has no field for the set, because version 1.4.0 would strip it.
  */
 export const FIND = {
   kind: "files-find",
   request: objectOf({ name: TEXT, version: TEXT, id: TEXT, revision: REVISION_FIELD }, ["id", "revision"]),
-  /** `match` is the set with this id, or else that of the deployment with this revision, which can be empty. */
+  /**
+   * `match` is the set with the given `id`. Without an `id`, it is the set deployed at `revision`, and may be empty.
+   */
   reply: objectOf({ match: storedAs("placed", FILE_SET), sets: listOf(KNOWN_SET) }, ["match"]),
 };
 export type FindRequest = Of<typeof FIND.request>;
 export type FindReply = Of<typeof FIND.reply>;
 
-/** Asks whether a member has the pieces of a set: all of them, or some. */
+/** Asks whether a member has all or part of a file set. */
 export const HOLDS = {
   kind: "files-holds",
   request: objectOf({ digest: TEXT }),
   reply: objectOf({ isWhole: FLAG, hasPart: FLAG }),
 };
 
-/** Asks a target which files would change if it went to the set with this id. "" stands for no files. */
+/** Asks a target which files would change if it switched to the set with this ID. "" means no files. */
 export const CHANGES = {
   kind: "files-changes",
   request: objectOf({ name: TEXT, id: TEXT }),
   reply: objectOf({ names: listOf(TEXT) }),
 };
 
-/**
- * Tells a target to fetch the files of a roll-out, and to keep them for a minute. A request without a set ends that.
- */
+/** Tells a target to fetch a rollout's files and keep them for a minute. Omitting `set` withdraws the offer. */
 export const OFFER = {
   kind: "files-offer",
   request: objectOf({ id: NUMBER, name: TEXT, from: TEXT, set: FILE_SET }, ["set"]),
   reply: objectOf({ presentBytes: NUMBER, isWhole: FLAG, idleMs: NUMBER, failure: TEXT }),
 };
-/** An offer ends after this time, unless the leader renews it. */
+/** An offer expires after this time, unless the leader renews it. */
 export const OFFER_MS = 60_000;
-/** A run, and a leader, give up on a transfer that has had no piece for this time. */
+/** Runs and leaders give up on a transfer if no piece arrives for this long. */
 export const STALL_MS = 60_000;

@@ -6,14 +6,14 @@ import type { Clock } from "../../base/ports.ts";
 import { sleep } from "../../support/timing.ts";
 import type { FetchAndCopyTask } from "./fetch_and_copy_task.ts";
 
-/** The pause after a failed attempt doubles within these limits. */
+/** Bounds of the exponential backoff after a failed attempt. */
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 10_000;
-/** After this time without its files, a host that has served before returns to DNS with the version that it has. */
+/** If the files take longer than this, a host that has served before returns to DNS with its current version. */
 const OVERDUE_MS = 60_000;
 
 export interface PrefetchListener {
-  /** Called when the files have become ready, or overdue. */
+  /** Called when the files become ready or overdue. */
   onChanged(): void;
   /** Called when an attempt fails for a new reason. */
   onFailure(failure: string): void;
@@ -33,7 +33,7 @@ export class CatchUpPrefetcher {
     void this.#keepTrying(clock, count, listener);
   }
 
-  /** Ends the attempts, but leaves the pieces on the disk for the next start of the agent. */
+  /** Stops retrying, but leaves the pieces on disk for the next time the agent starts. */
   stop(): void {
     this.#isClosed = true;
   }
@@ -55,7 +55,7 @@ export class CatchUpPrefetcher {
       if (this.#isClosed) return;
       this.isReady = failure === "";
       if (this.isReady) return onChanged();
-      // A failure that differs only in its numbers is not new: the free space on a disk changes all the time.
+      // Ignore numbers when comparing failures, because the amount of free disk space changes constantly.
       if (failure.replace(/\d/g, "") !== last.replace(/\d/g, "")) onFailure(failure);
       last = failure;
       const leftMs = overdueAtMs - clock.nowMs();

@@ -13,16 +13,19 @@ import type { VersionIdentity } from "../model/version_identity.ts";
 import type { FileClaims } from "./file_claims.ts";
 import type { SetSearch } from "./set_search.ts";
 
-/** A list has at most 1 MB. This is longer than a download needs to find that no holder accepts a connection. */
+/**
+ * Timeout for fetching a file list, which is at most 1 MB. Long enough for a download to detect that no holder is
+ * accepting connections.
+ */
 const LIST_MS = 30_000;
 
-/** The version from which `-keep-files` takes the files that are not uploaded, and a member that has it. */
+/** The version from which `-keep-files` carries files over, and a member that has that version. */
 export interface Base extends VersionIdentity {
   readonly holder: string;
 }
 
 export class CommandUpload {
-  /** True if no roll-out can have the set, because its pieces are not stored. */
+  /** True if the pieces are not stored, so the set cannot be rolled out. */
   readonly isDryRun: boolean;
   readonly #clock: Clock;
   readonly #claims: FileClaims;
@@ -42,7 +45,7 @@ export class CommandUpload {
     this.#upload = claims.open().then((sets) => sets.upload(use));
   }
 
-  /** True once a roll-out has taken the files. */
+  /** True once a rollout has taken the files. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -63,10 +66,10 @@ export class CommandUpload {
   }
 
   /**
-   * Ends the upload, and claims its set. If a member has already run the same files with this version, the set gets
-   * the id that it had there. So equal ids stand for equal files.
-   * @returns the id.
-   * @throws the first error of the upload.
+   * Finishes the upload and claims its file set. If a member has already deployed the same files with this version, the
+   * existing set ID is reused, so that identical files have the same ID.
+   * @returns the set ID.
+   * @throws the first error that occurred during the upload.
    */
   async finish(name: string, version: string): Promise<string> {
     const claim = await this.#makeSet(name, version, undefined);
@@ -77,8 +80,9 @@ export class CommandUpload {
   }
 
   /**
-   * Like {@linkcode finish}, but the set also has the other files of a base. Only their list travels to this agent.
-   * @returns the id, and the names of the files kept from the base.
+   * Like {@linkcode finish}, but also includes the remaining files from `base`. This agent fetches only their file
+   * list, not their contents.
+   * @returns the set ID, and the names of the files kept from the base.
    */
   async finishWith(name: string, version: string, base: Base): Promise<{ id: string; kept: string[] }> {
     const list = await this.#fetchList(name, base).catch((error) => {

@@ -9,7 +9,7 @@ import type { ExtraFile } from "../../support/extra_file.ts";
 
 const KEY = "files in use";
 const POLL_MS = 1_000;
-/** `copy` is the name of the directory. `uptimeMs` is that of the host when the process was started. */
+/** `copy` is the directory name. `uptimeMs` is the host's uptime when the process started. */
 const USER = objectOf({ copy: TEXT, pid: NUMBER, uptimeMs: NUMBER });
 type User = Of<typeof USER>;
 
@@ -19,9 +19,9 @@ export class CopyUsers {
   readonly #platform: UsersPlatform;
   readonly #extras: ExtraFile;
   readonly #timer = new Timer(() => this.#poll());
-  /** The copies of earlier agents that are still in use, each with the function that ends the wait for it. */
+  /** The copies from earlier agent processes that are still in use, each with a callback for when it becomes unused. */
   readonly #awaited = new Map<string, () => void>();
-  /** Each change drops the processes that have exited, so the running handlers bound its length. */
+  /** Bounded by the number of running handlers, because every update drops the processes that have exited. */
   #users: readonly User[];
   #isClosed = false;
 
@@ -31,7 +31,7 @@ export class CopyUsers {
     this.#users = extras.get(KEY, listOf(USER)) ?? [];
   }
 
-  /** Call it when a command has started with the copy at `path`. */
+  /** Call this when a command has started with the copy at `path`. */
   add(path: string, pid: number): void {
     const copy = path.split(/[/\\]/).at(-1)!;
     this.#store([...this.#running(), { copy, pid, uptimeMs: this.#platform.uptimeMs() }]);
@@ -44,13 +44,13 @@ export class CopyUsers {
     return new Promise((resolve) => this.#awaited.set(copy, resolve));
   }
 
-  /** The copies that are still in use are left to the next agent. */
+  /** Copies that are still in use are left for the next agent process to clean up. */
   close(): void {
     this.#isClosed = true;
     this.#platform.clock.disarm(this.#timer);
   }
 
-  /** If the uptime has fallen, the host has booted, and the ID belongs to another process. */
+  /** If the uptime has decreased, the host has rebooted, and the PID now belongs to a different process. */
   #running(): User[] {
     const platform = this.#platform;
     return this.#users.filter(({ pid, uptimeMs }) =>

@@ -17,7 +17,7 @@ const POLL_MS = 1_000;
 const QUIET_MS = 10_000;
 
 export class FetchAndCopyTask {
-  /** True after a handler has got a copy. */
+  /** True once a handler has taken a copy. */
   isUsed = false;
   readonly #clock: Clock;
   readonly #claimSet: () => Promise<Claim | undefined>;
@@ -26,14 +26,14 @@ export class FetchAndCopyTask {
   readonly #used: PrivateCopy[] = [];
   readonly #closed = Promise.withResolvers<void>();
   #claim: Claim | undefined = undefined;
-  /** The copy that is being made. It resolves with its failure, or "". */
+  /** The copy operation in progress. Resolves to an error message, or "" on success. */
   #copying: Promise<string> | undefined = undefined;
   #failure = "";
   #isClosed = false;
 
   /**
-   * @param claimSet finds the set, and claims it. It returns undefined if no member has the set now.
-   * @param advice tells the user what to do if the files do not come.
+   * @param claimSet finds and claims the file set. Returns undefined if no member currently has the set.
+   * @param advice tells the user what to do if the files don't arrive.
    */
   constructor(clock: Clock, claimSet: () => Promise<Claim | undefined>, advice: string) {
     this.#clock = clock;
@@ -41,17 +41,17 @@ export class FetchAndCopyTask {
     this.#advice = advice;
   }
 
-  /** Why the files do not come; "" while they do. */
+  /** Why the files are not arriving, or "" if nothing is wrong. */
   get fault(): string {
     const claim = this.#claim;
     if (claim === undefined || this.#copying === undefined) return this.#failure;
     const { idleMs, presentBytes } = claim.progress;
     if (idleMs >= QUIET_MS) return this.#lostText(claim);
-    // If pieces have arrived, the new attempt makes progress, so the earlier failure is no longer shown.
+    // If pieces have arrived, the new attempt is making progress, so stop showing the earlier failure.
     return presentBytes > 0 ? "" : this.#failure;
   }
 
-  /** The set of the run; undefined until it is found, and for a version without files. */
+  /** The run's file set. Undefined until it is found, or if the version has no files. */
   get set(): FileSet | undefined {
     return unlessEmpty(this.#claim?.set);
   }
@@ -79,7 +79,7 @@ export class FetchAndCopyTask {
     return this.#failure = "";
   }
 
-  /** The directory for one handler. There must be an unused copy. */
+  /** Takes a copy for one handler, and returns its directory. An unused copy must be available. */
   take(): string {
     const copy = this.#unused.pop()!;
     this.#used.push(copy);

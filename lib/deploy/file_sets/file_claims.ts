@@ -32,13 +32,13 @@ export class FileClaims {
   readonly #clock: Clock;
   readonly #extras: ExtraFile;
   readonly #owner: SetOwner;
-  /** Each claim, with the member that probably has its set. The limits of runs and offers bound their number. */
+  /** Maps each claim to a member that probably has its set. Bounded by the limits on runs and offers. */
   readonly #claims = new Map<Claim, string>();
   readonly #timer = new Timer(() => this.#forgetEarlier());
-  /** The claims of the previous process. Their runs or leaders soon renew them, and the transfers resume. */
+  /** The sets claimed by the previous process. Runs or leaders will soon claim them again and resume the transfers. */
   #earlier: readonly FileSet[];
   #opening: Promise<FileSets> | undefined = undefined;
-  /** The digests that `sets.keep` has got last, so that it is called only for a change. */
+  /** The digests last passed to `sets.keep`, used to skip the call if nothing changed. */
   #keptText: string | undefined = undefined;
   #isClosed = false;
 
@@ -64,7 +64,7 @@ export class FileClaims {
     return this.#opening;
   }
 
-  /** The set with this id, if it has a claim. */
+  /** Finds a claimed set by its ID. */
   claimed(id: string): FileSet | undefined {
     return [...this.#claims.keys()].find(({ set }) => set.id === id)?.set;
   }
@@ -75,7 +75,7 @@ export class FileClaims {
   }
 
   /**
-   * Returns a claim at once, even if the store is not open yet.
+   * Returns a claim immediately, even if the store is not open yet.
    * @param holder a member that probably has the set, or "".
    */
   claim(set: FileSet, holder: string, options: Omit<ClaimOptions, "holder"> = {}): Claim {
@@ -99,8 +99,7 @@ export class FileClaims {
       list: async () => await (await opened()).list(),
       release: () => {
         this.#claims.delete(claim);
-        // The review comes first, because a record may need the set by now. The end of the claim would delete it
-        // otherwise.
+        // Review first, because a record may need the set by now. Otherwise, releasing the claim would delete the set.
         this.review();
         inner?.release();
       },
@@ -110,7 +109,7 @@ export class FileClaims {
     return claim;
   }
 
-  /** Stands for a claim where there is nothing to keep or to fetch. */
+  /** Returns a placeholder claim that has nothing to keep or fetch. */
   claimEmptySet(): Claim {
     return {
       set: EMPTY_SET,
@@ -122,7 +121,7 @@ export class FileClaims {
     };
   }
 
-  /** Saves the claims, and tells the store which sets to keep. Call it whenever the needed sets may have changed. */
+  /** Saves the claims, and tells the store which sets to keep. Call this whenever the needed sets may have changed. */
   review(): void {
     if (this.#isClosed) return;
     const claimed = firstOfEachSet([...this.#claims.keys(), ...this.#earlier.map((set) => ({ set }))]);

@@ -12,17 +12,17 @@ import type { Cluster } from "../peers/cluster.ts";
 import { OFFER, OFFER_MS, STALL_MS } from "./calls.ts";
 import { PollPause } from "./poll_pause.ts";
 
-/** In a large fleet, the leader asks no more hosts than this in a second. */
+/** Limits the leader's polling rate in a large cluster. */
 const HOSTS_PER_SECOND = 200;
-/** Nobody waits for a host that has not answered for this time. If its run starts later, that run fetches the files. */
+/** The leader stops waiting for a host that is silent for this long. If its run starts later, it fetches the files. */
 const SILENT_MS = 10_000;
 /** The view names at most this many hosts. */
 const NAMED_MAX = 16;
 
-/** Finds the set of the roll-out. `claim` is the leader's own, if it has the files. */
+/** Finds the rollout's file set. `claim` is the leader's own claim, if the leader has the files. */
 export type FindSet = () => Promise<{ readonly set: FileSet; readonly claim: Claim | undefined } | undefined>;
 
-/** The id and the name of a roll-out, and its leader. */
+/** A rollout's ID, event name and leader. */
 type OfferHeader = Omit<Of<typeof OFFER.request>, "set">;
 
 interface Receiver extends Progress {
@@ -35,7 +35,7 @@ export class FileDistribution {
   readonly #offer: OfferHeader;
   readonly #hosts = new Map<string, Receiver>();
   readonly #renewal = new Timer(() => void this.#renew());
-  /** The hosts that lacked a part at their first answer. */
+  /** The hosts that did not have the whole set when they were first asked. */
   #receivers: readonly string[] = [];
   #set: FileSet | undefined = undefined;
   #claim: Claim | undefined = undefined;
@@ -49,7 +49,7 @@ export class FileDistribution {
     this.#offer = offer;
   }
 
-  /** Undefined as long as no host is known to lack a part. */
+  /** Undefined until some host is known to be missing part of the set. */
   get view(): TransferView | undefined {
     const set = this.#set;
     const hosts = this.#receivers.map((member) => [member, this.#hosts.get(member)!] as const);
@@ -69,7 +69,7 @@ export class FileDistribution {
     };
   }
 
-  /** Call it once. Resolves when each host has the files, or cannot get them. */
+  /** Call this only once. Resolves when every host has either received the files or failed to get them. */
   async deliver(members: readonly string[], isEnding: () => boolean): Promise<void> {
     const { clock } = this.#cluster;
     this.#beganMs = clock.nowMs();
@@ -92,7 +92,7 @@ export class FileDistribution {
     this.#endedMs = clock.nowMs();
   }
 
-  /** Lets the hosts delete the files, unless they have run them. */
+  /** Withdraws the offers, so that hosts can delete the files unless they have deployed them. */
   end(): void {
     const { clock, calls } = this.#cluster;
     this.#isOver = true;
@@ -101,7 +101,7 @@ export class FileDistribution {
     void calls.askEach([...this.#hosts.keys()], (member) => calls.ask(member, OFFER, this.#offer));
   }
 
-  /** For the view, which shows 100 % only for a whole set. */
+  /** The progress to display. Reaches 100% only when the set is complete. */
   #shareOf(host: Receiver): number {
     return host.isWhole ? 1 : Math.min(0.99, this.#presentShare(host));
   }
@@ -134,7 +134,7 @@ export class FileDistribution {
       const progress = this.#isOver
         ? undefined
         : await calls.ask(member, OFFER, { ...this.#offer, set: this.#set! });
-      // The view of a transfer that has ended does not change.
+      // Freeze the view once the transfer has ended.
       if (progress && this.#endedMs === undefined) {
         this.#hosts.set(member, { ...progress, heardAtMs: clock.nowMs() });
       }
@@ -142,7 +142,7 @@ export class FileDistribution {
     });
   }
 
-  /** Renews the offers, so that the hosts keep the files until the roll-out ends. */
+  /** Renews the offers, so that the hosts keep the files until the rollout ends. */
   async #renew(): Promise<void> {
     this.#cluster.clock.arm(this.#renewal, OFFER_MS / 3);
     await this.#ask([...this.#hosts.keys()]);

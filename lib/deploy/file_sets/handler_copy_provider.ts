@@ -11,7 +11,7 @@ export interface FileSource {
 }
 
 export class HandlerCopyProvider {
-  /** Why a handler has not got its files when it was next in its queue; "" if that has not happened. */
+  /** Why a handler could not get its files when it reached the front of its queue, or "" if nothing failed. */
   failure = "";
   readonly #source: FileSource;
   readonly #wakeQueues: () => void;
@@ -19,32 +19,32 @@ export class HandlerCopyProvider {
   #files: FetchAndCopyTask | undefined = undefined;
   #isPreparing = false;
 
-  /** @param wakeQueues lets the queues of the handlers ask again whether they may start. */
+  /** @param wakeQueues makes the handler queues check again whether their next handler can start. */
   constructor(source: FileSource, request: RunRequest, wakeQueues: () => void) {
     this.#source = source;
     this.#wakeQueues = wakeQueues;
     this.#request = request;
   }
 
-  /** The set of the run; undefined until it is found. */
+  /** The run's file set. Undefined until it is found. */
   get set(): FileSet | undefined {
     return this.#files?.set;
   }
 
-  /** Why the files do not come; "" while they do. */
+  /** Why the files are not arriving, or "" if nothing is wrong. */
   get fault(): string {
     return this.#files?.fault ?? "";
   }
 
-  /** Makes this number of copies in advance. @returns the failure, or "". */
+  /** Makes `count` copies in advance. @returns the failure, or "". */
   prepare(count: number): Promise<string> {
     this.#files ??= this.#source.forRun(this.#request);
     return this.#files.prepare(count);
   }
 
   /**
-   * Gives a copy to a handler that is next in its queue. After `wait`, it wakes the queue when the copy is made or has
-   * failed.
+   * Returns a copy for a handler at the front of its queue. If the result is `wait`, the queue is woken once copying
+   * has finished or failed.
    */
   take(): HandlerFiles | { readonly failure: string } | "wait" {
     if (this.#files?.hasCopy) return { path: this.#files.take() };
@@ -53,7 +53,7 @@ export class HandlerCopyProvider {
     return "wait";
   }
 
-  /** Call it when the run has its result. */
+  /** Call this when the run has its result. */
   close(): void {
     if (this.#files !== undefined) this.#source.onRunEnded(this.#files);
   }

@@ -39,7 +39,7 @@ import { SetRetention } from "./set_retention.ts";
 import { SetSearch } from "./set_search.ts";
 import { ValueSets } from "./value_sets.ts";
 
-/** A reply about one version has this many of its newest sets, and the older ones that the host still keeps. */
+/** A FIND reply lists this many of a version's newest sets, plus any older sets that the host still has. */
 const KNOWN_MAX = 8;
 
 export interface LocalSetManagerOptions {
@@ -51,9 +51,9 @@ export interface LocalSetManagerOptions {
   readonly records: Records;
   readonly retained: RetainedValues;
   readonly logger: Logger;
-  /** The handlers of a roll-out with this name. */
+  /** The handlers that match a rollout of this event. */
   handlersOf(name: string): readonly EventHandler[];
-  /** A catch-up has its files now, or has waited too long for them. */
+  /** Called when a catch-up's files become ready or overdue. */
   onChanged(): void;
 }
 
@@ -65,7 +65,7 @@ export class LocalSetManager {
   readonly #retention: SetRetention;
   readonly #offers: Offers;
   readonly #valueSets: ValueSets;
-  /** The files of each retained value with which a catch-up is due. */
+  /** A prefetcher for each retained value whose catch-up is due. */
   readonly #awaited = new Map<RetainedEntry, CatchUpPrefetcher>();
 
   constructor(options: LocalSetManagerOptions) {
@@ -98,7 +98,7 @@ export class LocalSetManager {
     );
     calls.serve(CHANGES, ({ name, id }) => ({ names: this.#changedNames(name, id) }));
     calls.serve(OFFER, (offer) => this.#offers.answer(offer));
-    // The owner knows its handlers only when its own constructor has returned.
+    // Deferred because the owner cannot look up handlers until its own constructor has returned.
     queueMicrotask(() => this.#start());
   }
 
@@ -107,27 +107,27 @@ export class LocalSetManager {
     return this.#claims.sets;
   }
 
-  /** These catch-ups wait for files that have not arrived. */
+  /** The catch-ups that are stuck waiting for their files. */
   get awaited(): AwaitedReport[] {
     return [...this.#awaited].flatMap(([{ name }, { files: { fault }, sinceWallMs }]) =>
       fault === "" ? [] : { name, atMs: Math.round(sinceWallMs), failure: fault }
     );
   }
 
-  /** The version and the id of the files of a retained value, if this host knows them. */
+  /** A retained value's version and file set ID, if this host knows them. */
   retainedOf(name: string): VersionIdentity | undefined {
     const value = this.#options.retained.table.valueOf(name);
     const set = this.#retainedSet(name);
     return set && { version: versionIn(value!).version, files: set.id };
   }
 
-  /** The ids of the sets that this host has recorded for a name, and still has. Undefined until the store is open. */
+  /** The IDs of an event's recorded file sets that this host still has. Undefined until the store is open. */
   storedSets(name: string): string[] | undefined {
     const sets = this.#options.records.of(name).runs.flatMap(({ files }) => files ?? []);
     return this.sets && [...new Set(sets.filter((set) => this.#hasWhole(set)).map(({ id }) => id))];
   }
 
-  /** Begins to receive the files of one client. @param name of the roll-out. Clients before version 1.7.0 tell none. */
+  /** Starts receiving a client's files. @param name the rollout's event name. Clients older than 1.7.0 omit it. */
   upload(name = "", isDryRun = false): CommandUpload {
     const { cluster: { clock }, records } = this.#options;
     const names = name === "" ? records.all.map((record) => record.name) : [name];
@@ -136,8 +136,8 @@ export class LocalSetManager {
   }
 
   /**
-   * Creates the transfer for the roll-out `id`, which this agent leads. If this agent has the set, it keeps it until
-   * the roll-out ends.
+   * Creates the file transfer for rollout `id`, which this agent is leading. If this agent has the set, it keeps the
+   * set until the rollout ends.
    */
   createDistribution(id: number, { name, version, files, keepFiles }: Settings): FileDistribution {
     const { cluster, serf } = this.#options;
@@ -153,8 +153,8 @@ export class LocalSetManager {
   }
 
   /**
-   * Warns if gossip has no key. Whoever may roll out can run code through a handler with `files`. Without a key, that
-   * is every host in the network.
+   * Warns if gossip encryption is not enforced. Anyone who can start a rollout can run code through a handler that sets
+   * `files`. Without encryption, that means every host on the network.
    */
   warnIfOpen(handlers: readonly EventHandler[]): void {
     const { serf, support: { transport } } = this.#options;
@@ -171,7 +171,7 @@ export class LocalSetManager {
     return request.trigger === "catch-up" && awaited !== undefined ? awaited.files : this.#newFiles(request);
   }
 
-  /** Call it at the end of a run. The files of a catch-up stay for its next attempt, if no handler has got them. */
+  /** Call this when a run ends. A catch-up's files are kept for its next attempt if no handler has used them. */
   onRunEnded(files: FetchAndCopyTask): void {
     const [value] = [...this.#awaited].find(([, awaited]) => awaited.files === files) ?? [];
     if (value !== undefined && !files.isUsed && files.fault === "") return;
@@ -179,7 +179,7 @@ export class LocalSetManager {
     files.close();
   }
 
-  /** Begins to get the files for a catch-up, unless it has begun. @returns undefined if these handlers take none. */
+  /** Starts fetching a catch-up's files, if not already started. @returns undefined if no handler sets `files`. */
   prepare(value: RetainedEntry, handlers: readonly EventHandler[]): CatchUpPrefetcher | undefined {
     const { cluster: { clock }, onChanged } = this.#options;
     const count = handlers.filter(({ files }) => files).length;
@@ -197,14 +197,13 @@ export class LocalSetManager {
     return awaited;
   }
 
-  /** True if a catch-up has waited for its files for a minute, and they do not come. */
+  /** True if a catch-up has been unable to get its files for a minute. */
   isOverdue(value: RetainedEntry): boolean {
     return this.#awaited.get(value)?.isOverdue ?? false;
   }
 
   /**
-   * Stores which set belongs to the deployment with this revision. A retained value with that revision then has this
-   * set.
+   * Associates a file set with the deployment at this revision, and so with any retained value at the same revision.
    */
   linkSet(name: string, revision: Revision, set: FileSet): void {
     this.#valueSets.add(name, revision, set);
@@ -212,8 +211,8 @@ export class LocalSetManager {
   }
 
   /**
-   * Keeps the set of a roll-out that has succeeded here without its files, as after `only_if`. If the roll-out is
-   * retained, later hosts may have to fetch the set from this one.
+   * Keeps the file set of a rollout that succeeded here without using it, for example because of `only_if`. If the
+   * rollout is retained, other hosts may later need to fetch the set from this host.
    */
   keepSetOfSkippedRun({ name, revision, files = "" }: RunRequest): void {
     const set = this.#claims.claimed(files);
@@ -223,9 +222,9 @@ export class LocalSetManager {
   }
 
   /**
-   * Drops the files that no catch-up awaits any more, and updates which sets the store keeps. Call it after a change of
-   * the records, the values or the handlers.
-   * @param isDue true while a catch-up is due, or runs.
+   * Drops prefetched files that no catch-up needs any more, and updates which sets the store keeps. Call this whenever
+   * the records, retained values or handlers change.
+   * @param isDue returns true while a catch-up to the value is due or running.
    */
   review(isDue: (value: RetainedEntry) => boolean): void {
     for (const [value, awaited] of this.#awaited) {
@@ -264,9 +263,9 @@ export class LocalSetManager {
   }
 
   /**
-   * Finds the set for a run. A leader names it by its id. A catch-up with a roll-out takes only the set of that
-   * roll-out, because another set with the same payload is another version. An event can also take the newest set for
-   * its payload.
+   * Finds the file set for a run. In a rollout, the leader specifies the set's ID. A catch-up to a rollout accepts only
+   * that rollout's set, because the same payload with different files is a different version. A plain event can fall
+   * back to the newest set for its payload.
    */
   async #resolve(
     { trigger, name, payload, revision, files, from, intent }: RunRequest,
@@ -293,7 +292,7 @@ export class LocalSetManager {
     return this.#valueSets.at(name, revision) ?? run?.files;
   }
 
-  /** Tells another member which sets this one knows. See {@linkcode FIND}. */
+  /** Answers {@linkcode FIND} with the file sets that this member knows. */
   #find({ name, version, id, revision }: FindRequest): FindReply {
     const uses = usesOf(this.#options.records.markedRuns(name)).filter((use) => use.version === version);
     const match = id === undefined
@@ -306,7 +305,7 @@ export class LocalSetManager {
     return { ...match && { match }, sets };
   }
 
-  /** See {@linkcode CHANGES}. @returns none if this host does not have both sets. */
+  /** Answers {@linkcode CHANGES}. @returns an empty list if this host does not have both sets. */
   #changedNames(name: string, id: string): string[] {
     const uses = usesOf(this.#options.records.markedRuns(name));
     const present = uses.at(-1)?.set;

@@ -15,7 +15,7 @@ const OFFERS_MAX = 16;
 interface Offer {
   readonly claim: Claim;
   readonly timer: Timer;
-  /** True if only the timer ends the offer, and not the end of its roll-out. */
+  /** True if the offer lasts until its timer expires, even if the rollout ends first. */
   isLasting?: true;
 }
 
@@ -23,7 +23,7 @@ export class Offers {
   readonly #clock: Clock;
   readonly #claims: FileClaims;
   readonly #copiesFor: (name: string) => number;
-  /** By the id of the roll-out. */
+  /** Keyed by rollout ID. */
   readonly #open = new Map<number, Offer>();
 
   /** @param copiesFor counts the handlers for this name that have `files`. */
@@ -33,7 +33,7 @@ export class Offers {
     this.#copiesFor = copiesFor;
   }
 
-  /** Begins, renews or ends the offer of a roll-out. @returns how far the transfer has come. */
+  /** Accepts, renews or ends a rollout's offer. @returns the transfer's progress. */
   answer({ id, name, from, set }: Of<typeof OFFER.request>): Progress {
     const copies = this.#copiesFor(name);
     if (set === undefined || !isValidSet(set) || copies === 0) {
@@ -52,8 +52,8 @@ export class Offers {
   }
 
   /**
-   * Lets the offers of this set outlast their roll-outs, until {@linkcode OFFER_MS} after their last renewal. If the
-   * roll-out is retained, its value arrives within that time, and then keeps the set.
+   * Keeps this set's offers open until {@linkcode OFFER_MS} after their last renewal, even if their rollouts end. If a
+   * rollout is retained, the retained value arrives within that time and keeps the set on disk from then on.
    */
   keepUntilExpiry({ id }: FileSet): void {
     for (const offer of this.#open.values()) if (offer.claim.set.id === id) offer.isLasting = true;

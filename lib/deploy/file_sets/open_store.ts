@@ -11,7 +11,7 @@ import type { Records } from "../records/records.ts";
 import type { CopyUsers, UsersPlatform } from "./copy_users.ts";
 import { noteOfRuns, restoreRuns } from "./run_notes.ts";
 
-/** What an agent gives its deployments for files. */
+/** The dependencies and settings that the agent provides for file transfers. */
 export interface FileSupport {
   readonly platform:
     & UsersPlatform
@@ -23,7 +23,7 @@ export interface FileSupport {
   /** Undefined without a snapshot. */
   readonly directory: string | undefined;
   readonly setBytesMax: number;
-  /** The number of earlier versions whose files stay, for each name. */
+  /** How many earlier versions to keep files for, per event name. */
   readonly versionsKept: number;
 }
 
@@ -35,8 +35,8 @@ interface StoreOwner {
 }
 
 /**
- * Loads lib/transfer, and opens the store.
- * @param kept returns the sets that the store must not delete. It is called when the runs have their sets again.
+ * Loads lib/transfer and opens the store.
+ * @param kept returns the sets that the store must not delete. Called after the runs' file sets have been restored.
  */
 export async function openSets(
   support: FileSupport,

@@ -9,7 +9,7 @@ import { listOf, NUMBER, objectOf, readStored, TEXT } from "../../base/schema.ts
 import { FILE_SET, isValidSet } from "../../transfer/file_set.ts";
 import type { Records } from "../records/records.ts";
 
-/** `id` and `atMs` are those of the run. */
+/** `id` and `atMs` identify the run. */
 const NOTED_RUNS = listOf(objectOf({ name: TEXT, id: NUMBER, atMs: NUMBER, files: FILE_SET }));
 
 export function noteOfRuns(records: Records): string {
@@ -19,7 +19,7 @@ export function noteOfRuns(records: Records): string {
   return JSON.stringify(noted);
 }
 
-/** Gives the recorded runs the sets that they have lost. */
+/** Restores missing file sets to the recorded runs from the backup. */
 export function restoreRuns(records: Records, note: string): void {
   for (const { name, id, atMs, files } of readStored(NOTED_RUNS, attempt(() => JSON.parse(note))) ?? []) {
     const record = records.of(name);

@@ -13,9 +13,9 @@ export interface SetUse {
   readonly isTakenBack: boolean;
 }
 
-/** The runs of one name that have had files. Both lists have the oldest run first. */
+/** Selects an event's runs that had files. Both the input and the result are ordered oldest first. */
 export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
-  // A run without a revision is as new as the runs before it.
+  // A run without a revision inherits the highest stamp of the runs before it.
   let highest = 0;
   const stamps = runs.map(({ revision }) => {
     highest = Math.max(highest, revision?.stamp ?? 0);
@@ -31,7 +31,7 @@ export function usesOf(runs: readonly MarkedRun[]): SetUse[] {
 /**
  * The sets that a host keeps for a name: the last run's set, and the newest sets that deployed successfully and were
  * not rolled back.
- * @param uses of one name, the oldest first.
+ * @param uses one event's runs with files, oldest first.
  * @param versionsKept how many sets to keep in addition to the last run's set.
  */
 export function keptSets(uses: readonly SetUse[], versionsKept: number): FileSet[] {
@@ -48,8 +48,8 @@ export function requiredSets(uses: readonly SetUse[]): FileSet[] {
 }
 
 /**
- * The newest set that some member has whole, and that is not taken back. If the members disagree on whether it is
- * taken back, the one with the highest stamp decides.
+ * Returns the newest set that some member has in full and that was not rolled back. If members disagree about a
+ * rollback, the report with the highest stamp wins.
  */
 export function newestSet(known: readonly KnownSet[]): FileSet | undefined {
   const whole = new Set(known.filter(({ isWhole }) => isWhole).map(({ set }) => set.digest));

@@ -14,13 +14,12 @@ import { keptSets, requiredSets, type SetUse, usesOf } from "./set_policy.ts";
 
 /** For each event name, this key stores when the host noticed that no handler uses its files. */
 const PREFIX = "files unused ";
-/** The removal of a handler can be a mistake, so its files stay for this time. */
+/** The grace period for a removed handler's files, in case the removal was a mistake. */
 const UNUSED_DAYS = 7;
 const UNUSED_MS = UNUSED_DAYS * 24 * 3_600_000;
-/** The wall clock can jump, so it is read again after this time. */
+/** How often to recheck the expiry time, because the wall clock can jump. */
 const REVIEW_MS = 3_600_000;
 
-/** What the retention asks its host. */
 export interface RetentionHost {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -28,10 +27,10 @@ export interface RetentionHost {
   readonly records: Records;
   readonly retained: RetainedValues;
   readonly versionsKept: number;
-  /** The set of the retained value of a name, if this host knows it. */
+  /** The file set of an event's retained value, if this host knows it. */
   retainedSet(name: string): FileSet | undefined;
   takesFiles(name: string): boolean;
-  /** Called from time to time while sets wait for their expiry. */
+  /** Called periodically while any set is in its grace period. */
   review(): void;
 }
 
@@ -43,7 +42,9 @@ export class SetRetention {
     this.#host = host;
   }
 
-  /** The sets of the retained values, and the sets that a rollback may need. It also notes which handlers are gone. */
+  /**
+   * Returns the sets that retained values and rollbacks may need. Also starts the grace period for removed handlers.
+   */
   update(): KeptSets {
     const { records, retained, extras, versionsKept } = this.#host;
     const names = new Set([...retained.table.values, ...records.all].map(({ name }) => name));
@@ -78,11 +79,11 @@ export class SetRetention {
     }
     const entry = retained.table.get(name);
     const lastRunMs = records.of(name).runs.at(-1)?.atMs ?? 0;
-    // A deletion before the last roll-out says nothing about the files of that roll-out.
+    // Deleting the retained value expires the files only if the deletion came after the last rollout.
     if (
       entry?.isDeleted && (entry.atMs >= lastRunMs || uses.every(({ stamp }) => stamp < entry.revision.stamp))
     ) return true;
-    // A host can boot with its clock in 1970. The handler was not removed before its last run.
+    // A host may boot with its clock set to 1970, but the handler cannot have been removed before its last run.
     const sinceMs = Math.max(this.#unusedSinceMs(name), lastRunMs);
     const leftMs = sinceMs + UNUSED_MS - clock.wallMs();
     if (leftMs > 0) clock.arm(this.#timer, REVIEW_MS);

@@ -10,14 +10,11 @@ import { FIND, type FindReply, type FindRequest, HOLDS, type KnownSet } from "./
 import { isEmptySet } from "./empty_set.ts";
 import { newestSet } from "./set_policy.ts";
 
-/** The number of members that are asked at first. It doubles each time. */
+/** How many members to ask in the first wave. Each later wave is twice as large. */
 const FIRST_WAVE = 8;
-/** A search that its caller repeats asks at most this many random members. */
+/** Maximum number of random members to ask in a search that the caller will retry. */
 const REPEATED_MAX = 120;
-/**
- * The search for the set of an event ends when this many members with a set have answered. The newest of their sets
- * wins.
- */
+/** The search for a plain event's set stops once this many members have replied with a set. The newest set wins. */
 const REPLIES_ENOUGH = 32;
 const HOLDERS_MAX = 8;
 
@@ -29,8 +26,8 @@ export class SetSearch {
   }
 
   /**
-   * The set of the deployment with the revision in the request, if one of some random members knows it. The empty set
-   * counts only if none of them knows another, because hosts can return to one payload with and without files.
+   * Asks a random sample of members for the set deployed at the requested revision. Returns the empty set only if none
+   * of them knows another, because some hosts may roll back to a payload with files and others without.
    */
   async byRevision(request: FindRequest): Promise<FileSet | undefined> {
     const isEnough = (replies: readonly FindReply[]) => exactMatchIn(replies) !== undefined;
@@ -40,8 +37,8 @@ export class SetSearch {
   }
 
   /**
-   * The set with the id in the request.
-   * @param likely a member that probably has it. Only this member itself is asked before it.
+   * Finds the set with the requested ID.
+   * @param likely a member that probably has the set. It is asked right after the local member.
    */
   async byId(request: FindRequest, likely: string): Promise<FileSet | undefined> {
     const { roster, calls } = this.#cluster;
@@ -55,7 +52,7 @@ export class SetSearch {
     return [...replies.values()].find(isNamed)?.match;
   }
 
-  /** The set that other hosts have taken for this deployment, or else the newest one for its version. */
+  /** Finds the set that other hosts used for this deployment, falling back to the newest set for the version. */
   async forEvent(request: FindRequest): Promise<FileSet | undefined> {
     const isEnough = (replies: readonly FindReply[]) =>
       exactMatchIn(replies) !== undefined ||
@@ -65,7 +62,7 @@ export class SetSearch {
     return exactMatchIn(replies) ?? newestSet(knownIn(replies));
   }
 
-  /** What all members know about a version. */
+  /** Asks every member which sets it knows for a version. */
   async knownSets(name: string, version: string): Promise<KnownSet[]> {
     const { calls } = this.#cluster;
     const replies = await calls.askEach(
@@ -76,8 +73,8 @@ export class SetSearch {
   }
 
   /**
-   * Members with the whole set, or else with parts of it.
-   * @param likely members that are asked first, one at a time. The download knows them already.
+   * Finds members that have the set, preferring those that have all of it.
+   * @param likely members to ask first, one at a time. The download already knows about them.
    */
   async holders({ digest }: FileSet, likely: readonly string[]): Promise<string[]> {
     const { roster, calls } = this.#cluster;
@@ -101,7 +98,7 @@ export class SetSearch {
     return [roster.localMember().name, ...peers];
   }
 
-  /** Asks the members in waves that double in size, until the replies are enough. */
+  /** Asks the members in waves that double in size, until `isEnough` returns true. */
   async #ask<Request, Reply>(
     call: PeerCall<Request, Reply>,
     request: NoInfer<Request>,

@@ -14,16 +14,16 @@ import { isEmptySet } from "./empty_set.ts";
 
 const PREFIX = "files of ";
 const SETS_BY_REVISION = listOf(objectOf({ revision: REVISION_FIELD, set: FILE_SET }));
-/** Room for each retained value, and for as many roll-outs that are not retained yet. */
+/** Enough for every retained value, plus the same number of rollouts that are not retained yet. */
 const NAMES_MAX = 2 * VALUES_MAX;
 
 export class ValueSets {
   readonly #extras: ExtraFile;
   readonly #retainedRevision: (name: string) => Revision | undefined;
-  /** A name has at most two: that of its value, and that of a roll-out that is about to be retained. */
+  /** At most two sets per name: one for the retained value, and one for a rollout that is about to be retained. */
   readonly #byName = new Map<string, Of<typeof SETS_BY_REVISION>>();
 
-  /** @param retainedRevision returns the revision of the present value of a name. */
+  /** @param retainedRevision returns the revision of an event's current retained value. */
   constructor(
     extras: ExtraFile,
     retainedRevision: (name: string) => Revision | undefined,
@@ -47,7 +47,7 @@ export class ValueSets {
     if (this.at(name, revision) !== undefined) return;
     const retained = this.#retainedRevision(name);
     const kept = (this.#byName.get(name) ?? []).filter((each) => isSameRevision(each.revision, retained));
-    // The map is in the order of the last changes.
+    // Delete first, to keep the map ordered by last change.
     this.#byName.delete(name);
     this.#byName.set(name, [...kept, { revision, set }]);
     this.#extras.set(PREFIX + name, toStored(SETS_BY_REVISION, this.#byName.get(name)));
