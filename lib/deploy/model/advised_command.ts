@@ -12,9 +12,9 @@ import type { Settings } from "./request.ts";
 export type Selection = Pick<Settings, "filterNodes" | "filterTags">;
 
 /**
- * Such as `serf rollout -skip-current deploy v1`.
- * @param flags as they are typed.
- * @returns undefined if no command line can carry the name or the payload.
+ * Builds a command such as `serf rollout -skip-current deploy v1`.
+ * @param flags the flags, exactly as the user would type them.
+ * @returns undefined if the name or the payload cannot be written on a command line.
  */
 export function rolloutCommand(
   flags: readonly string[],
@@ -29,7 +29,7 @@ export function rolloutCommand(
   return operands.includes(undefined) ? undefined : ["serf rollout", ...flags, ...end, ...operands].join(" ");
 }
 
-/** Such as `serf rollback -node=web1 deploy v1`. */
+/** Builds a command such as `serf rollback -node=web1 deploy v1`. */
 export function rollbackToCommand(name: string, selection: Selection, version: string): string {
   const end = [name, version].some(looksLikeFlag) ? ["--"] : [];
   const operands = [shellWord(name) ?? "NAME", shellWord(version) ?? "VERSION"];
@@ -44,7 +44,7 @@ export function selectionFlags({ filterNodes, filterTags }: Selection): string[]
   ];
 }
 
-/** Quotes what the user has typed. Unlike the text of another member, it can keep characters such as `^` and `|`. */
+/** Shell-quotes the user's own input. Unlike text from another member, it may keep characters such as `^` and `|`. */
 function ownWord(text: string): string {
   return /^[\w.:/=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

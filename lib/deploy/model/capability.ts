@@ -10,12 +10,12 @@
 export const Capability = { rollouts: 1, records: 2, rollbacks: 3, releases: 4 } as const;
 export const OWN_CAPABILITY: number = Capability.releases;
 
-/** The version of the agent that has introduced each capability, in their order. */
+/** The agent version that introduced each capability level, lowest level first. */
 const AGENT_VERSIONS = ["1.3.0", "1.4.0", "1.5.0", "1.6.0"];
 
 /**
- * The fields that tell the capability in a plan, the facts of a host, an answer to a survey, or a report. A missing
- * field can also be 0 or false.
+ * The fields that reveal the sender's capability level in a plan, host facts, survey reply or report. A missing field
+ * may also appear as 0 or false.
  */
 interface CapabilityFields {
   readonly capability?: number;
@@ -26,8 +26,8 @@ interface CapabilityFields {
 }
 
 /**
- * Versions before 1.5.0 send no number. For them, the result follows from one field that 1.4.0 sends and 1.3.0 does
- * not. Each kind of answer has its own such field.
+ * Versions before 1.5.0 don't send a capability level, so it is inferred from a field that 1.4.0 sends and 1.3.0 does
+ * not. The field is different for each kind of reply.
  */
 export function capabilityOf({ capability, id, tags, isKnown, deployed }: CapabilityFields): number {
   return capability || (id || tags || isKnown || deployed ? Capability.records : Capability.rollouts);

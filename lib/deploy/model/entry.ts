@@ -12,10 +12,10 @@ import { versionOf } from "./payload_version.ts";
 import type { Version } from "./progress.ts";
 import { isValidRevision, REVISION_FIELD } from "./revision.ts";
 
-/** The maximum length of the name of a retained event or a roll-out. */
+/** The maximum name length for a retained event or a rollout. */
 export const NAME_BYTES_MAX = 256;
 export const SENDER_LENGTH_MAX = 256;
-/** A list of runs includes a payload only up to 768 bytes, which is this length in base64. */
+/** Run lists include payloads of up to 768 bytes. This is that limit in base64 characters. */
 const LISTED_LENGTH_MAX = 1_024;
 
 /** `payload` is in base64, and `lTime` is decimal. */
@@ -70,7 +70,7 @@ export function versionIn({ payload }: Pick<RetainedEntry, "payload">): Version 
   };
 }
 
-/** The event that handlers get. */
+/** Builds the user event that is passed to handlers. */
 export function eventOf(event: OrderedEvent): UserEvent {
   const { name, lTime, revision } = event;
   return {

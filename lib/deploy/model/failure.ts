@@ -12,7 +12,7 @@ export type Cause = Of<typeof CAUSE>;
 export interface Failure {
   readonly cause: Cause;
   readonly text: string;
-  /** True if a `prepare` command failed. This is not a {@linkcode Cause}, because older members don't know new causes. */
+  /** True if a `prepare` command failed. Not a {@linkcode Cause}, because older members don't know new causes. */
   readonly isRefusal?: boolean;
   /** True if the version has no signature that the host accepts. */
   readonly isSignatureRejected?: boolean;
@@ -46,17 +46,17 @@ export function failureOf(text: string, cause: Cause = "other"): Failure {
   return { cause, text: text.slice(0, TEXT_LENGTH_MAX) };
 }
 
-/** The failure of a host that had succeeded. */
+/** Describes a failure on a host whose run had already succeeded. */
 export function relapseOf(text: string): Failure {
   return failureOf(`${LEGACY_TEXTS.relapse}, but now ${text}`, "relapse");
 }
 
-/** For health checks that did not pass in time. Like {@linkcode LEGACY_TEXTS}, the wording must stay. */
+/** The message for health checks that did not pass in time. As with {@linkcode LEGACY_TEXTS}, don't reword it. */
 export function checkTimeoutText(timeout: string, reason: string): string {
   return `after ${timeout}, ${reason}`;
 }
 
-/** For a service that had a check before a run. */
+/** The message for a service that had a health check before a run, but no longer does. */
 export function lostServiceText(service: string): string {
   return `the service '${service}' no longer has a check. If that is intended, omit it from the handler's 'services' key`;
 }

@@ -18,7 +18,7 @@ export type RetainedValue = Of<typeof RETAINED_VALUE>;
 /** `unknown` is for the runs of older agents. */
 export const TRIGGER = oneOf("rollout", "catch-up", "event", "unknown");
 
-/** `version` and `payload` are missing for a run of an older agent, which has not recorded them. */
+/** `version` and `payload` are missing if the run was made by an older agent that did not record them. */
 export const RUN_FIELDS = {
   ...VERSION_FIELDS,
   files: described(TEXT, "The ID of its file set, if any."),
@@ -47,8 +47,8 @@ export const RUN_SUMMARY = objectOf(RUN_FIELDS, [
 export type RunSummary = Of<typeof RUN_SUMMARY>;
 
 /**
- * The hosts with one version and state. The other fields come from that version's release, or else from their
- * newest run that is no catch-up.
+ * A group of hosts with the same version and state. The other fields come from that version's release or, failing that,
+ * from the group's newest run that is not a catch-up.
  */
 const RUN_GROUP = objectOf({
   ...RUN_FIELDS,
@@ -66,7 +66,7 @@ const RUN_GROUP = objectOf({
 }, ["version", "payload", "files", "label", "failedAgeMs", "hasNotBegun", "isTakenBack", "areFilesGone"]);
 export type RunGroup = Of<typeof RUN_GROUP>;
 
-/** How the roll-out of a release has ended. `cut`: its leader has restarted, and does not resume it. */
+/** How a release's rollout ended. `cut` means that the leader restarted and did not resume the rollout. */
 export const RELEASE_END = oneOf("ended", "cut");
 export type ReleaseEnd = Of<typeof RELEASE_END>;
 
@@ -130,7 +130,7 @@ const RUN_OUTPUT_FIELDS = { run: RUN_SUMMARY, output: OUTPUT };
 export const RUN_OUTPUT = objectOf(RUN_OUTPUT_FIELDS);
 export type RunOutput = Of<typeof RUN_OUTPUT>;
 
-/** The last run of a name on one host. */
+/** One host's last run for an event name. */
 export const RUN_LOG = objectOf({
   ...RUN_OUTPUT_FIELDS,
   takenBack: described(

@@ -4,7 +4,7 @@ import { identityOf, labelOf, type Versioned } from "./version_identity.ts";
 
 export { requesterText };
 
-/** The length of the hash that stands for a long payload. */
+/** The length of the hash that is shown in place of a long payload. */
 export const HASH_DIGITS = 16;
 const USER_LENGTH_MAX = 64;
 
@@ -13,12 +13,12 @@ export function isHashedVersion(version: string): boolean {
   return new RegExp(`^sha256:[0-9a-f]{${HASH_DIGITS}}$`).test(version);
 }
 
-/** Bounds the name that a client claims for its user. */
+/** Truncates the user name that a client claims. */
 export function userOf(claim: string): string {
   return claim.slice(0, USER_LENGTH_MAX);
 }
 
-/** Such as `'deploy v2'`. */
+/** Formats a label such as `'deploy v2'`. */
 export function deploymentText(name: string, version: string): string {
   return version === "" ? `'${name}'` : `'${name} ${version}'`;
 }

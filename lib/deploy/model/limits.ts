@@ -2,17 +2,17 @@
 import { ROLLOUT_OPTIONS } from "./options.ts";
 
 export interface RunLimits {
-  /** The time that the checks have to pass after the handlers. */
+  /** How long to wait for the health checks to pass after the handlers finish. */
   readonly checkMs: number;
-  /** The time for which they must then keep passing. */
+  /** How long the checks must then keep passing. */
   readonly observeMs: number;
-  /** The time that a handler with `restarts` has for the restart. */
+  /** How long the restart may take, if a handler sets `restarts`. */
   readonly restartMs: number;
 }
 
 const { checkTimeout, observe, restartTimeout } = ROLLOUT_OPTIONS;
 
-/** The limits of a catch-up, and of a roll-out whose leader sends none. */
+/** Used for catch-ups, and for rollouts whose leader sends no limits. */
 export const DEFAULT_LIMITS: RunLimits = {
   checkMs: checkTimeout.defaultMs,
   observeMs: 0,
@@ -24,7 +24,7 @@ export const LIMITS_MAX: RunLimits = {
   restartMs: restartTimeout.msMax,
 };
 
-/** Bounds the limits that another member has sent. */
+/** Clamps limits received from another member. */
 export function boundedLimits(limits: RunLimits): RunLimits {
   const bound = (key: keyof RunLimits) =>
     Math.min(LIMITS_MAX[key], Math.max(0, limits[key])) || DEFAULT_LIMITS[key];

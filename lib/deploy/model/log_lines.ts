@@ -4,11 +4,11 @@
  */
 import { PROCESS_LINE_START } from "../../base/process_line.ts";
 
-/** What systemd writes about a unit, with or without the prefix of `journalctl`. */
+/** Matches systemd's own messages about a unit, with or without the `journalctl` prefix. */
 const SYSTEMD_LINE =
   /\bsystemd\[\d+\]: |^\S+\.service: |^(?:Started|Starting|Stopped|Stopping|Failed to start) \S+\.service\b/;
 
-/** What differs between two starts of a service that fails alike. */
+/** Matches the parts of a line that vary between starts, even if the service fails in the same way each time. */
 const VARYING = new RegExp(
   [
     /\d{4}[-/]\d\d[-/]\d\d/, // a date
@@ -22,9 +22,9 @@ const VARYING = new RegExp(
 );
 
 /**
- * Chooses at most `count` consecutive lines that most likely have the cause of a failure. They end with the service's
- * own last line and the next one, which tells how it has exited. The further lines of systemd only tell of restarts.
- * A first line about the state of the process stays.
+ * Picks at most `count` consecutive lines that are most likely to show the cause of a failure. The excerpt ends with
+ * the service's own last line and the line after it, which says how the service exited. Any later systemd lines only
+ * report restarts. If the first line describes the process state, it is always kept.
  */
 export function excerptOf(lines: readonly string[], count: number): string[] {
   const [first = "", ...rest] = lines;
@@ -37,7 +37,7 @@ function endOf(lines: readonly string[], count: number): string[] {
   return lines.slice(0, end).slice(-count);
 }
 
-/** The same text for lines that differ only in times and process ids. */
+/** Returns the same key for lines that differ only in times and process IDs. */
 export function lineKey(line: string): string {
   return line.replace(VARYING, "#");
 }

@@ -3,20 +3,20 @@ import { type Codec, flag, int, text } from "../../wire/record.ts";
 import { Capability } from "./capability.ts";
 
 interface Common {
-  /** Its name in the checked request, with the unit of a time. */
+  /** The field name in the validated request. For durations, the name includes the unit. */
   readonly setting: string;
   readonly about: string;
-  /** The capability that the leader needs. An agent without it would ignore the option in silence. */
+  /** The capability level that the leader needs. An older agent would silently ignore the option. */
   readonly since: number;
-  /** True if `serf rollback` lacks it. */
+  /** True if `serf rollback` does not have this option. */
   readonly isForwardOnly?: true;
 }
 
 export type Option =
   | Common & { readonly kind: "flag" }
-  /** A number of hosts, or a share such as `25%`. `what` names it in errors. */
+  /** A number of hosts, or a percentage such as `25%`. `what` names the option in error messages. */
   | Common & { readonly kind: "amount"; readonly default: string; readonly what: string }
-  /** RPC has a `duration` as a text such as `10s`, and `milliseconds` as a number. */
+  /** Over RPC, a `duration` is a string such as `10s`, and `milliseconds` is a number. */
   | Common & {
     readonly kind: "duration" | "milliseconds";
     readonly defaultMs: number;
@@ -26,15 +26,15 @@ export type Option =
   };
 
 /**
- * The default of `-min-healthy`. It is not a number, because it depends on the service. RPC and the settings have "" for
- * it.
+ * The default for `-min-healthy`. It is not a number, because the minimum depends on the service. RPC requests and the
+ * settings represent it as "".
  */
 export const AUTO = "auto";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** The key `maxFailures` gives the flag `-max-failures`, and the field `MaxFailures`. */
+/** Names are derived from the keys: `maxFailures` becomes the `-max-failures` flag and the `MaxFailures` field. */
 export const ROLLOUT_OPTIONS = {
   batch: {
     setting: "batch",
@@ -135,7 +135,7 @@ export const ROLLOUT_OPTIONS = {
   retainMinority: {
     setting: "retainMinority",
     kind: "flag",
-    // Version 1.3.0 ignores it, but always does what it asks for.
+    // Version 1.3.0 ignores this option, but always behaves as if it were set.
     since: Capability.rollouts,
     about: "Retain the version even if most of the possible targets are unreachable.",
   },
@@ -153,7 +153,7 @@ export const ROLLOUT_OPTIONS = {
 type Table = typeof ROLLOUT_OPTIONS;
 export type OptionKey = keyof Table;
 
-/** In the order of the help. */
+/** In the same order as in the help text. */
 export const OPTIONS = Object.entries(ROLLOUT_OPTIONS) as readonly (readonly [OptionKey, Option])[];
 
 type Sent = { flag: boolean; amount: string; duration: string; milliseconds: number };

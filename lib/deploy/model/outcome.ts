@@ -13,16 +13,19 @@ export interface Outcome {
   readonly skipped: readonly SkippedHost[];
   readonly notStarted: readonly string[];
   readonly hasFailure: boolean;
-  /** Such as `Stopped: 1 ok, 1 failed, 5 not started`. */
+  /** For example, `Stopped: 1 ok, 1 failed, 5 not started`. */
   readonly counts: string;
-  /** Such as `Down: web9`, and `Not retained`. */
+  /** For example, `Down: web9` or `Not retained`. */
   readonly remarks: readonly string[];
   /** The counts and the remarks, as one line. */
   readonly summary: string;
   readonly exitCode: number;
 }
 
-/** @param end undefined if the client has not waited for it. @param asksToRetain true for `-retain`. */
+/**
+ * @param end undefined if the client did not wait for the rollout to end.
+ * @param asksToRetain true for `-retain`.
+ */
 export function outcomeOf(
   plan: RolloutPlan,
   all: readonly HostResult[],
@@ -65,7 +68,7 @@ export function planExitCode({ down, silent, older, forgotten = [], wayBack }: R
   return down.length + silent.length + older.length + forgotten.length === 0 ? 0 : 2;
 }
 
-/** True if a rollback would neither run a host nor retain a value.  */
+/** True if a rollback would neither deploy to a host nor retain a value. */
 export function hasNothingToDo({ current, targets, wayBack }: RolloutPlan): boolean {
   return current.length === targets.length && !wayBack!.retains;
 }
@@ -76,7 +79,7 @@ export function isRejected(results: readonly HostResult[]): boolean {
     results.every(({ hasNotBegun }) => hasNotBegun);
 }
 
-/** Names the members that take no part. */
+/** Lists the members that are not taking part, grouped by reason. */
 export function absentTexts(
   { down = [], silent = [], older = [], left = [], forgotten = [] }: Partial<
     Pick<RolloutPlan, "down" | "silent" | "older" | "left" | "forgotten">

@@ -11,8 +11,8 @@ const SHOWN_BYTES_MAX = 64;
 const LINE_END = 0x0a;
 
 /**
- * The version that a payload stands for: the payload itself if it is short and printable, and otherwise a hash. A final
- * line end does not count, because handlers get one in any case.
+ * Returns the payload itself if it is short and printable, or its hash otherwise. A trailing newline is ignored,
+ * because handlers always receive one anyway.
  */
 export function versionOf(payload: Uint8Array | null): string {
   if (payload === null) return "";
@@ -28,7 +28,7 @@ export interface AuditedRequest {
   readonly user: string;
 }
 
-/** Such as `'deploy v2' for alice`. The request is not checked yet. */
+/** Describes a request, as in `'deploy v2' for alice`. The request has not been validated yet. */
 export function auditText({ name, payload = null, user }: AuditedRequest): string {
   return deploymentText(name.slice(0, 256), versionOf(payload)) + (user && ` for ${userOf(user)}`);
 }

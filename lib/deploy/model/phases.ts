@@ -43,45 +43,45 @@ export type RunPhase =
 export type TargetPhase = RunPhase | "pending" | "returning" | "observing" | "unknown";
 
 /**
- * What a host tells its leader. No step may be added, because version 1.3.0 takes one that it does not know for the end
- * of the run. `unknown`: the host has no such run.
+ * The step that a host reports to its leader. `unknown` means that the host has no such run. Don't add steps: version
+ * 1.3.0 treats an unrecognized step as the end of the run.
  */
 export const REPORTED_STEP = oneOf("draining", "running", "checking", "ok", "failed", "unknown");
 export type ReportedStep = Of<typeof REPORTED_STEP>;
 
-/** What a record, and so `serf deployed`, says of a run. */
+/** A run's state, as stored in its record and shown by `serf deployed`. */
 export const RESULT = oneOf("running", "restarting", "checking", "ok", "failed");
 export type Result = Of<typeof RESULT>;
 
 interface PhaseRules {
   readonly next: readonly RunPhase[];
   readonly step: ReportedStep;
-  /** Written into the record when the phase begins. The record itself begins when a handler starts. */
+  /** Written to the run's record when the phase begins. The record itself is created when a handler starts. */
   readonly result?: Result;
 }
 
 export const PHASES: Readonly<Record<RunPhase, PhaseRules>> = {
-  /** The host decides whether it takes the run. */
+  /** The host is deciding whether to accept the run. */
   starting: {
     step: "draining",
     next: ["fetching", "preparing", "draining", "running", "ok", "skipped", "failed"],
   },
-  /** It waits for the rest of its files, and verifies a copy for each handler. */
+  /** The host waits for any missing files, and verifies a copy for each handler. */
   fetching: { step: "draining", next: ["preparing", "draining", "failed"] },
-  /** The commands `prepare` run, while the services still serve. */
+  /** The `prepare` commands run while the host is still serving. */
   preparing: { step: "running", next: ["draining", "failed"] },
-  /** Its services are out of DNS, and their last requests end. */
+  /** The services are out of DNS, and in-flight requests are finishing. */
   draining: { step: "draining", next: ["waiting", "rechecking"] },
-  /** A handler waits for its earlier runs. */
+  /** A handler is waiting for its earlier runs to finish. */
   waiting: { step: "running", next: ["running", "rechecking"] },
   running: { step: "running", next: ["restarting", "checking", "rechecking", "ok", "failed"] },
-  /** The handlers have succeeded, and have asked for a restart. The next process continues here. */
+  /** The handlers succeeded and requested a restart. After the restart, the agent resumes in this phase. */
   restarting: { step: "checking", result: "restarting", next: ["checking", "rechecking"] },
   checking: { step: "checking", result: "checking", next: ["ok", "failed"] },
   /** The run has failed. The checks run once before the drain ends, because the service may be down now. */
   rechecking: { step: "checking", next: ["failed"] },
   ok: { step: "ok", result: "ok", next: ["failed"] },
-  /** `only_if` has said that no handler needs to run. */
+  /** `only_if` skipped every handler. */
   skipped: { step: "ok", next: [] },
   failed: { step: "failed", result: "failed", next: [] },
 };
@@ -104,7 +104,7 @@ export function isAtWork(phase: string): phase is TargetPhase {
   return AT_WORK.has(phase);
 }
 
-/** True if the leader has started the host, and has no result yet. */
+/** True if the leader has started deploying to the host, but has no result yet. */
 export function isOpen(phase: TargetPhase): boolean {
   return isAtWork(phase) || phase === "observing";
 }

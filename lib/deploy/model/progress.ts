@@ -18,41 +18,41 @@ export const LABEL = described(
   "The version and its file set ID, if another file set has the same payload. Otherwise missing.",
 );
 
-/** A version, and the roll-out or event that has brought it. */
+/** A version, and the rollout or event that introduced it. */
 const ORIGIN = objectOf({ version: TEXT, by: TEXT, from: TEXT, ageMs: NUMBER });
 export type Origin = Of<typeof ORIGIN>;
 
-/** The hosts that have begun this version last. */
+/** A version, and the hosts whose most recent run was for that version. */
 const PRESENT_VERSION = objectOf({ version: TEXT, hasFailed: FLAG, members: NAMES });
 export type PresentVersion = Of<typeof PRESENT_VERSION>;
 
 const ROLLBACK_PLAN = objectOf({
-  /** The versions that the rollback takes back, the newest first. */
+  /** The versions that the rollback undoes, newest first. */
   from: listOf(ORIGIN),
-  /** The version that most targets go to. */
+  /** The version that most targets roll back to. */
   to: VERSION,
-  /** True if it replaces the retained value, or renews it for hosts that are down. */
+  /** True if the rollback replaces the retained value, or renews it for hosts that are down. */
   retains: FLAG,
-  /** The targets with a handler that still runs. They go last. */
+  /** The targets on which a handler is still running. They go last. */
   running: NAMES,
-  /** The targets that go to other versions than `to`, with the whole payloads. */
+  /** The targets that roll back to a version other than `to`. Includes the full payloads. */
   others: listOf(objectOf({ version: TEXT, files: TEXT, payload: TEXT, label: TEXT, members: NAMES })),
-  /** The targets that have no version to go to, and therefore fail. */
+  /** The targets that have no version to roll back to, and therefore fail. */
   stranded: NAMES,
-  /** The failing targets that still count against `-max-failures`, because this rollback has broken them. */
+  /** The failing targets that still count against `-max-failures`, because an earlier rollback attempt broke them. */
   broken: NAMES,
-  /** True if it covers all targets, but cannot replace a retained value that it takes back. */
+  /** True if the rollback covers all targets and undoes the retained version, but cannot replace that value. */
   keepsBadValue: FLAG,
-  /** The names of the files that change, as far as the hosts know that. */
+  /** The names of the files that will change, as far as the hosts can tell. */
   changedFiles: NAMES,
-  /** What the targets have. Only if none of them must run. */
+  /** The versions currently on the targets. Set only if no target needs a run. */
   present: listOf(PRESENT_VERSION),
-  /** A sentence with the command that goes further back, if `-auto-rollback` has left nothing to do. */
+  /** A sentence suggesting a command to roll back further, if `-auto-rollback` left nothing to do. */
   advice: TEXT,
 }, ["others", "stranded", "broken", "keepsBadValue", "changedFiles", "present", "advice"]);
 export type RollbackPlan = Of<typeof ROLLBACK_PLAN>;
 
-/** The files that `-keep-files` has kept, and their version. That is "" if there was none with files. */
+/** The files that `-keep-files` reused, and the version they came from. `from` is "" if no version had files. */
 export const KEPT_FILES = objectOf({ from: TEXT, names: NAMES });
 
 export const ROLLOUT_PLAN = objectOf({
@@ -61,49 +61,55 @@ export const ROLLOUT_PLAN = objectOf({
   /** The targets with an already failing check. In a rollback, also the targets whose last run did not succeed. */
   failing: NAMES,
   batch: NUMBER,
-  /** The services that can be without a host during a drain. */
+  /** The services that a drain could leave with no hosts. */
   interrupted: NAMES,
   /** The selected members that cannot take part. */
   down: NAMES,
   silent: NAMES,
   older: NAMES,
   left: NAMES,
-  /** The members with a matching handler that does not run, because it has `once`. */
+  /** The members with a matching handler that is skipped because it sets `once`. */
   withOnce: NAMES,
-  /** 0 from an agent of version 1.3.0, which has none of the following fields. */
+  /** 0 if the leader runs version 1.3.0, which also sends none of the fields below. */
   id: NUMBER,
-  /** The targets that `-skip-current` skips, or that have nothing to take back. */
+  /** The targets that `-skip-current` skips, or that have nothing to roll back. */
   current: NAMES,
-  /** The targets that have the payload and do not run it, but would catch up if it were retained. */
+  /** The hosts that already have the payload and won't deploy it now, but would catch up if it were retained. */
   outside: NAMES,
   /** True if the leading agent restarts at the end. */
   restartsLeader: FLAG,
-  /** True if it will not be retained, because too many members are out of reach. */
+  /** True if the version will not be retained, because too many members are unreachable. */
   isMinority: FLAG,
   /** What most targets ran before. */
   previous: VERSION,
   warnings: listOf(TEXT),
-  /** The capability of the leader. See capability.ts. */
+  /** The leader's capability level. See capability.ts. */
   capability: NUMBER,
   /** Only for a rollback. */
   wayBack: ROLLBACK_PLAN,
-  /** Where `-auto-rollback` would take most targets, with the whole payload, and the labels of the other versions. */
+  /**
+   * The version that `-auto-rollback` would restore on most targets, with its full payload. `others` has the labels of
+   * the versions that the remaining targets would return to.
+   */
   fallback: objectOf({ version: TEXT, payload: TEXT, files: TEXT, label: LABEL, others: NAMES }, [
     "files",
     "label",
     "others",
   ]),
-  /** True for a roll-out that changes no target's good version. There is nothing to take back after it. */
+  /** True if the rollout changes no target's good version, and so leaves nothing to roll back. */
   isRepair: FLAG,
-  /** Only for a repair that keeps all files, since version 1.9.0: true if its success would clear a bad mark. */
+  /** True if success would clear a bad mark. Set only for a repair that keeps all files, since version 1.9.0. */
   isMarkedBad: FLAG,
-  /** True if an earlier release has brought the version to all its targets. A failure then says nothing against it. */
+  /**
+   * True if an earlier release already deployed this version to all of that release's targets. In that case, a failure
+   * does not count against the version.
+   */
   isRepeat: FLAG,
   /** In a rollback: the targets that may have the bad version, but have lost their records. */
   forgotten: NAMES,
-  /** Only for a roll-out. A rollback has its label in `wayBack`. */
+  /** Only for a rollout. A rollback has its label in `wayBack`. */
   label: LABEL,
-  /** Only with `-keep-files`. It can change until the roll-out has its turn. */
+  /** Set only with `-keep-files`. May change until the rollout acquires its lease. */
   kept: KEPT_FILES,
 }, ["previous", "wayBack", "fallback", "isRepair", "isMarkedBad", "isRepeat", "forgotten", "label", "kept"]);
 export type RolloutPlan = Of<typeof ROLLOUT_PLAN>;
@@ -139,7 +145,7 @@ const RUNNING_HOST = objectOf({
 }, ["explanation"]);
 export type RunningHost = Of<typeof RUNNING_HOST>;
 
-/** `unaffected`: a rollback has nothing to take back there. `unneeded`: `only_if` has said so. */
+/** `unaffected`: a rollback has nothing to undo on the host. `unneeded`: `only_if` skipped all of its handlers. */
 export const SKIPPED_HOST = objectOf({
   member: TEXT,
   reason: oneOf("current", "unaffected", "unneeded", "left"),
@@ -158,22 +164,25 @@ const STEP_FIELDS = {
 
 const END = objectOf({
   isRetained: FLAG,
-  /** Why it was not retained, or has stopped without a failed host. Clients of version 1.3.0 print it. */
+  /**
+   * Why the version was not retained, or why the rollout stopped although no host failed. Version 1.3.0 clients print
+   * this field.
+   */
   retainFault: TEXT,
   skipped: listOf(SKIPPED_HOST),
-  /** The id of the rollback that `-auto-rollback` has started. */
+  /** The ID of the rollback that `-auto-rollback` started. */
   rollbackId: NUMBER,
-  /** After a failure: true if `-tag` no longer selects all targets. Advice must then name them. */
+  /** Set after a failure if `-tag` no longer selects all targets. Suggested commands must then name the hosts. */
   hasChangedTags: FLAG,
-  /** True if one host has stopped a rollback, and `-max-failures=1` would not risk the last healthy host. */
+  /** True if one host's failure stopped a rollback, and `-max-failures=1` would not risk the last healthy host. */
   canPassFailure: FLAG,
 }, ["rollbackId", "hasChangedTags", "canPassFailure"]);
 export type RolloutEnd = Of<typeof END>;
 
-/** For the client that has planned the roll-out. The results only grow, so it asks for the rest of them. */
+/** Progress for the client that planned the rollout. Results are append-only, so the client fetches only new ones. */
 export const ROLLOUT_PROGRESS = objectOf({
   ...STEP_FIELDS,
-  /** The present plan, until the client has a result, and again at the end. It can change after a wait. */
+  /** The current plan, which can change after a wait. Sent until the client has a result, and again at the end. */
   plan: ROLLOUT_PLAN,
   end: END,
 }, ["sending", "plan", "end"]);
@@ -193,8 +202,8 @@ const AUTO_ROLLBACK = objectOf({
 }, ["end"]);
 
 /**
- * For all other clients, and for other members. Its size does not depend on the number of hosts, so its lists can be
- * cut.
+ * Progress for all other clients, and for other members. The lists may be truncated, so that the size does not depend
+ * on the number of hosts.
  */
 export const ROLLOUT_VIEW = objectOf({
   id: NUMBER,
@@ -232,7 +241,7 @@ export const ROLLOUT_STOPPED = objectOf({
   /** The members that stopped a rollout, and the members that killed a run. */
   leaders: NAMES,
   killed: NAMES,
-  /** The members that lead a roll-out which has waited for a killed run, and goes on. */
+  /** The leaders whose rollouts were allowed to continue, because they were waiting for a run that was killed. */
   spared: NAMES,
   silent: NAMES,
   older: NAMES,

@@ -21,38 +21,44 @@ import { RESULT } from "./phases.ts";
 import { isValidRevision, REVISION, type Revision, REVISION_FIELD } from "./revision.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "./version_identity.ts";
 
-/** A release names its targets if their names have at most this length together. */
+/** A release lists its targets only if the combined length of their names is within this limit. */
 const TARGETS_LENGTH_MAX = 400;
-/** A mark has room for this many versions. */
+/** The maximum number of versions in a rollback mark. */
 export const MARK_VERSIONS_MAX = 16;
 const IDENTITY_LENGTH_MAX = 96;
 
-/** Why a run has begun. */
+/** Why a run was started. */
 export const INTENT = oneOf("release", "repair", "rollback", "catch-up");
 export type Intent = Of<typeof INTENT>;
 
 export const RELEASE_FIELDS = {
-  /** The revision at which it was requested. Its runs have this or a newer one. */
+  /** The revision at which the release was requested. Its runs have the same revision or a newer one. */
   revision: REVISION_FIELD,
   version: TEXT,
   files: TEXT,
   by: TEXT,
   from: TEXT,
-  /** Only if it has few. They tell whom it concerns even if those hosts are down, or have forgotten it. */
+  /** Identifies the affected hosts, even if they are down or have lost their records. Omitted if there are too many. */
   targets: listOf(TEXT),
-  /** True if `-tag` or `-node` has selected the targets. Missing if an older leader has led it. */
+  /** True if the targets were selected with `-tag` or `-node`. Older leaders omit this field. */
   isSelection: FLAG,
-  /** True if `-keep-files` has changed or withdrawn it at its turn. It then replaces the first record. */
+  /**
+   * True if `-keep-files` changed or withdrew the release when its turn came. This record then replaces the original
+   * one.
+   */
   isAmended: FLAG,
-  /** True if it has refused to begin. A rollback passes over it. */
+  /** True if the leader refused to start the release. Rollbacks ignore withdrawn releases. */
   isWithdrawn: FLAG,
-  /** The files that `-file` has named. Missing for an event, and if a leader before version 1.7.0 has led it. */
+  /** The files given with `-file`. Missing for events, and from leaders before version 1.7.0. */
   namedFiles: listOf(TEXT),
-  /** True if its rollout had `-retain`. Missing for an event, and if a leader before version 1.8.0 led it. */
+  /** True if the rollout used `-retain`. Missing for events, and from leaders before version 1.8.0. */
   retains: FLAG,
-  /** The selected members that were down, had left or did not answer. Missing in those cases too, and if they are many. */
+  /**
+   * The selected members that were down, had left or did not answer. Missing if there are too many, and whenever
+   * `retains` is missing.
+   */
   away: listOf(TEXT),
-  /** The id of the set that `-keep-files` took files from; "" for none. Missing if a leader before version 1.9.0 led it. */
+  /** The ID of the set that `-keep-files` took files from, or "". Missing from leaders before version 1.9.0. */
   keptFrom: TEXT,
 };
 export const OPTIONAL_RELEASE_FIELDS = [
@@ -70,18 +76,21 @@ export const OPTIONAL_RELEASE_FIELDS = [
 export const RELEASE = objectOf(RELEASE_FIELDS, [...OPTIONAL_RELEASE_FIELDS]);
 export type Release = Of<typeof RELEASE>;
 
-/** A member's part in a release, which only rises. `current`: it was skipped, because it had the version. */
+/**
+ * A member's role in a release. A role can only change to a later one in this list. `current` means that the member was
+ * skipped because it already had the version.
+ */
 export const ROLES = ["other", "target", "current"] as const;
 export const ROLE = oneOf(...ROLES.toReversed());
 export type Role = Of<typeof ROLE>;
 
-/** A release, as a member tells of it. */
+/** A release, as reported by a member. */
 export const KNOWN_RELEASE = objectOf({
   ...RELEASE_FIELDS,
   ageMs: NUMBER,
   isTarget: FLAG,
   hasSucceeded: FLAG,
-  /** True if it had a selection, but its version was later retained, or succeeded without one. */
+  /** True if the release went to selected hosts, but its version was later retained or succeeded without a filter. */
   isPromoted: FLAG,
 }, [
   ...OPTIONAL_RELEASE_FIELDS,
@@ -90,9 +99,9 @@ export const KNOWN_RELEASE = objectOf({
 ]);
 export type KnownRelease = Of<typeof KNOWN_RELEASE>;
 
-/** A run, as far as it matters for a rollback. */
+/** The details of a run that matter for a rollback. */
 export const PAST_RUN = objectOf({
-  /** Missing if an older agent has run it without a record. */
+  /** Missing if an older agent ran the handler without recording the run. */
   version: TEXT,
   payload: TEXT,
   files: TEXT,
@@ -106,31 +115,31 @@ export const PAST_RUN = objectOf({
   by: TEXT,
   from: TEXT,
   ageMs: NUMBER,
-  /** True if the host has recorded neither files nor an intent. The run is an old one, or both were lost. */
+  /** True if the host recorded neither files nor an intent. Either the run is old, or both fields were lost. */
   mayLackFiles: FLAG,
 }, ["version", "payload", "files", "revision", "wasCurrent", "mayLackFiles"]);
 export type PastRun = Of<typeof PAST_RUN>;
 
 const IDENTITY = objectOf({ version: TEXT, files: TEXT });
 
-/** The mark that a rollback leaves on a host. It says which runs are taken back, also those that have yet to end. */
+/** The mark that a rollback leaves on a host. It identifies the runs that are undone, including unfinished ones. */
 export const ROLLBACK_MARK = objectOf({
   versions: listOf(IDENTITY),
-  /** The version that the user has named. With it, all other versions are taken back, whatever `versions` says. */
+  /** The version that the user named. If set, all other versions are rolled back, regardless of `versions`. */
   to: IDENTITY,
-  /** The first release that is taken back; missing if its revision is unknown. */
+  /** The revision of the first release to undo. Missing if unknown. */
   since: REVISION,
-  /** The revision of the rollback; missing until it has its turn. */
+  /** The rollback's own revision. Missing until the rollback acquires its lease. */
   until: REVISION,
 }, ["to", "since", "until"]);
 export type RollbackMark = Of<typeof ROLLBACK_MARK>;
 
-/** True if a record can name these members. */
+/** True if the list of names is short enough to store in a record. */
 export function areFew(members: readonly string[]): boolean {
   return members.join(" ").length <= TARGETS_LENGTH_MAX;
 }
 
-/** True if a release or a turn from another member is within the limits of what a member stores. */
+/** True if a release or turn received from another member is within the storage limits. */
 export function isValidRelease(release: Release): boolean {
   const { revision, version, files = "", by, from, targets = [], away = [], namedFiles = [] } = release;
   return isValidRevision(revision) && areFew(targets) && areFew(away) &&
@@ -144,28 +153,28 @@ export function isValidMark({ versions, to, since, until }: RollbackMark): boole
     [...versions, ...to ? [to] : []].every((each) => identityKey(each).length <= IDENTITY_LENGTH_MAX);
 }
 
-/** No event has this log, so it marks the revisions that {@linkcode eventRevisionOf} has made. */
+/** No real event has this log ID, so it identifies revisions created by {@linkcode eventRevisionOf}. */
 const UNORDERED_LOG = Number.MAX_SAFE_INTEGER;
 
-/** A revision for an event that has none: it comes after this stamp, and its Lamport time orders such events. */
+/** Creates a revision after `stamp` for an event that has none. These revisions are ordered by Lamport time. */
 export function eventRevisionOf(stamp: number, lTime: string): Revision {
   return { stamp, log: UNORDERED_LOG, number: Math.min(Number(lTime), Number.MAX_SAFE_INTEGER) };
 }
 
-/** Hosts can give one event different stamps, but its Lamport time is the same on all. */
+/** Hosts may assign different stamps to the same event, but its Lamport time is the same everywhere. */
 function isBefore(a: Revision, b: Revision): boolean {
   return a.log === UNORDERED_LOG && b.log === UNORDERED_LOG ? a.number < b.number : isNewer(b, a);
 }
 
 type Markable = Pick<PastRun, "version" | "files" | "revision" | "intent">;
 
-/** True if the mark applies to a run. It applies to none without a revision. */
+/** True if the mark applies to the run. Always false for a run without a revision. */
 export function isMarkedBy({ versions, to, since, until }: RollbackMark, run: Markable): boolean {
   const { revision, version, files } = run;
   if (revision === undefined || version === undefined) return false;
   if (since && isBefore(revision, since) || until && !isNewer(until, revision)) return false;
   if (to !== undefined) return version !== to.version || Boolean(files) && files !== to.files;
-  // A rollback is no release, so only a rollback to a named version undoes it.
+  // A rollback is not a release, so only a rollback to a named version can undo it.
   return run.intent !== "rollback" && versions.some((each) => isCompatible(each, identityOf(run)));
 }
 
@@ -173,13 +182,13 @@ export function isGoodRun({ state, isTakenBack }: Pick<PastRun, "state" | "isTak
   return state === "ok" && !isTakenBack;
 }
 
-/** A good version. `files` is missing if the host does not know the set of a retained value. */
+/** `files` is missing if the good version is a retained value whose file set the host does not know. */
 export const GOOD_VERSION = objectOf({ version: TEXT, files: TEXT }, ["files"]);
 export type GoodVersion = Of<typeof GOOD_VERSION>;
 
 /**
- * @param runs the oldest first.
- * @param value the retained value, unless it was taken back on this host.
+ * @param runs oldest first.
+ * @param value the retained value, unless it was rolled back on this host.
  */
 export function goodVersionOf(
   runs: readonly Omit<PastRun, "ageMs">[],
@@ -195,7 +204,7 @@ export function goodVersionOf(
   return success?.version === undefined ? undefined : identityOf(success);
 }
 
-/** True if a deployment of this version is a release for a host. Files count only where a handler takes them. */
+/** True if deploying this version counts as a release for a host. Files matter only if a handler accepts them. */
 export function changesGoodVersion(
   { version, files }: VersionIdentity,
   good: GoodVersion | undefined,
@@ -205,8 +214,8 @@ export function changesGoodVersion(
 }
 
 /**
- * The most exact of the records that members have of one release. A host that takes no files knows none for an event,
- * and members of earlier versions do not record the newer fields.
+ * Builds the most complete record of a release from the members' copies. The copies can differ: a host that accepts no
+ * files doesn't know an event's file set, and older agents don't record the newer fields.
  */
 export function bestRecord<
   T extends Pick<Release, "files" | "isAmended" | "namedFiles" | "retains" | "away" | "keptFrom">,
@@ -227,12 +236,12 @@ export function bestRecord<
   };
 }
 
-/** Sorts the oldest first. */
+/** Sorts oldest first. */
 export function byRevision(a: { readonly revision: Revision }, b: { readonly revision: Revision }): number {
   return Number(isNewer(a.revision, b.revision)) - Number(isNewer(b.revision, a.revision));
 }
 
-/** True if a run has the version of a release, and is not older. */
+/** True if the run has the release's version and is not older than the release. */
 export function belongsTo(run: Pick<PastRun, "version" | "files" | "revision">, release: Release): boolean {
   return run.revision !== undefined && !isNewer(release.revision, run.revision) &&
     isCompatible(identityOf(run), identityOf(release));

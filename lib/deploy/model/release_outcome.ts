@@ -9,32 +9,36 @@ import type { Revision } from "./revision.ts";
 import type { VersionIdentity } from "./version_identity.ts";
 
 /**
- * `failed`: a release was stopped after a host had begun it, which marks its version bad. `not-begun`: a release ended
- * before any host had begun it. Any other end without a success says nothing, and is not recorded.
+ * `failed`: the release was stopped after a host started deploying it, which marks its version bad.
+ * `not-begun`: the release ended before any host started deploying it.
+ * Any other unsuccessful ending says nothing about the version, and is not recorded.
  */
 const KINDS = ["succeeded", "failed", "rollback", "auto-rollback", "not-begun"] as const;
 
 export const RELEASE_OUTCOME = objectOf({
   kind: oneOf(...KINDS),
-  /** For a roll-out, this has its version, and both revisions are that of its request. */
+  /** For a rollout, the mark holds its version, and both `since` and `until` are the revision of its request. */
   mark: ROLLBACK_MARK,
   /**
-   * The selected members; missing for all. If they are many, each member is told only of itself, and of those that are
-   * away.
+   * The selected members. If missing, the outcome applies to all members. If the list is too long, each member is told
+   * only about itself and the absent members.
    */
   hosts: listOf(TEXT),
-  /** The hosts on which a release failed, or which a stopped release did not reach. Missing if they are many. */
+  /** The hosts on which a release failed, or which a stopped release did not reach. Omitted if there are too many. */
   failedHosts: listOf(TEXT),
   /** True if something other than failures stopped the release. Version 1.7.0 would reject a new `kind` for this. */
   wasStopped: FLAG,
   /** True for a success without `-tag` or `-node`. A missing `hosts` does not prove that: it may have been too long. */
   isForAll: FLAG,
-  /** The hosts that something else had broken before a rollback. Missing if they are many, and before version 1.9.0. */
+  /**
+   * The hosts that were already failing before a rollback, for unrelated reasons. Missing if there are too many, and
+   * before version 1.9.0.
+   */
   alreadyFailing: listOf(TEXT),
 }, ["hosts", "failedHosts", "wasStopped", "isForAll", "alreadyFailing"]);
 export type ReleaseOutcome = Of<typeof RELEASE_OUTCOME>;
 
-/** The field `mark` for a roll-out. */
+/** Builds the `mark` field of a rollout's outcome. */
 export function markOfRollout(version: VersionIdentity, revision: Revision): RollbackMark {
   return { versions: [version], since: revision, until: revision };
 }
@@ -45,7 +49,7 @@ export function isValidOutcome(
   return KINDS.includes(kind) && isValidMark(mark) && [hosts, failedHosts, alreadyFailing].every(areFew);
 }
 
-/** When it has happened, in the order of its name. */
+/** The outcome's position in the sequence of deployments for its event name. */
 export function revisionOfOutcome({ mark }: Pick<ReleaseOutcome, "mark">): Revision {
   return mark.until!;
 }

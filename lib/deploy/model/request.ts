@@ -10,7 +10,7 @@ import type { RollbackMark } from "./release.ts";
 import { REVISION, type Revision } from "./revision.ts";
 import { decodeIdentityKey, identityKey, identityOf } from "./version_identity.ts";
 
-/** What a roll-out and a rollback have in common. */
+/** What a rollout and a rollback have in common. */
 export interface CommonRequest extends Partial<SentOptions> {
   readonly name: string;
   readonly filterNodes: readonly string[];
@@ -21,14 +21,14 @@ export interface CommonRequest extends Partial<SentOptions> {
 
 export interface RolloutRequest extends CommonRequest {
   readonly payload: Uint8Array | null;
-  /** The id of the set that the client has uploaded. */
+  /** The ID of the file set that the client uploaded. */
   readonly files?: string | undefined;
   /** The names of the uploaded files. */
   readonly namedFiles?: readonly string[] | undefined;
 }
 
 export interface RollbackRequest extends CommonRequest {
-  /** The version to go to. Without it, the records decide. */
+  /** The version to restore. If omitted, it is chosen from the hosts' records. */
   readonly version?: string | undefined;
 }
 
@@ -39,29 +39,29 @@ const OPTION_SCHEMAS = Object.fromEntries(
   readonly [Key in keyof CheckedOptions]: Schema<CheckedOptions[Key]>;
 };
 
-/** A request after its validation, with all defaults filled in. `checkMs` is 0 if each host decides. */
+/** A validated request, with all defaults filled in. `checkMs` is 0 if each host uses its own check timeout. */
 export const SETTINGS = objectOf({
   name: TEXT,
   /** In base64. */
   payload: TEXT,
   version: TEXT,
-  /** The id of its set of files; "" for none. */
+  /** The file set ID, or "" if there are no files. */
   files: TEXT,
   namedFiles: listOf(TEXT),
   kept: KEPT_FILES,
-  /** What the plan must say about the kept files. */
+  /** A warning about the kept files, to be included in the plan. */
   keptWarning: TEXT,
   by: TEXT,
   filterNodes: listOf(TEXT),
   filterTags: mapOf(TEXT),
   /** For a rollback: the members that stay selected, although their tags may no longer match. */
   alsoNodes: listOf(TEXT),
-  /** The keys (see `identityKey`) of the versions that a rollback takes back. Any other roll-out has none. */
+  /** The keys (see `identityKey`) of the versions that a rollback undoes. Empty unless this is a rollback. */
   takesBack: listOf(TEXT),
-  /** For a rollback: its first release, and whether the user has named the version. See `ROLLBACK_MARK`. */
+  /** For a rollback: the first release to undo, and whether the user named a version. See `ROLLBACK_MARK`. */
   since: REVISION,
   hasNamedVersion: FLAG,
-  /** True for the rollback that `-auto-rollback` has started. */
+  /** True for a rollback started by `-auto-rollback`. */
   isAutomatic: FLAG,
   ...OPTION_SCHEMAS,
 }, ["kept", "keptWarning", "alsoNodes", "since", "hasNamedVersion", "isAutomatic"]);
@@ -88,7 +88,7 @@ export function settingsOf(request: RolloutRequest): Settings {
   };
 }
 
-/** Resets the options that a rollback lacks to their defaults. */
+/** Restores the defaults of the options that don't apply to rollbacks. */
 export function withoutForwardOptions(settings: Settings): Settings {
   const forward = OPTIONS.map(([, option]) => option).filter(({ isForwardOnly }) => isForwardOnly);
   const defaults = forward.map((option) => [option.setting, checkOption(option, undefined)]);
@@ -103,7 +103,7 @@ export function hasSelection({ filterNodes, filterTags }: Settings): boolean {
   return filterNodes.length + Object.keys(filterTags).length > 0;
 }
 
-/** Makes a rollback of these settings. If the mark has a named version, that must be the version of the settings. */
+/** Turns these settings into rollback settings. If the mark names a version, the settings must have that version. */
 export function withMark(settings: Settings, { versions, to, since }: RollbackMark): Settings {
   return {
     ...settings,
@@ -113,7 +113,10 @@ export function withMark(settings: Settings, { versions, to, since }: RollbackMa
   };
 }
 
-/** What a rollback takes back. @param until its revision; undefined before its first turn. */
+/**
+ * Builds the mark that identifies what a rollback undoes.
+ * @param until the rollback's revision, or undefined before its first turn.
+ */
 export function markOf(settings: Settings, until: Revision | undefined): RollbackMark {
   const { takesBack, since, hasNamedVersion } = settings;
   return {
@@ -124,7 +127,10 @@ export function markOf(settings: Settings, until: Revision | undefined): Rollbac
   };
 }
 
-/** Reads a valid amount, such as `2` or `25%`. @param round rounds the result of a share. */
+/**
+ * Converts a validated amount, such as `2` or `25%`, to a number of hosts.
+ * @param round rounds the result if the amount is a percentage.
+ */
 export function amountOf(text: string, total: number, round: (share: number) => number = Math.floor): number {
   return text.endsWith("%") ? round(total * parseInt(text) / 100) : parseInt(text);
 }

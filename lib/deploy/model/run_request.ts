@@ -6,23 +6,23 @@ import type { RetainedEntry } from "./entry.ts";
 import type { Intent } from "./release.ts";
 import type { Revision } from "./revision.ts";
 
-/** A request to run the handlers of a name. */
+/** A request to run the handlers for an event name. */
 export interface RunRequest {
   readonly trigger: "rollout" | "catch-up" | "event";
   readonly name: string;
   /** In base64. */
   readonly payload: string;
   readonly lTime: string;
-  /** Undefined for the event of an older member. */
+  /** Undefined for an event sent by an older agent. */
   readonly revision: Revision | undefined;
-  /** The user, and the member that has sent the request; "" if unknown. */
+  /** The user and the member that sent the request. Each is "" if unknown. */
   readonly by: string;
   readonly from: string;
-  /** The id of the set of files that a leader has named. */
+  /** The ID of the file set that the leader specified. */
   readonly files?: string;
-  /** Why a leader has started it. Leaders before version 1.6.0 do not tell. */
+  /** Why the leader started the run. Missing from leaders before version 1.6.0. */
   readonly intent?: Intent;
-  /** True for an event that waited for its handler when the agent stopped. */
+  /** True for an event that was still queued for its handler when the agent stopped. */
   readonly isRestored?: boolean;
   /** True if another handler has already started for this request. */
   readonly hasBegun?: boolean;

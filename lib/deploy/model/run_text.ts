@@ -6,10 +6,10 @@ import { ageText, listNames } from "../../base/human_text.ts";
 import type { FailedRun, RunGroup, RunSummary } from "./inventory.ts";
 import type { PresentVersion } from "./progress.ts";
 
-/** A text lists at most this many versions. */
+/** The maximum number of versions listed in one message. */
 const LISTED_MAX = 8;
 
-/** Such as `by alice on lb`, or `from lb` if the user is unknown; "" if the member is unknown too. */
+/** For example, `by alice on lb`, or `from lb` if the user is unknown. Returns "" if the member is unknown too. */
 export function requesterText({ by, from }: { readonly by: string; readonly from: string }): string {
   if (by !== "") return `by ${by} on ${from}`;
   return from === "" ? "" : `from ${from}`;
@@ -19,7 +19,7 @@ export function versionText({ version, label }: Pick<RunGroup, "version" | "labe
   return version === undefined ? "(unknown)" : label || version || "(no payload)";
 }
 
-/** Such as `FAILED 5 min ago, by alice on lb: exit status 3`. */
+/** For example, `FAILED 5 min ago, by alice on lb: exit status 3`. */
 export function runText(run: RunSummary): string {
   const { state, ageMs, failedAgeMs = ageMs, failure } = run;
   const stateText = state === "ok" ? "" : state === "failed" ? "FAILED " : `${state.toUpperCase()}, began `;
@@ -30,12 +30,12 @@ export function runText(run: RunSummary): string {
   }`;
 }
 
-/** Such as `FAILED on web1 5 min ago, and was taken back: exit status 3`. */
+/** For example, `FAILED on web1 5 min ago, and was taken back: exit status 3`. */
 export function takenBackText({ member, ageMs, failure }: FailedRun): string {
   return `FAILED on ${member} ${ageText(ageMs)}, and was taken back${failure && `: ${failure}`}`;
 }
 
-/** Such as `Now v2 runs on web1 and web2; v3 has failed on web3`. */
+/** For example, `Now v2 runs on web1 and web2; v3 has failed on web3`. */
 export function presentText(versions: readonly PresentVersion[]): string {
   const parts = versions.slice(0, LISTED_MAX).map((each) =>
     `${versionText(each)} ${each.hasFailed ? "has failed" : "runs"} on ${listNames(each.members)}`

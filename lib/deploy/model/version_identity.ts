@@ -1,19 +1,19 @@
 /** Identifies a version by its payload and its files. Changing either one produces a different version. */
 
 export interface VersionIdentity {
-  /** The text that stands for the payload. See `versionOf`. */
+  /** The version string derived from the payload. See `versionOf`. */
   readonly version: string;
-  /** The id of the set of files; "" for none. */
+  /** The file set ID, or "" if there are no files. */
   readonly files: string;
 }
 
-/** A run, a lease or a request, as messages and files have it. Both fields can be missing there. */
+/** A run, lease or request as it appears on the wire or on disk, where either field may be missing. */
 export interface Versioned {
   readonly version?: string | undefined;
   readonly files?: string | undefined;
 }
 
-/** No version contains a line end. */
+/** A version never contains a newline. */
 const KEY_SEPARATOR = "\n";
 
 export function identityOf({ version = "", files = "" }: Versioned): VersionIdentity {
@@ -24,17 +24,17 @@ export function isSameIdentity(a: VersionIdentity, b: VersionIdentity): boolean 
   return a.version === b.version && a.files === b.files;
 }
 
-/** True if both can be one version. A host that takes no files records none, so "" fits every set. */
+/** True if both could be the same version. A host that accepts no files records none, so "" matches any set. */
 export function isCompatible(a: VersionIdentity, b: VersionIdentity): boolean {
   return a.version === b.version && (a.files === b.files || a.files === "" || b.files === "");
 }
 
-/** Each identity once, in the order of their first appearances. */
+/** Removes duplicates, preserving the order of first appearance. */
 export function distinct(identities: readonly VersionIdentity[]): VersionIdentity[] {
   return [...new Map(identities.map((identity) => [identityKey(identity), identity])).values()];
 }
 
-/** The identity as one text, for the key of a map. A saved roll-out has such keys, so their form must not change. */
+/** Encodes an identity as a map key. Saved rollouts contain these keys, so the format must not change. */
 export function identityKey({ version, files }: VersionIdentity): string {
   return files ? version + KEY_SEPARATOR + files : version;
 }
@@ -44,14 +44,14 @@ export function decodeIdentityKey(key: string): VersionIdentity {
   return identityOf({ version, files });
 }
 
-/** Such as `v2`, or `v2@3fa9c1d2` if one of the others has the same payload with other files. */
+/** Returns a label such as `v2`, or `v2@3fa9c1d2` if one of `others` has the same payload but different files. */
 export function labelOf(identity: VersionIdentity, others: readonly VersionIdentity[]): string {
   const { version, files } = identity;
   const isAmbiguous = others.some((other) => other.version === version && !isSameIdentity(other, identity));
   return files !== "" && isAmbiguous ? `${version}@${files}` : version;
 }
 
-/** The field `label` of a message. It is missing where the version alone is clear. */
+/** Builds a message's `label` field, which is omitted if the version alone is unambiguous. */
 export function labelField(
   identity: VersionIdentity,
   others: readonly VersionIdentity[],
@@ -60,7 +60,7 @@ export function labelField(
   return label === identity.version ? {} : { label };
 }
 
-/** The identities that a user can mean with a word: a version, the id of a set, or both as in a label. */
+/** Finds the identities that match the user's input: a version, a file set ID, or a label that combines both. */
 export function meantBy(word: string, identities: readonly VersionIdentity[]): VersionIdentity[] {
   const exact = identities.find((identity) => identityKey(identity) === word);
   if (exact !== undefined) return [exact];
