@@ -11,41 +11,42 @@ import { type Cluster, isCallable } from "../peers/cluster.ts";
 import { decodeLease, encodeLease, encodeLeaseId, type Lease, LEASE_MS, type LeaseOwner } from "./lease.ts";
 
 /**
- * The number of members that give the lease. With several, it outlasts the reboot of one of them, and two leaders with
- * slightly different member lists still ask a common one.
+ * The number of members that grant the lease. Using several lets the lease survive one arbiter's reboot, and means that
+ * two leaders with slightly different member lists still share an arbiter.
  */
 const ARBITERS = 3;
-/** The search for arbiters ends after this many members. Library members and version 1.3.0 give no lease. */
+/** The maximum number of members to try as arbiters. Library members and version 1.3.0 don't grant leases. */
 const CANDIDATES_MAX = 16;
 const ANSWER_MS = 2_000;
-/** A renewal also tells whether another roll-out waits. */
+/** A renewal also reveals whether another rollout is waiting. */
 const RENEW_MS = 2_000;
 
 /** What the holder knows about its lease. */
 export interface BatchLeaseState {
-  /** Empty while it has no lease. */
+  /** Empty while the lease is not held. */
   readonly claims: readonly string[];
-  /** True if a host has started with it. */
+  /** True if a host has started deploying under this lease. */
   readonly isUsed: boolean;
-  /** True if another roll-out waits for it. */
+  /** True if another rollout is waiting for the lease. */
   readonly isWanted: boolean;
   /**
-   * True if no further host may start with it: a waiting roll-out could start a host, or the lease may have expired.
+   * True if no more hosts may start under this lease, either because a waiting rollout is ready to start a host, or
+   * because the lease may have expired.
    */
   readonly isOver: boolean;
 }
 
 export const NO_BATCH_LEASE: BatchLeaseState = { claims: [], isUsed: false, isWanted: false, isOver: false };
 
-/** The leader's side of the lease. granted_leases.ts has the side of the arbiters. */
+/** The leader's side of the lease. See granted_leases.ts for the arbiters' side. */
 export class BatchLease {
   readonly #cluster: Cluster;
-  /** The members that may have the lease, or may have it in their queue. */
+  /** The members that may have granted or queued the lease. */
   readonly #asked = new Set<string>();
   #lease: Lease;
   #state = NO_BATCH_LEASE;
   #renewedMs = -Infinity;
-  /** The requests run one after the other, so that the return of the lease never overtakes a request for it. */
+  /** Requests are sent one at a time, so that releasing the lease never overtakes a request to acquire it. */
   #requests: Promise<unknown> = Promise.resolve();
 
   constructor(cluster: Cluster, { ownerId, name, version, by, from }: LeaseOwner) {
@@ -64,7 +65,7 @@ export class BatchLease {
     };
   }
 
-  /** After half of its time without a renewal, the lease counts as over. */
+  /** The lease counts as over once half of its lifetime passes without a renewal. */
   get state(): BatchLeaseState {
     const isOld = this.#state.claims.length > 0 &&
       this.#cluster.clock.nowMs() - this.#renewedMs > LEASE_MS / 2;
@@ -72,9 +73,9 @@ export class BatchLease {
   }
 
   /**
-   * Gets the lease from all arbiters, or from none.
-   * @param canStart false if no host is spare, so that the lease would be of no use yet.
-   * @returns the conflicting lease, if there is one. This one then waits in the queue behind it.
+   * Acquires the lease from all arbiters, or from none.
+   * @param canStart false if no host can be spared, so the rollout could not use the lease yet.
+   * @returns the conflicting lease, if any. This request is then queued behind it.
    */
   acquire(claims: readonly string[], canStart: boolean): Promise<Lease | undefined> {
     return this.#serially(async () => {
@@ -91,18 +92,18 @@ export class BatchLease {
     });
   }
 
-  /** Continues with the lease that this agent had before its restart. */
+  /** Restores the lease that this agent held before it restarted. */
   restore(claims: readonly string[]): void {
     this.#lease = { ...this.#lease, claims };
     this.#state = { ...NO_BATCH_LEASE, claims, isOver: claims.length > 0 };
   }
 
-  /** Call it when a host starts. See {@linkcode BatchLeaseState.isUsed}. */
+  /** Call this when a host starts deploying. See {@linkcode BatchLeaseState.isUsed}. */
   onStarted(): void {
     if (this.#state.claims.length > 0) this.#state = { ...this.#state, isUsed: true };
   }
 
-  /** Call it often while the lease is held. */
+  /** Call this frequently while the lease is held. */
   renewIfDue(): void {
     const { isOver } = this.state;
     if (this.#state.claims.length === 0 || this.#cluster.clock.nowMs() - this.#renewedMs < RENEW_MS) return;
@@ -116,7 +117,7 @@ export class BatchLease {
     return this.#renew();
   }
 
-  /** Gives the lease back, or leaves its queue. */
+  /** Releases the lease, or cancels a queued request for it. */
   giveBack(): Promise<void> {
     this.#state = NO_BATCH_LEASE;
     return this.#serially(() => this.#returnToArbiters());
@@ -128,7 +129,7 @@ export class BatchLease {
       if (this.#state.claims.length === 0) return;
       const answers = [...(await this.#askArbiters(false)).values()];
       if (this.#state.claims.length === 0) return;
-      // An arbiter of version 1.4.0 does not know whether the other roll-out could start a host.
+      // An arbiter of version 1.4.0 does not know whether the other rollout could start a host.
       const isOver = answers.some((facts) => isRefusal(facts) || (facts.isWantedToStart ?? facts.isWanted));
       const isWanted = answers.some(({ isWanted }) => isWanted);
       this.#state = { ...this.#state, isWanted, isOver: this.#state.isOver || isOver };
@@ -136,8 +137,8 @@ export class BatchLease {
   }
 
   /**
-   * Asks the arbiters in the order of their names, so that the first arbiter decides between two leaders.
-   * @returns the answers by their names.
+   * Asks the arbiters in name order, so that the first arbiter breaks the tie between two leaders.
+   * @returns the replies, keyed by member name.
    */
   async #askArbiters(stopsAtRefusal: boolean): Promise<Map<string, HostFacts>> {
     const { roster, calls } = this.#cluster;
@@ -159,7 +160,7 @@ export class BatchLease {
     return answers;
   }
 
-  /** @param waitingAt a member in whose queue the lease stays. */
+  /** @param waitingAt a member at which the request should stay queued. */
   async #returnToArbiters(waitingAt?: string): Promise<void> {
     const members = [...this.#asked].filter((member) => member !== waitingAt);
     for (const member of members) this.#asked.delete(member);

@@ -12,9 +12,11 @@ import { BatchLease } from "./batch_lease.ts";
 import { drainClaim } from "./lease.ts";
 
 /**
- * Calls `work` if this host gets the batch lease for these services, and another host serves each of them. The lease is
- * not renewed, so that a run that hangs blocks no roll-out. By the time that it expires, gossip has told all members of
- * the drain.
+ * Calls `work` if this host acquires the batch lease for these services, and another host is serving each of them.
+ * Services that no other live host offers are ignored.
+ *
+ * The lease is never renewed, so a hung run cannot block rollouts. By the time the lease expires, all members have
+ * learned of the drain through gossip.
  */
 export async function whenSpare(
   cluster: Cluster,

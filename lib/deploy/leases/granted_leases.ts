@@ -4,9 +4,9 @@ import { type HostFacts, WATCH } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { encodeLease, encodeLeaseId, isSameLease, type Lease, LEASE_MS, type LeaseId } from "./lease.ts";
 
-/** A leader that waits keeps its position in the queue if it asks again within this time. */
+/** A waiting leader keeps its place in the queue if it asks again within this time. */
 const QUEUED_MS = 3_000;
-/** The limit for each of the granted, the queued and the lost leases. */
+/** Applies separately to the granted, queued and lost leases. */
 const LEASES_MAX = 128;
 
 export type LeaseReply = Pick<HostFacts, "holder" | "isLost" | "isWanted" | "isWantedToStart">;
@@ -14,26 +14,26 @@ export type LeaseReply = Pick<HostFacts, "holder" | "isLost" | "isWanted" | "isW
 /** A granted or a queued lease. */
 interface LeaseRequest {
   readonly lease: Lease;
-  /** When its leader last asked for it, or said that it still needs it. */
+  /** When the leader last requested the lease, or confirmed that it still needs it. */
   atMs: number;
-  /** True while this member asks the leader whether it still needs the lease. */
+  /** True while this member is asking the leader whether it still needs the lease. */
   isAsking?: boolean;
 }
 
-/** The keys of its collections come from {@linkcode encodeLeaseId}. */
+/** All collections are keyed by {@linkcode encodeLeaseId}. */
 export class GrantedLeases {
   readonly #cluster: Cluster;
   readonly #granted = new Map<number, LeaseRequest>();
-  /** The refused ones, in the order of their first requests. */
+  /** Refused requests, in the order in which they first arrived. */
   readonly #queue = new Map<number, LeaseRequest>();
-  /** Those that this member has taken away. It refuses them until their leaders give them back. */
+  /** Expired or revoked leases. This member refuses them until their leaders release them. */
   readonly #lost = new Set<number>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  /** The leases of the roll-outs that this member knows to be running. */
+  /** The leases of the rollouts that this member knows to be running. */
   get running(): Lease[] {
     return [...this.#granted.values()].filter((grant) =>
       grant.lease.kind === "rollout" && !this.#isExpired(grant)
@@ -41,7 +41,7 @@ export class GrantedLeases {
       .map(({ lease }) => lease);
   }
 
-  /** Grants or renews a lease, or queues it behind the one with which it conflicts. */
+  /** Grants or renews a lease, or queues the request behind a conflicting lease. */
   request(lease: Lease): LeaseReply {
     const key = encodeLeaseId(lease);
     if (this.#lost.has(key)) return { isLost: true, isWanted: false };
@@ -61,12 +61,12 @@ export class GrantedLeases {
     };
   }
 
-  /** Ends a lease that its leader gives back. The leader may then ask for it again. */
+  /** Drops a lease that its leader released. The leader may then request it again. */
   onReturned(id: LeaseId): void {
     this.#forget(id);
   }
 
-  /** Takes both leases of a roll-out away. Its leader learns of that with its next request. */
+  /** Revokes both of a rollout's leases. The leader finds out on its next request. */
   revoke(ownerId: number): void {
     this.#takeAway({ kind: "rollout", ownerId });
     this.#takeAway({ kind: "batch", ownerId });
@@ -79,7 +79,7 @@ export class GrantedLeases {
     this.#lost.delete(key);
   }
 
-  /** Ends a lease without the consent of its leader, and remembers that for the leader's next request. */
+  /** Ends a lease without its leader's consent, and marks it as lost so that the next request is refused. */
   #takeAway(id: LeaseId): void {
     const key = encodeLeaseId(id);
     if (!this.#granted.delete(key)) return;
@@ -87,7 +87,7 @@ export class GrantedLeases {
     trim(this.#lost);
   }
 
-  /** A granted lease that excludes this one, or else a queued one that excludes it and has waited longer. */
+  /** Finds a conflicting lease that is already granted or, failing that, is ahead in the queue. */
   #conflictOf(lease: Lease): LeaseRequest | undefined {
     const conflicts = (other: LeaseRequest) => excludes(lease, other.lease);
     const holder = this.#granted.values().find(conflicts);
@@ -98,9 +98,9 @@ export class GrantedLeases {
   }
 
   /**
-   * Ends a lease that was not renewed in time, unless its leader answers that it still needs it. The question is
-   * necessary, because the leader of a large fleet renews its lease at only some members in time. Its traffic would
-   * otherwise grow with the square of the fleet.
+   * Ends a lease that was not renewed in time, unless its leader confirms that it still needs the lease. We have to
+   * ask, because in a large cluster the leader renews on time with only some of the members. Renewing with all of them
+   * would make traffic grow quadratically with cluster size.
    */
   async #endIfAbandoned(grant: LeaseRequest): Promise<void> {
     const { clock, calls } = this.#cluster;
@@ -116,7 +116,7 @@ export class GrantedLeases {
     else if (this.#isExpired(grant)) this.#takeAway(lease);
   }
 
-  /** A leader that restarts has more time, unless it was removed from the cluster meanwhile. */
+  /** A restarting leader gets extra time, unless it has since been removed from the cluster. */
   #isExpired({ lease, atMs }: LeaseRequest): boolean {
     const { clock, roster } = this.#cluster;
     const awayMs = roster.member(lease.from) === undefined ? 0 : Math.min(LIMITS_MAX.restartMs, lease.awayMs);
@@ -124,7 +124,7 @@ export class GrantedLeases {
   }
 }
 
-/** True if two different leases claim the same, or one claims what the other reserves. */
+/** True if two different leases share a claim, or one claims what the other reserves. */
 function excludes(a: Lease, b: Lease): boolean {
   const overlap = (some: readonly string[], others: readonly string[]) =>
     !new Set(some).isDisjointFrom(new Set(others));
@@ -132,7 +132,7 @@ function excludes(a: Lease, b: Lease): boolean {
     (overlap(a.claims, [...b.claims, ...b.reserves]) || overlap(a.reserves, b.claims));
 }
 
-/** Forgets the oldest entry above the limit. */
+/** Evicts the oldest entry if the list is over the limit. */
 function trim(list: Map<number, LeaseRequest> | Set<number>): void {
   if (list.size > LEASES_MAX) list.delete(list.keys().next().value!);
 }

@@ -24,21 +24,21 @@
  */
 import type { LeaseMessage } from "../peers/calls.ts";
 
-/** A member may take a lease away if it was not renewed for this time. */
+/** A member may end a lease that has not been renewed for this long. */
 export const LEASE_MS = 15_000;
 
 export interface LeaseId {
   readonly kind: "rollout" | "batch";
-  /** The id of the roll-out or catch-up that has asked for it. An automatic rollback keeps that of its roll-out. */
+  /** The ID of the rollout or catch-up that requested the lease. An automatic rollback keeps its rollout's ID. */
   readonly ownerId: number;
 }
 
 export type Lease = LeaseId & Omit<LeaseMessage, "id">;
 
-/** The deployment that asks for a lease. A leader that must wait for the lease names this owner to its user. */
+/** The deployment that requests a lease. A leader that has to wait for the lease shows this owner to its user. */
 export type LeaseOwner = Pick<Lease, "ownerId" | "name" | "version" | "files" | "by" | "from">;
 
-/** On the wire, the sign of the id tells the kind. The number also serves as the key of a lease in a map. */
+/** On the wire, the sign of the ID encodes the kind of lease. The encoded ID is also used as a map key. */
 export function encodeLeaseId({ kind, ownerId }: LeaseId): number {
   return kind === "rollout" ? ownerId : -ownerId;
 }
@@ -59,10 +59,10 @@ export function decodeLease({ id, ...fields }: LeaseMessage): Lease {
   return { ...fields, ...decodeLeaseId(id) };
 }
 
-/** The claims of the lease of a roll-out. */
+/** Claims used by rollout leases. */
 export const nameClaim = (name: string): string => `name:${name}`;
 export const serviceClaim = (service: string): string => `service:${service}`;
 
-/** The claims of the lease of a batch. */
+/** Claims used by batch leases. */
 export const REBOOT_CLAIM = "batch-reboot";
 export const drainClaim = (service: string): string => `batch-service:${service}`;

@@ -21,26 +21,29 @@ import {
 } from "./lease.ts";
 
 const RENEW_MS = LEASE_MS / 3;
-/** The number of members that get each renewal. The others ask the leader before they end the lease. */
+/** The number of members contacted per renewal. The other members check with the leader before ending the lease. */
 const RENEWED_MAX = 16;
-/** The leader waits at most this long for the members to confirm that they have the lease back. */
+/** How long the leader waits for the members to acknowledge that the lease was released. */
 const RETURN_MS = 1_000;
 /**
- * The pause before a refused renewal is repeated. After its restart, a member can grant the lease to a waiting roll-out
- * for a moment.
+ * The delay before retrying a refused renewal. A member that just restarted may briefly grant the lease to a waiting
+ * rollout.
  */
 const RETRY_MS = 2_000;
 const RESTARTING_MAX = 64;
 
-/** How the lease reaches the members. It travels with the request for their facts, which the leader also keeps. */
+/** Sends lease requests to the members. They piggyback on the requests for host facts, which the leader stores. */
 export interface LeaseChannel {
-  /** Asks a member for its facts, and for the lease if there is one. @returns undefined without an answer. */
+  /**
+   * Requests a member's facts, and also the lease if one is given.
+   * @returns undefined if the member does not answer.
+   */
   ask(member: string, lease?: Lease, stamp?: number): Promise<HostFacts | undefined>;
   /** The services that a run on this member would drain. */
   drainsOf(member: string): readonly string[];
 }
 
-/** A member that has refused the lease, and the other lease that is the reason. */
+/** A member that refused the lease, and the conflicting lease that caused the refusal. */
 export interface LeaseConflict {
   readonly member: string;
   readonly holder: Lease;
@@ -52,17 +55,17 @@ export class RolloutLease {
   readonly #granted: GrantedLeases;
   readonly #timer = new Timer(() => this.#renewNext());
   /**
-   * The members that may have given the lease. Each has a promise for its open requests, which the return of the lease must not
-   * overtake.
+   * The members that may have granted the lease. Each maps to a promise for its in-flight requests, which must finish
+   * before the lease is released.
    */
   readonly #asked = new Map<string, Promise<unknown>>();
-  /** The members at which a roll-out waits that could start a host. */
+  /** The members that have queued another rollout that is ready to start a host. */
   readonly #contended = new Set<string>();
   #channel: LeaseChannel;
   #lease: Lease;
   #targets: ReadonlySet<string> = new Set();
   #isAcquired = false;
-  /** Until the first renewal: the members that were not sent the present stamp. */
+  /** The members that have not been sent the current stamp. Tracked only until the first renewal. */
   #untold: Set<string> | undefined = undefined;
   #lossReason = "";
   #stamp = NO_STAMP;
@@ -97,24 +100,24 @@ export class RolloutLease {
     return this.#lease.ownerId;
   }
 
-  /** True while other roll-outs must wait. */
+  /** True while other rollouts must wait. */
   get isAcquired(): boolean {
     return this.#isAcquired;
   }
 
-  /** True if another roll-out waits for one of the targets, and could start a host. */
+  /** True if another rollout is waiting for one of the targets, and is ready to start a host. */
   get isWanted(): boolean {
     return this.#contended.size > 0;
   }
 
-  /** Why the lease is lost; "" if it is not. */
+  /** Why the lease was lost, or "" if it was not. */
   get lossReason(): string {
     return this.#lossReason;
   }
 
   /**
-   * Gets the lease of all targets that answer, or of none. The first target by name is asked alone, so that it decides
-   * between two leaders with the same targets.
+   * Acquires the lease from all targets that answer, or from none. The first target in name order is asked before the
+   * others, so that it breaks the tie between two leaders with the same targets.
    */
   async acquire(targets: readonly string[], canStart: boolean): Promise<LeaseConflict | undefined> {
     const sorted = targets.toSorted(compareBytewise);
@@ -123,22 +126,20 @@ export class RolloutLease {
     return await this.#acquireAt(sorted.slice(0, 1)) ?? await this.#acquireAt(sorted.slice(1));
   }
 
-  /**
-   * Continues with the lease that this agent had before its restart. It counts as acquired until a target refuses it.
-   */
+  /** Restores the lease that this agent held before it restarted. It counts as acquired until a target refuses it. */
   restore(targets: readonly string[]): void {
     this.#targets = new Set(targets);
     this.#isAcquired = true;
   }
 
-  /** Asks for the lease that was refused, which keeps its position in that member's queue. */
+  /** Retries at the member that refused the lease. This keeps the rollout's place in that member's queue. */
   async retry(conflict: LeaseConflict, canStart: boolean): Promise<LeaseConflict | undefined> {
     const { calls } = this.#cluster;
     const { member, holder } = conflict;
     this.#lease = { ...this.#lease, canStart };
     const next = await this.#acquireAt([member]);
     if (next !== undefined) return next;
-    // The holder may still run: a member that restarts is silent at first, and has forgotten the lease afterwards.
+    // The holder may still be running: a restarting member doesn't answer at first, and then has forgotten the lease.
     const reply = await calls.ask(holder.from, WATCH, {
       id: encodeLeaseId(holder),
       known: Number.MAX_SAFE_INTEGER,
@@ -152,8 +153,8 @@ export class RolloutLease {
   }
 
   /**
-   * Begins to renew the lease. The first renewal tells all members of the roll-out. It comes at the end of this turn of
-   * the event loop, so that it also serves {@linkcode onBegun} if a host starts at once.
+   * Starts renewing the lease. The first renewal announces the rollout to all members. It is deferred to the end of
+   * this event loop turn, so that it also covers {@linkcode onBegun} if a host starts immediately.
    */
   startRenewing(stamp: number): void {
     this.#stamp = stamp;
@@ -162,24 +163,24 @@ export class RolloutLease {
     this.#cluster.clock.arm(this.#timer, 0);
   }
 
-  /** Gives the lease to the rollback of this roll-out, so that no other one comes in between. */
+  /** Hands the lease to this rollout's automatic rollback, so that no other rollout can run in between. */
   transferToRollback(channel: LeaseChannel, version: string): void {
     this.#channel = channel;
     const { request: _, ...lease } = this.#lease;
     this.#lease = { ...lease, version, hasBegun: false };
   }
 
-  /** For `-keep-files`. Call it before {@linkcode startRenewing}. */
+  /** Used by `-keep-files`. Call this before {@linkcode startRenewing}. */
   setFiles(files: string): void {
     this.#lease = { ...this.#lease, files };
   }
 
-  /** Lets the targets know which request has its turn. Call it before {@linkcode startRenewing}. */
+  /** Lets the targets know which request holds the lease. Call this before {@linkcode startRenewing}. */
   setRequest(request: NonNullable<Lease["request"]>): void {
     this.#lease = { ...this.#lease, request };
   }
 
-  /** Asks a member for its state, and renews its lease. A refusal that lasts sets {@linkcode lossReason}. */
+  /** Fetches a member's state and renews the lease there. A persistent refusal sets {@linkcode lossReason}. */
   async renewAt(member: string): Promise<HostFacts | undefined> {
     let facts = await this.#ask(member);
     if (facts?.holder !== undefined) {
@@ -195,7 +196,7 @@ export class RolloutLease {
   }
 
   /**
-   * Renews the lease at all targets. Afterwards, the leader knows whether it is lost, and whether a target has a newer
+   * Renews the lease with all targets. The replies show whether the lease was lost, and whether any target has a newer
    * run.
    */
   async confirm(): Promise<void> {
@@ -203,19 +204,19 @@ export class RolloutLease {
     this.#checkedMs = this.#cluster.clock.nowMs();
   }
 
-  /** Confirms the lease if this agent has paused for so long that it may have run out. Call it before each decision. */
+  /** Confirms the lease if this agent was paused long enough that it may have expired. Call before each decision. */
   async confirmAfterPause(): Promise<void> {
     const nowMs = this.#cluster.clock.nowMs();
     if (this.#isAcquired && nowMs - this.#checkedMs > LEASE_MS - RENEW_MS) await this.confirm();
     else this.#checkedMs = nowMs;
   }
 
-  /** Tells the members that a host has begun the version. */
+  /** Tells the members that a host has started deploying the version. */
   onBegun(): void {
     if (!this.#lease.hasBegun) this.#change({ hasBegun: true });
   }
 
-  /** Tells the members that the absence of a host is expected, or no longer. */
+  /** Tells the members whether a host is expected to be down for a restart. */
   expectRestart(member: string, isExpected: boolean): void {
     const others = this.#lease.restarting.filter((name) => name !== member);
     this.#change({ restarting: [...others, ...isExpected ? [member] : []].slice(-RESTARTING_MAX) });
@@ -228,8 +229,8 @@ export class RolloutLease {
   }
 
   /**
-   * Ends the lease at the members, and stops its renewals.
-   * @param waitingAt a member in whose queue the roll-out stays.
+   * Releases the lease and stops renewing it.
+   * @param waitingAt a member at which the rollout should stay queued.
    */
   async giveBack(waitingAt?: string): Promise<void> {
     const { calls, clock } = this.#cluster;
@@ -242,13 +243,13 @@ export class RolloutLease {
       await asked.get(member);
       return await calls.ask(member, RETURN_LEASE, { id: encodeLeaseId(this.#lease) });
     });
-    // A roll-out that will ask again waits for all confirmations, because a late return would undo its next attempt.
+    // If the rollout will retry, wait for every acknowledgment, because a late release would undo the next attempt.
     await (waitingAt === undefined ? waitAtMost(clock, returned, RETURN_MS) : returned);
   }
 
   /**
-   * Asks a member for its facts, and for the lease. Other members than the targets get a lease without claims, which
-   * only tells them of the roll-out.
+   * Requests a member's facts and the lease. Members that are not targets get a lease with no claims, which only
+   * informs them of the rollout.
    */
   async #ask(member: string): Promise<HostFacts | undefined> {
     if (!this.#isAcquired) return await this.#channel.ask(member);
@@ -258,7 +259,7 @@ export class RolloutLease {
     this.#untold?.delete(member);
     this.#asked.set(member, Promise.all([this.#asked.get(member), answer]).then(() => {}));
     const facts = await answer;
-    // A target of version 1.4.0 does not know whether the other roll-out could start a host.
+    // A target of version 1.4.0 does not know whether the other rollout could start a host.
     if (this.#isAcquired && (facts?.isWantedToStart ?? facts?.isWanted)) this.#contended.add(member);
     else this.#contended.delete(member);
     return facts;
@@ -273,7 +274,7 @@ export class RolloutLease {
     return { member, holder: decodeLease(answers.get(member)!.holder!) };
   }
 
-  /** Changes the lease, and renews it at once. */
+  /** Updates the lease and renews it immediately. */
   #change(change: Partial<Lease>): void {
     this.#lease = { ...this.#lease, ...change };
     if (this.#isAcquired) this.#cluster.clock.arm(this.#timer, 0);
@@ -286,7 +287,7 @@ export class RolloutLease {
     this.#cluster.clock.arm(this.#timer, RENEW_MS);
   }
 
-  /** The leader itself, and the next members in a cycle through all. */
+  /** The leader itself, plus the next members in round-robin order. */
   #nextMembers(): string[] {
     const all = this.#allMembers();
     const first = this.#renewed % all.length;
