@@ -24,19 +24,19 @@ import { REVISION, REVISION_FIELD } from "../model/revision.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
 const NAMES = listOf(TEXT);
-/** The id of the set of files that belongs to the version. Missing for none. */
+/** The ID of the version's file set. Missing if it has no files. */
 const FILES = TEXT;
-/** The version of a retained value with the id of its files, if a host knows that it has any. */
+/** A retained value's version and file set ID. Sent only if the host knows that the value has files. */
 const RETAINED_FILES = objectOf({ version: TEXT, files: FILES });
 /** Larger replies would not fit into a message. */
 export const REPLY_BYTES_MAX = 48_000;
-/** The stamp of a roll-out that has no revision yet. It does not change the order of the name. */
+/** The stamp of a rollout that has no revision yet. It does not affect the order of deployments. */
 export const NO_STAMP = -1;
 
-/** The position of a roll-out among the requests of its name. */
+/** A rollout's position among the requests for its event name. */
 const REQUEST_FIELDS = { revision: REVISION_FIELD, isRelease: FLAG };
 
-/** The roll-out that was requested last among those that have had their turn on a host. */
+/** Of the rollouts that have had their turn on a host, the most recently requested one. */
 const TURN = objectOf({ ...REQUEST_FIELDS, version: TEXT, files: FILES, by: TEXT, from: TEXT }, ["files"]);
 export type Turn = Of<typeof TURN>;
 
@@ -51,77 +51,78 @@ const LEASE = objectOf({
   from: TEXT,
   claims: NAMES,
   /**
-   * Only from a leader of version 1.4.0: claims that no other lease may have. Several leases can reserve the same one.
+   * Resources that no other lease may claim, although several leases can reserve the same resource. Sent only by
+   * version 1.4.0 leaders.
    */
   reserves: NAMES,
   /** The hosts that are expected to restart now. */
   restarting: NAMES,
-  /** How much longer than usual the lease lasts, because the leader itself restarts. */
+  /** Extra time before the lease expires, because the leader itself is restarting. */
   awayMs: NUMBER,
-  /** False if the leader could start no host with the lease, because none is spare. */
+  /** False if no host can be spared, so the leader could not start one even with the lease. */
   canStart: FLAG,
-  /** True once the leader has started a host with a new version. */
+  /** True once the leader has started deploying a new version to a host. */
   hasBegun: FLAG,
   files: FILES,
-  /** Missing for a rollback, and before the roll-out has its turn. */
+  /** Missing for a rollback, and before the rollout has its turn. */
   request: objectOf(REQUEST_FIELDS),
 }, ["canStart", "hasBegun", "files", "request"]);
 export type LeaseMessage = Of<typeof LEASE>;
 
-/** What a member tells a leader about itself, for one name. */
+/** The state that a member reports to a leader, for one event name. */
 const HOST_FACTS = objectOf({
   capability: NUMBER,
   isTarget: FLAG,
-  /** True if it has a handler with `once` for the name. Such a handler does not run in a roll-out. */
+  /** True if a handler for the event sets `once`. Rollouts skip such handlers. */
   hasOnce: FLAG,
   isFailing: FLAG,
-  /** The tags that it has now, and would give up for the run. */
+  /** The tags that the host has now and would lose during the run. */
   drained: NAMES,
-  /** The stamp of the newest deployment with this name that it knows. */
+  /** The stamp of the newest deployment of this event that the host knows about. */
   lastStamp: NUMBER,
-  /** A random number that changes at each restart of its agent. */
+  /** A random number that changes whenever the agent restarts. */
   process: NUMBER,
-  /** Why one of its checks fails; "" if none does. */
+  /** Why a health check is failing, or "" if none is. */
   failure: TEXT,
-  /** The services that the run would drain, and those that it would check. Only those that count for the rules. */
+  /** The services that the run would drain and check, respectively. Excludes services that the safety rules ignore. */
   drains: NAMES,
   checks: NAMES,
-  /** Only if its last run has failed: the services of that run, also those that have lost their checks. */
+  /** Set only if the last run failed: that run's services, including any that have lost their checks. */
   failedServices: NAMES,
-  /** The services that a deployment keeps out of DNS for now. */
+  /** The services that a deployment is currently keeping out of DNS. */
   held: NAMES,
   /** The services that a running deployment may interrupt. */
   busy: NAMES,
-  /** The tags of its checks that count for deployments. */
+  /** The tags controlled by the health checks that count for deployments. */
   tags: mapOf(TEXT),
   isLeaving: FLAG,
-  /** True if a handler restarts the agent or the host, and true if it restarts the host. */
+  /** `restarts` is true if a handler restarts the agent or the host. `reboots` is true only for a host restart. */
   restarts: FLAG,
   reboots: FLAG,
-  /** The time for the checks that its handlers ask for; 0 for the default. */
+  /** The check timeout that the handlers specify, or 0 for the default. */
   checkMs: NUMBER,
-  /** The version of its last run, if that has succeeded. */
+  /** The version of the host's last run, if that run succeeded. */
   current: TEXT,
-  /** True if a handler without `retained` has not run that version. `-skip-current` does not skip the host then. */
+  /** True if a handler without `retained` has not run the `current` version, so `-skip-current` won't skip the host. */
   hasHandlerBehind: FLAG,
-  /** Its last successful run with another version than that of the request. */
+  /** The last successfully deployed version that differs from the requested version. */
   previous: VERSION,
-  /** True if another roll-out waits for the requested lease, and true if that one could start a host. */
+  /** Whether another rollout is waiting for the requested lease, and whether that rollout is ready to start a host. */
   isWanted: FLAG,
   isWantedToStart: FLAG,
-  /** True if the requested lease had expired, and was taken away. It is refused until the leader gives it back. */
+  /** True if the requested lease expired or was revoked. It is refused until the leader releases it. */
   isLost: FLAG,
   /** The lease that conflicts with the requested one. */
   holder: LEASE,
-  /** True if a handler for the name has `files`. */
+  /** True if a handler for the event sets `files`. */
   takesFiles: FLAG,
-  /** True if one has `signers`. Missing from members before version 1.9.0. */
+  /** True if a handler for the event sets `signers`. Missing from members before version 1.9.0. */
   needsSignature: FLAG,
   retained: RETAINED_FILES,
-  /** Its good version, and true if the version of the request was taken back on it. */
+  /** The host's good version, and whether the requested version was rolled back on this host. */
   good: GOOD_VERSION,
   wasTakenBack: FLAG,
-  /** The stamp of the newest release or rollback with this name that it has recorded. */
+  /** The stamp of the newest release or rollback that the host has recorded for this event. */
   releaseStamp: NUMBER,
   lastTurn: TURN,
 }, [
@@ -146,7 +147,7 @@ const HOST_FACTS = objectOf({
 ]);
 export type HostFacts = Of<typeof HOST_FACTS>;
 
-/** Asks a member for its present state. With {@linkcode NO_STAMP} and without a lease, it changes nothing. */
+/** Asks a member for its current state. Has no side effects if sent with {@linkcode NO_STAMP} and no lease. */
 export const PLAN = {
   kind: "rollout-plan",
   request: objectOf({ name: TEXT, version: TEXT, files: FILES, stamp: NUMBER, lease: LEASE }, [
@@ -159,31 +160,31 @@ export const PLAN = {
 /** What a target tells its leader about a run. */
 const RUN_STATE = objectOf({
   step: REPORTED_STEP,
-  /** More exact than the step. See phases.ts. */
+  /** More precise than `step`. See phases.ts. */
   phase: TEXT,
-  /** Before the end, what the run waits for. */
+  /** While the run is in progress, this field says what it is waiting for. */
   failure: TEXT,
   cause: CAUSE,
-  /** True if it has failed before its handlers. Missing from members before version 1.7.0. */
+  /** True if the run failed before any handler started. Missing from members before version 1.7.0. */
   hasNotBegun: FLAG,
   /** True if the cause is a missing or unacceptable signature. Missing from members before version 1.9.0. */
   isSignatureRejected: FLAG,
   output: listOf(TEXT),
-  /** What the command `explain` of a failing check has printed. */
+  /** The output of a failing check's `explain` command. */
   explanation: listOf(TEXT),
-  /** True while a run that has failed waits for that command. */
+  /** True while a failed run is waiting for the `explain` command. */
   isExplaining: FLAG,
 }, ["phase", "cause", "hasNotBegun", "isSignatureRejected", "explanation", "isExplaining"]);
 export type RunState = Of<typeof RUN_STATE>;
 
-/** The time for the checks to pass, the time for which they are then run often, and the time for a restart. */
+/** The check timeout, the observation period (during which checks run more often), and the restart timeout. */
 export const LIMIT_FIELDS = { checkMs: NUMBER, observeMs: NUMBER, restartMs: NUMBER };
 
-/** Why a leader starts a run. A release comes with its record, in case the host has missed {@linkcode RECORD_RELEASE}. */
+/** Why a leader starts a run. A release includes its record, in case the host missed {@linkcode RECORD_RELEASE}. */
 const INTENT_FIELDS = { intent: INTENT, release: RELEASE };
 export type StartIntent = { readonly intent: Intent; readonly release?: Release };
 
-/** Starts the run, unless it has started before. Only the process that has answered {@linkcode PLAN} does so. */
+/** Starts the run, unless it already started. Only the agent process that answered {@linkcode PLAN} will start it. */
 export const START = {
   kind: "rollout-start",
   request: objectOf(
@@ -201,42 +202,42 @@ export const START = {
   reply: RUN_STATE,
 };
 
-/** Asks for the state of a run. The revision of the roll-out identifies it. */
+/** Asks for the state of a run, identified by its rollout's revision. */
 export const STATUS = {
   kind: "rollout-status",
   request: objectOf({ stamp: NUMBER, log: NUMBER, number: NUMBER, name: TEXT }),
   reply: RUN_STATE,
 };
 
-/** Tells a host whose last run had succeeded with this version that a leader has seen it fail since. Idempotent. */
+/** Tells a host that the leader saw it fail after its last run successfully deployed this version. Idempotent. */
 export const RELAPSE = {
   kind: "rollout-relapse",
   request: objectOf({ name: TEXT, version: TEXT, files: FILES, failure: TEXT }, ["files"]),
   reply: RUN_STATE,
 };
 
-/** Lets a host run its checks often for a further time, because its observation was postponed. */
+/** Tells a host to keep running its checks frequently for longer, because its observation was delayed. */
 export const OBSERVE = {
   kind: "rollout-observe",
   request: objectOf({ name: TEXT, forMs: NUMBER }),
   reply: objectOf({}),
 };
 
-/** Tells the leader to ask for the status now. If it is lost, the leader asks a little later. */
+/** Tells the leader to poll the run's status now. If this message is lost, the leader just polls a little later. */
 export const RUN_ENDED = {
   kind: "rollout-ended",
   request: objectOf({ name: TEXT, member: TEXT }),
   reply: objectOf({}),
 };
 
-/** Tells a host that already has this payload to count it as the roll-out's. It then does not catch up with it. */
+/** Tells a host that already has this payload to treat it as deployed by this rollout, so that it won't catch up. */
 export const MARK_CURRENT = {
   kind: "rollout-adopt",
   request: objectOf({ ...EVENT_FIELDS, files: FILES }, ["files"]),
   reply: objectOf({ isAdopted: FLAG }),
 };
 
-/** Gives a lease back, or leaves its queue. */
+/** Releases a lease, or cancels a queued request for it. */
 export const RETURN_LEASE = {
   kind: "rollout-release",
   request: objectOf({ id: NUMBER }),
@@ -244,8 +245,8 @@ export const RETURN_LEASE = {
 };
 
 /**
- * Asks a leader for the view of a roll-out. `id` can also be that of a lease. `known` is the number of results that the
- * caller has.
+ * Asks a leader for a rollout's progress. `id` is a rollout ID or a lease ID. `known` is the number of results that the
+ * caller already has.
  */
 export const WATCH = {
   kind: "rollout-watch",
@@ -254,12 +255,12 @@ export const WATCH = {
 };
 
 /**
- * Stops the roll-outs with this name that the member leads.
- * - With `sparesWaiting`, a roll-out goes on if one of its hosts waits for an earlier run. The reply has its stamp in
- * `spared`.
- * - With `kill`, the member also ends its own runs, except those whose stamps are in the request's `spared`.
- * - With `targets`, only roll-outs with one of these targets stop. Members before version 1.6.0 stop all.
- * - `away` lists the absent leaders whose leases the member has ended.
+ * Stops the rollouts of this event that the member is leading.
+ * - With `sparesWaiting`, a rollout continues if one of its hosts is waiting for an earlier run. The reply lists the
+ *   rollout's stamp in `spared`.
+ * - With `kill`, the member also kills its own runs, except runs whose stamps are in the request's `spared`.
+ * - With `targets`, only rollouts that include one of these targets stop. Members before version 1.6.0 stop them all.
+ * - `away` lists the absent leaders whose leases the member revoked.
  */
 export const STOP = {
   kind: "rollout-stop",
@@ -282,7 +283,7 @@ export const STOP = {
   }),
 };
 
-/** A roll-out that has started a host. `isTarget` is true if the member that tells of it was one of its targets. */
+/** A rollout that started deploying to a host. `isTarget` is true if the reporting member was one of its targets. */
 const HEARD_ROLLOUT = objectOf({
   version: TEXT,
   by: TEXT,
@@ -294,13 +295,13 @@ const HEARD_ROLLOUT = objectOf({
 }, ["files"]);
 export type HeardRollout = Of<typeof HEARD_ROLLOUT>;
 
-/** The three last fields do not come from members before version 1.6.0. */
+/** Members before version 1.6.0 omit the last three fields. */
 const HOST_RUN = objectOf({
   ...RUN_FIELDS,
-  /** Only with all runs. */
+  /** Set only when all runs are requested. */
   isTakenBack: FLAG,
   intent: INTENT,
-  /** If the run has returned the host to an earlier version: the release of that version. */
+  /** If the run restored an earlier version, the release of that version. */
   restored: objectOf({ by: TEXT, from: TEXT, ageMs: NUMBER }),
 }, ["version", "payload", "files", "failedAgeMs", "hasNotBegun", "isTakenBack", "intent", "restored"]);
 export type HostRun = Of<typeof HOST_RUN>;
@@ -309,32 +310,37 @@ const HOST_RUNS = objectOf({
   name: TEXT,
   /** True if a handler with `retained` matches. */
   hasRetained: FLAG,
-  /** The newest first. */
+  /** Newest first. */
   runs: listOf(HOST_RUN),
   retained: RETAINED_FILES,
-  /** Only with all runs: the ids of their sets that the host still has. Missing from members before version 1.9.0. */
+  /**
+   * The IDs of these runs' file sets that the host still has. Set only when all runs are requested. Missing from
+   * members before version 1.9.0.
+   */
   storedSets: listOf(FILES),
 }, ["retained", "storedSets"]);
 export type HostRuns = Of<typeof HOST_RUNS>;
 
-/** The last release of a name, as one member knows it. */
+/** The last release for an event name, as reported by one member. */
 const TOLD_RELEASE = objectOf({
   name: TEXT,
   ...RELEASE_FIELDS,
   ageMs: NUMBER,
-  /** True if a rollback has marked it on this host, and true if the host has it without a mark. */
+  /** Whether a rollback marked the release on this host, and whether the host still has it with no such mark. */
   isTakenBack: FLAG,
   isInUse: FLAG,
-  /** Only from its leader. */
+  /** Reported only by the release's leader. */
   end: RELEASE_END,
   failedRun: objectOf(FAILED_RUN_FIELDS),
 }, [...OPTIONAL_RELEASE_FIELDS, "end", "failedRun"]);
 export type ToldRelease = Of<typeof TOLD_RELEASE>;
 
 /**
- * Asks for the last run of each name, or of one. `detail` asks for all runs of that name, or for the output of the
- * last. A reply with all runs also has `heard`. `isKnown` is for version 1.4.0, which reads no capability. Only a request
- * with `withNotBegun` gets runs with `hasNotBegun`, because version 1.5.0 would take them for begun.
+ * Asks for the last run of one event name, or of every name.
+ * - `detail` requests either all runs of that name or the last run's output. A reply with all runs includes `heard`.
+ * - `isKnown` exists for version 1.4.0, which does not read `capability`.
+ * - Runs with `hasNotBegun` are returned only if the request sets `withNotBegun`, because version 1.5.0 would assume
+ *   that their handlers had started.
  */
 export const RUNS = {
   kind: "deployed",
@@ -351,13 +357,13 @@ export const RUNS = {
     heard: listOf(HEARD_ROLLOUT),
     /** Missing from members before version 1.6.0. */
     releases: listOf(TOLD_RELEASE),
-    /** With `output`: an earlier run, which has failed with the last release and was taken back. */
+    /** Sent with `output`: an earlier run of the last release that failed and was rolled back. */
     takenBack: RUN_OUTPUT,
   }, ["releases", "takenBack"]),
 };
 export type RunsReply = Of<typeof RUNS.reply>;
 
-/** Tells a member of a release, and of its part in it. Idempotent. */
+/** Tells a member about a release and the member's role in it. Idempotent. */
 export const RECORD_RELEASE = {
   kind: "release-record",
   request: objectOf({ name: TEXT, release: RELEASE, role: ROLE }),
@@ -365,8 +371,8 @@ export const RECORD_RELEASE = {
 };
 
 /**
- * Tells a target what a rollback takes back, before the rollback starts a host. Other members get a mark without
- * versions, which tells only its revision. Idempotent.
+ * Tells a target what a rollback undoes, before the rollback starts any host. Other members get a mark with no
+ * versions, which conveys only the rollback's revision. Idempotent.
  */
 export const MARK_RUNS = {
   kind: "release-take-back",
@@ -374,14 +380,14 @@ export const MARK_RUNS = {
   reply: objectOf({}),
 };
 
-/** Tells a member how a roll-out has ended, or what a rollback takes back. Idempotent. */
+/** Tells a member how a rollout ended, or what a rollback undoes. Idempotent. */
 export const RECORD_OUTCOME = {
   kind: "release-outcome",
   request: objectOf({ name: TEXT, outcome: RELEASE_OUTCOME }),
   reply: objectOf({}),
 };
 
-/** Asks for all that a rollback needs to know about a name. rollback/history.ts describes the fields. */
+/** Asks for everything that a rollback needs to know about an event name. See rollback/history.ts for the fields. */
 export const HISTORY = {
   kind: "release-history",
   request: objectOf({ name: TEXT }),
@@ -405,10 +411,10 @@ export const PAYLOAD = {
   reply: objectOf({ payload: TEXT }, ["payload"]),
 };
 
-/** The fields by which each answer to a survey says that this member keeps records. */
+/** Included in every survey reply, to show that this member keeps deployment records. */
 export const KNOWN = { capability: OWN_CAPABILITY, isKnown: true };
 
-/** For a member of the library, which deploys nothing. Without these answers, it would count as too old. */
+/** Serves empty replies for a library member, which never deploys anything. It would otherwise count as too old. */
 export function answerWithoutHandlers(calls: PeerCalls): void {
   calls.serve(RUNS, () => ({ ...KNOWN, isCut: false, names: [], rollouts: [], output: "", heard: [] }));
   calls.serve(STOP, () => ({ ...KNOWN, hasStopped: false, hasKilled: false, spared: [], away: [] }));

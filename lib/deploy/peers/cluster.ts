@@ -12,7 +12,7 @@ import type { Serf } from "../../serf/serf.ts";
 import { isValidRevision, type Revision } from "../model/revision.ts";
 import type { PeerCalls } from "./peer_calls.ts";
 
-/** How a part of deployments reaches the other members. It includes the clock and the randomness for its waits. */
+/** Gives the deployment code access to the other members, plus a clock and a random source for delays. */
 export interface Cluster {
   readonly roster: Roster;
   readonly calls: PeerCalls;
@@ -24,7 +24,7 @@ export interface Cluster {
 /** The member list. */
 export type Roster = Pick<Serf, "state" | "member" | "members" | "localMember">;
 
-/** True if the member is alive, and accepts the calls of deployments. */
+/** True if the member is alive and supports deployment requests. */
 export function isCallable(member: MemberRecord): boolean {
   return member.status === MemberStatus.alive && hasExtension(member);
 }
@@ -51,7 +51,7 @@ export function hasLeft(member: MemberRecord | undefined): boolean {
 
 type OrderingSerf = Pick<Serf, "events" | "lamportTimes">;
 
-/** Hands out revisions, in the one order of the roll-outs, retained values and coalescing events with a name. */
+/** Issues revisions. Rollouts, retained values and coalescing events with the same name share a single sequence. */
 export class EventOrder {
   readonly #serf: OrderingSerf;
 
@@ -59,26 +59,26 @@ export class EventOrder {
     this.#serf = serf;
   }
 
-  /** The first unused Lamport time of user events. */
+  /** The next unused Lamport time for user events. */
   get time(): LamportTime {
     return this.#serf.lamportTimes.event;
   }
 
-  /** Notes a stamp. Whatever this member sends with this name afterwards is newer, even if its clock is behind. */
+  /** Records a stamp, so that anything this member later sends under this name is newer, even if its clock is slow. */
   observeStamp(name: string, stamp: number | undefined): void {
     if (stamp !== undefined && isValidRevision({ stamp, log: 0, number: 0 })) {
       this.#serf.events.onStamp(name, stamp);
     }
   }
 
-  /** Creates a revision that is newer than all that this member has heard of, and than these stamps. */
+  /** Creates a revision that is newer than the given stamps and every revision that this member has seen. */
   nextRevision(name: string, after: readonly (number | undefined)[]): Revision {
     for (const stamp of after) this.observeStamp(name, stamp);
     return this.#serf.events.nextRevision(name);
   }
 }
 
-/** A random number above 0 that fits into a signed integer of 32 bits. */
+/** Returns a random positive number that fits in a signed 32-bit integer. */
 export function newId(random: Random): number {
   return 1 + random.below(2 ** 31 - 1);
 }

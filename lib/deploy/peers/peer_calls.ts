@@ -9,20 +9,20 @@ import type { Serf } from "../../serf/serf.ts";
 import { waitAtMost } from "../../support/timing.ts";
 import { decodeText, encodeText } from "../../wire/text.ts";
 
-/** A member without an answer after this time counts as silent. */
+/** A member that does not answer within this time counts as silent. */
 const ANSWER_MS = 5_000;
-/** Answers may take this share of the agent's time. Further requests get no answer, and their senders ask again. */
+/** The share of the agent's time that may be spent on answers. Excess requests are dropped, and senders retry. */
 const TIME_SHARE = 0.25;
 const BURST_MS = 200;
 /** Enough for a list of all retained entries, and for a payload in base64. */
 const LIMITS = { entries: 2_048, textLength: 16_384 };
 
-/** The maximum number of requests at a time in {@linkcode PeerCalls.askEach}. */
+/** The maximum number of concurrent requests in {@linkcode PeerCalls.askEach}. */
 const ASKING_MAX = 64;
 
 type Caller = Pick<Serf, "extension" | "state" | "member" | "localMember">;
 
-/** A kind of request. A member that does not serve it replies with the defaults of `reply`. */
+/** A request type. A member that does not handle it effectively replies with the default values of `reply`. */
 export interface PeerCall<Request, Reply> {
   readonly kind: string;
   readonly request: Schema<Request>;
@@ -43,7 +43,7 @@ export class PeerCalls {
       this.#time.waitMs > 0 ? null : this.#time.spend(() => this.#answer(bytes));
   }
 
-  /** Sets the function that answers a kind of request. It gets requests that fit the schema and the limits. */
+  /** Registers the handler for a request type. The requests that it receives conform to the schema and size limits. */
   serve<Request, Reply>(call: PeerCall<Request, Reply>, answer: (request: Request) => NoInfer<Reply>): void {
     this.#servers.set(
       call.kind,
@@ -51,7 +51,11 @@ export class PeerCalls {
     );
   }
 
-  /** Sends one request. @param name can be that of this member. @returns undefined without an answer. */
+  /**
+   * Sends one request.
+   * @param name the recipient, which may be this member.
+   * @returns undefined if there is no answer.
+   */
   async ask<Request, Reply>(
     name: string,
     call: PeerCall<Request, Reply>,
@@ -77,7 +81,10 @@ export class PeerCalls {
     return reply ? repair(call.reply, reply, LIMITS) : undefined;
   }
 
-  /** Asks many members, a bounded number at a time. @returns the answers by the names of the members. */
+  /**
+   * Asks many members, with limited concurrency.
+   * @returns the replies, keyed by member name.
+   */
   async askEach<Reply>(
     names: readonly string[],
     ask: (name: string) => Promise<Reply | undefined>,
@@ -93,7 +100,7 @@ export class PeerCalls {
     return answers;
   }
 
-  /** Answers only requests that name this member, because it can have taken over the address of another one. */
+  /** Answers only requests addressed to this member by name, because it may have taken over another's address. */
   #answer(bytes: Uint8Array): Uint8Array | null {
     const { to, kind, request } = Object(parseJson(bytes));
     if (to !== this.#serf.localMember().name) return null;
@@ -101,12 +108,12 @@ export class PeerCalls {
   }
 }
 
-/** Repeats a request once if it gets no answer. A member leaves some unanswered when it is busy. */
+/** Retries an unanswered request once, because a busy member drops some requests. */
 export async function askTwice<Reply>(ask: () => Promise<Reply | undefined>): Promise<Reply | undefined> {
   return await ask() ?? await ask();
 }
 
-/** The first items that fit into this number of bytes of a reply, but at least one. */
+/** Returns as many leading items as fit in `bytes` bytes of a reply, but always at least one. */
 export function fitting<T>(items: readonly T[], bytes: number): T[] {
   return items.slice(
     0,
