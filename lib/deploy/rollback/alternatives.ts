@@ -33,7 +33,7 @@ import { knownVersions } from "./named_version.ts";
 /** A version, and the revision of its release. */
 type Released = VersionIdentity & { readonly revision: Revision };
 
-/** The hosts, grouped by the version that they have begun last. */
+/** Groups the hosts by the version that they most recently started deploying. */
 export function presentVersions(history: DeploymentHistory): PresentVersion[] {
   const known = knownVersions(history, releasesOf(history));
   const states = [...history.hosts].flatMap(([member, host]) => {
@@ -49,7 +49,7 @@ export function presentVersions(history: DeploymentHistory): PresentVersion[] {
   }));
 }
 
-/** The versions that have worked, are not marked bad, and are older than the newest one that runs. The newest first. */
+/** The versions that worked, are not marked bad, and are older than the newest running version. Newest first. */
 export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
   const releases = releasesOf(history);
   const released = (run: PastRun | undefined): Released[] => {
@@ -68,12 +68,12 @@ export function earlierVersions(history: DeploymentHistory): VersionIdentity[] {
     .filter((version) => reasonsToAvoid(history, version, [...history.hosts.keys()]).length === 0);
 }
 
-/** True if the version of these routes is known to work on the hosts that would get it. */
+/** True if the routes' main version is known to work on the hosts that would get it. */
 export function isKnownToWork(history: DeploymentHistory, routes: Routes): boolean {
   return isProven(history, routes) && !failsEverywhere(history, routes.main);
 }
 
-/** True if some members have the version now, and it has failed on all of them. It may have stopped working. */
+/** True if some members have the version now, and it failed on all of them. The version may have stopped working. */
 function failsEverywhere({ hosts, others }: DeploymentHistory, version: VersionIdentity): boolean {
   const runs = [...hosts.values(), ...others].flatMap((member) => lastRunOf(member) ?? []).filter((run) =>
     isCompatible(identityOf(run), version)
@@ -81,7 +81,10 @@ function failsEverywhere({ hosts, others }: DeploymentHistory, version: VersionI
   return runs.length > 0 && runs.every(({ state }) => state === "failed");
 }
 
-/** A release whose leader has died for good has no outcome. Its version is offered only to the hosts on which it has worked. */
+/**
+ * If a leader died and never came back, its release has no outcome. That version is suggested only for hosts on which
+ * it has worked.
+ */
 function isProven(history: DeploymentHistory, { main, destinations, value }: Routes): boolean {
   const isMain = (each: Versioned) => isCompatible(identityOf(each), main);
   const releases = releasesOf(history).filter(isMain);
@@ -91,7 +94,7 @@ function isProven(history: DeploymentHistory, { main, destinations, value }: Rou
   return [...destinations.keys(), ...value === "taken-back" ? history.absent : []].every(hasWorkedOn);
 }
 
-/** True if a host would leave a version that works there, and is neither the last release nor marked bad. */
+/** True if a host would be moved off a working version that is neither the last release nor marked bad. */
 export function movesBystander(history: DeploymentHistory, { destinations }: Routes): boolean {
   const last = concerning(history, releasesOf(history)).findLast((release) => !hasNotBegun(history, release));
   if (last === undefined) return false;
@@ -107,7 +110,7 @@ export function movesBystander(history: DeploymentHistory, { destinations }: Rou
   });
 }
 
-/** Such as `v1 on web1 and web2; v0 on web3`: the hosts on which these versions have worked. */
+/** Lists the hosts on which each version worked, as in `v1 on web1 and web2; v0 on web3`. */
 export function whereWorkedText(history: DeploymentHistory, versions: readonly VersionIdentity[]): string {
   const known = knownVersions(history, releasesOf(history));
   return versions.map((version) => {
@@ -120,7 +123,7 @@ export function whereWorkedText(history: DeploymentHistory, versions: readonly V
   }).join("; ");
 }
 
-/** The successful releases of which no host has a run any more, as after a rebuild of all hosts. */
+/** The successful releases for which no host still has a run, for example because all hosts were rebuilt. */
 function withoutRecords(
   history: DeploymentHistory,
   releases: readonly KnownRelease[],

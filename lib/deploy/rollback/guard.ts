@@ -19,9 +19,9 @@ import {
 import { hasVersion, type Routes } from "./routes.ts";
 
 /**
- * Checks that a rollback has something to undo. Call it once, before the first plan.
- * @param isAutomatic true for `-auto-rollback`, which only restores what was there before its own command.
- * @throws {Refusal} if the rollback would not do what the user expects of it.
+ * Checks that a rollback has something to undo. Call this once, before the first plan.
+ * @param isAutomatic true for `-auto-rollback`, which only restores the state from before its own rollout.
+ * @throws {Refusal} if the rollback would not do what the user expects.
  */
 export function checkRoutes(
   history: DeploymentHistory,
@@ -36,7 +36,7 @@ export function checkRoutes(
 }
 
 /**
- * Checks every plan of a rollback, because more hosts can have begun the release since the first one.
+ * Call this every time a rollback is planned, because more hosts may have started the release since the first plan.
  * @throws {Refusal} if a host would get a version that is not meant for it.
  */
 export function checkDestinations(
@@ -91,7 +91,7 @@ function whyNotAsNamed(
   return undefined;
 }
 
-/** The user may name a canary's version, but no rollback spreads its files, which can hold another group's secrets. */
+/** The user may name a canary version, but rollbacks never spread its files: they may hold another group's secrets. */
 function whyLeftOut(
   history: DeploymentHistory,
   leftOut: readonly LeftOut[],
@@ -116,7 +116,10 @@ function refuseIf(reason: string | undefined): void {
   if (reason !== undefined) throw new Refusal(reason);
 }
 
-/** A rollback moves no host forward. If no host runs, one must have the named version, and none a taken-back one. */
+/**
+ * A rollback never moves a host forward. If no host needs a run, then at least one must already have the named version,
+ * and none may have a version that is being undone.
+ */
 function whyNobodyGets(
   { hosts }: DeploymentHistory,
   { to, versions }: RollbackMark,
@@ -141,7 +144,10 @@ function whyAllStay(
   return `Rolling back ${quoted(last)} would restore the same version`;
 }
 
-/** Only a named rollback undoes another rollback. Without this check, a plain one would claim that its work is done. */
+/**
+ * Only a rollback to a named version can undo another rollback. Without this check, a plain rollback would report that
+ * its work is done.
+ */
 function whyHostsKeepIt(
   { hosts }: DeploymentHistory,
   { versions }: RollbackMark,
@@ -158,12 +164,12 @@ function whyHostsKeepIt(
   } from another rollback, so you must name the version to restore`;
 }
 
-/** If no host has the last release, the user probably wants to take back the version that runs. */
+/** If no host has the last release, the user probably meant to roll back the version that is running instead. */
 function whyNoHostHasIt(history: DeploymentHistory, mark: RollbackMark, routes: Routes): string | undefined {
   const releases = undoneBy(history, mark);
   const last = releases.at(-1);
   if (last === undefined || getsNoOutcome(last)) return undefined;
-  // It is enough for a rollback to stop a release, or to repeat an earlier rollback.
+  // A rollback is still valid if it only stops a release or repeats an earlier rollback.
   if (releases.some((each) => isRunning(history, each)) || wasRolledBack(history, last, "rollback")) {
     return undefined;
   }
@@ -178,7 +184,7 @@ function whyNoHostHasIt(history: DeploymentHistory, mark: RollbackMark, routes: 
     : `No host has the last release, ${version}`;
 }
 
-/** True if a rollback of this kind has taken the release back on all selected hosts. */
+/** True if a rollback of this kind undid the release on all selected hosts. */
 function wasRolledBack(
   history: DeploymentHistory,
   release: KnownRelease,

@@ -28,53 +28,56 @@ import {
 } from "../model/version_identity.ts";
 import type { HeardRollout } from "../peers/calls.ts";
 
-/** Why a rollback changes nothing, as one sentence. The leader adds what runs now, and what to do. */
+/** Explains in one sentence why a rollback was refused. The leader appends the running versions and its advice. */
 export class Refusal extends Error {}
 
-/** What one member knows about a name. */
+/** One member's deployment history for an event name. */
 export interface MemberHistory {
   readonly member: string;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly runs: readonly PastRun[];
   readonly releases: readonly KnownRelease[];
   /** Members before version 1.7.0 record none. */
   readonly outcomes?: readonly ReleaseOutcome[];
-  /** The roll-outs that have started a host, also those of leaders that record no releases. */
+  /** The rollouts that started deploying to a host, including rollouts whose leaders don't record releases. */
   readonly heard: readonly HeardRollout[];
-  /** The releases that it leads, and that nobody has stopped. A target also tells that of an older leader. */
+  /**
+   * The releases that this member is leading and that have not been stopped. Older leaders don't report their releases,
+   * so their targets do it for them.
+   */
   readonly running: readonly Revision[];
-  /** True if it has a handler with `retained`, and true if it has one with `files`. */
+  /** Whether the member has a handler that sets `retained`, and whether it has one that sets `files`. */
   readonly hasRetained: boolean;
   readonly takesFiles: boolean;
-  /** True if its last run has succeeded with all its handlers. */
+  /** True if all handlers succeeded in the member's last run. */
   readonly isCurrent: boolean;
-  /** True if `only_if` has skipped a deployment since its last run. */
+  /** True if `only_if` has skipped a deployment since the member's last run. */
   readonly wasSkipped: boolean;
-  /** True if it has a snapshot. Undefined for a member before version 1.6.0. */
+  /** True if the member has a snapshot. Undefined for members before version 1.6.0. */
   readonly isSaved?: boolean;
 }
 
 export interface DeploymentHistory {
   readonly name: string;
-  /** The selected members with a handler that have answered. */
+  /** The selected members that have a handler and answered. */
   readonly hosts: ReadonlyMap<string, MemberHistory>;
-  /** The selected live members that may have a handler, and have not answered. */
+  /** The selected live members that may have a handler, but did not answer. */
   readonly unanswered: readonly string[];
-  /** The selected members that may have a handler, and are down, have left, or have told no records. */
+  /** The selected members that may have a handler, but are down, have left, or did not report their records. */
   readonly absent: readonly string[];
-  /** The same for the whole cluster, whether selected or not. */
+  /** Like `absent`, but also includes members that were not selected. */
   readonly away: readonly string[];
-  /** The other members that have answered. */
+  /** The members that answered but are not in `hosts`. */
   readonly others: readonly MemberHistory[];
-  /** The names of all selected members, also of those that are down. Undefined without a selection. */
+  /** The names of all selected members, including any that are down. Undefined without `-tag` or `-node`. */
   readonly selected: ReadonlySet<string> | undefined;
   /** True if members outside the selection have a handler. */
   readonly hasOtherTargets: boolean;
-  /** The retained value. Its files are "" if they are unknown. */
+  /** The retained value. `files` is "" if its file set is unknown. */
   readonly value: VersionIdentity & { readonly revision: Revision } | undefined;
 }
 
-/** The releases that any member knows, the oldest first. `isTarget` is true if a selected host was a target. */
+/** All releases known to any member, oldest first. `isTarget` is true if a selected host was a target. */
 export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[] {
   const runs = [...hosts.values(), ...others].flatMap((member) => member.runs);
   const collect = (listOf: (member: MemberHistory) => readonly KnownRelease[]) =>
@@ -82,8 +85,8 @@ export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[]
       ...[...hosts.values()].flatMap(listOf),
       ...others.flatMap(listOf).map((release) => ({ ...release, isTarget: false })),
     ]);
-  // Hosts can read the same runs of an older leader differently: as a rollback if they have had the version before,
-  // and otherwise as a release. Members hear only of roll-outs, so what they have not heard of was a rollback.
+  // Hosts can disagree about an older leader's deployment: a host sees a rollback if it had the version before, and a
+  // release otherwise. Only rollouts appear in `heard`, so if no member heard of the deployment, it was a rollback.
   const heardStamps = new Set(
     [...hosts.values(), ...others].flatMap(({ heard }) => heard.map(({ stamp }) => stamp)),
   );
@@ -95,7 +98,7 @@ export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[]
   const recorded = collect(({ releases }) => releases).filter(({ revision, isWithdrawn }) =>
     !isWithdrawn && !rollbacks.has(hashRevision(revision))
   );
-  // Older leaders record no releases. A roll-out of theirs counts if nothing else gives its version a revision.
+  // Older leaders don't record releases. Count their rollouts, unless the version already has a revision elsewhere.
   const ordered = distinct([...recorded, ...runs.filter(({ revision }) => revision)].map(identityOf));
   const heard = collect(({ heard }) =>
     heard.map(({ stamp, ...rollout }) => ({ ...rollout, revision: { stamp, log: 0, number: 0 } }))
@@ -106,7 +109,7 @@ export function releasesOf({ hosts, others }: DeploymentHistory): KnownRelease[]
   return [...recorded, ...firsts].sort(byRevision);
 }
 
-/** A cache, because roll-outs to single hosts can leave as many releases as there are hosts. */
+/** Cached, because single-host rollouts can create as many releases as there are hosts. */
 const byVersion = new WeakMap<readonly KnownRelease[], Map<string, KnownRelease[]>>();
 
 function withVersion(releases: readonly KnownRelease[], version: string | undefined): KnownRelease[] {
@@ -115,15 +118,17 @@ function withVersion(releases: readonly KnownRelease[], version: string | undefi
   return version === undefined ? [] : index.get(version) ?? [];
 }
 
-/** The release to which a run belongs: the last one of its version, up to the run. */
+/** Finds the release that a run belongs to: the latest release of its version that is not newer than the run. */
 export function releaseOf(run: PastRun, releases: readonly KnownRelease[]): KnownRelease | undefined {
   return withVersion(releases, run.version).findLast((release) => belongsTo(run, release));
 }
 
 /**
- * A catch-up has the revision of its value, but belongs to the last release of its version. That release is newer if
- * the version was released again without `-retain` before the host came. The host has then not heard of it.
- * Releases that concern only other hosts do not count, so that one in staging does not claim a host in production.
+ * A catch-up has the retained value's revision, but belongs to the last release of its version. That release is newer
+ * if the version was released again without `-retain` before the host arrived, in which case the host never heard of
+ * it. This function gives such a catch-up the release's revision.
+ *
+ * Releases that affect only other hosts are ignored, so that a production host is not attributed to a staging release.
  */
 export function withLateCatchUps(history: DeploymentHistory): DeploymentHistory {
   const releases = concerning(history, releasesOf(history));
@@ -140,7 +145,7 @@ export function withLateCatchUps(history: DeploymentHistory): DeploymentHistory 
   return { ...history, hosts: new Map(Array.from(history.hosts, ([name, host]) => [name, corrected(host)])) };
 }
 
-/** The releases that concern the selected hosts, the oldest first. That includes those which a host has missed. */
+/** The releases that affect the selected hosts, oldest first. Includes releases that a host missed. */
 export function concerning(history: DeploymentHistory, releases: readonly KnownRelease[]): KnownRelease[] {
   const { hosts, selected } = history;
   if (selected === undefined) return [...releases];
@@ -166,32 +171,32 @@ export function targetsOf(releases: readonly KnownRelease[]): Set<string> {
   return new Set(releases.flatMap(({ targets = [] }) => targets));
 }
 
-/** True if the release's version belongs to every host, whichever ones the release selected. */
+/** True if the release's version belongs to every host, regardless of which hosts were selected. */
 export function isForAllHosts({ value }: DeploymentHistory, release: KnownRelease): boolean {
   const { isSelection, retains, isPromoted } = release;
   return !isSelection || retains || isPromoted ||
     value !== undefined && isSameIdentity(value, identityOf(release));
 }
 
-/** The releases that a mark takes back on the selected hosts, the oldest first. */
+/** The releases that a mark undoes on the selected hosts, oldest first. */
 export function undoneBy(history: DeploymentHistory, mark: RollbackMark): KnownRelease[] {
   return concerning(history, releasesOf(history)).filter((release) =>
     isMarkedBy(mark, { ...release, intent: "release" })
   );
 }
 
-/** The run that tells what a host has. */
+/** The last run that actually executed, which determines the host's current version. */
 export function lastRunOf({ runs }: MemberHistory): PastRun | undefined {
   return runs.findLast(({ wasCurrent }) => !wasCurrent);
 }
 
-/** True if the release or the host itself says that the host was one of its targets. */
+/** True if the host was a target of the release, according to the release's target list or else its own records. */
 export function wasTarget(member: string, { releases }: MemberHistory, release: KnownRelease): boolean {
   return release.targets?.includes(member) ??
     releases.some(({ revision, isTarget }) => isTarget && isSameRevision(revision, release.revision));
 }
 
-/** True if a release still runs or waits, and nobody has stopped it. */
+/** True if a release is still running or waiting, and has not been stopped. */
 export function isRunning({ hosts, others }: DeploymentHistory, { revision }: KnownRelease): boolean {
   return [...hosts.values(), ...others].some(({ running }) =>
     running.some((each) => isSameRevision(each, revision))
@@ -203,13 +208,13 @@ export function knows({ releases }: MemberHistory, { revision }: KnownRelease): 
   return releases.some((each) => isSameRevision(each.revision, revision));
 }
 
-/** A version as the user would type it, with the id of its files. */
+/** Formats a version as the user would type it, including its file set ID. */
 export function quoted({ version: plain, files }: VersionIdentity): string {
   const version = files === "" ? plain : `${plain}@${files}`;
   return version === "" ? versionText({ version }) : shellWord(version) ?? version;
 }
 
-/** Joins what several members tell of the same release. */
+/** Merges different members' reports of the same release. */
 function merged(told: readonly KnownRelease[]): KnownRelease[] {
   return Array.from(Map.groupBy(told, ({ revision }) => hashRevision(revision)).values(), (same) => ({
     ...bestRecord(same),

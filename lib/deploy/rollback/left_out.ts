@@ -13,7 +13,7 @@ export interface LeftOut {
   readonly members: readonly string[];
 }
 
-/** @param retained the version with which the rollback would replace the retained value; undefined for none. */
+/** @param retained the version that would replace the retained value, if any. */
 export function leftOutHosts(
   history: DeploymentHistory,
   destinations: ReadonlyMap<string, VersionIdentity>,
@@ -27,7 +27,7 @@ export function leftOutHosts(
   });
 }
 
-/** The hosts that can catch up with a version once it is retained, even if the rollback does not run them. */
+/** The hosts that could catch up to a version once it is retained, even if the rollback does not deploy to them. */
 function catchingUp(
   { hosts, away }: DeploymentHistory,
   version: VersionIdentity,
@@ -59,7 +59,7 @@ function limitedReleases(
   return own.some((release) => isForAllHosts(history, release)) ? [] : own;
 }
 
-/** @returns a test that is true for a host that was a member when the version was released, and was not selected. */
+/** Returns a predicate that matches hosts that were members when the version was released, but were not selected. */
 export function leftOutTest(
   history: DeploymentHistory,
   version: VersionIdentity,
@@ -67,7 +67,7 @@ export function leftOutTest(
   const all = releasesOf(history);
   const own = limitedReleases(history, version, all);
   if (own.length === 0) return () => false;
-  // A host that was away has not heard of the release, but an earlier one can name it.
+  // A host that was away never heard of the release, but an earlier release may list it as a target.
   const earlierTargets = targetsOf(all.slice(0, all.indexOf(own.at(-1)!)));
   return (member) => {
     if (own.some(({ away }) => away?.includes(member))) return false;
@@ -76,7 +76,7 @@ export function leftOutTest(
       return earlierTargets.has(member) &&
         own.every(({ targets, away }) => away && targets?.includes(member) === false);
     }
-    // A host that has lost its records cannot tell since when it has been a member.
+    // A host that lost its records cannot tell how long it has been a member.
     const hasForgotten = all.some((release) => release.targets?.includes(member) && !knows(host, release));
     const mayHaveBeenMember = earlierTargets.has(member) || hasForgotten ||
       own.some((release) => knows(host, release));

@@ -11,7 +11,7 @@ import {
 import { type DeploymentHistory, isForAllHosts, quoted, Refusal, targetsOf } from "./history.ts";
 import { hasEndedWell, isInEffect, reasonsToAvoid } from "./outcomes.ts";
 
-/** The versions of the runs of the selected hosts, and of all releases. */
+/** Every version that appears in a release or in a selected host's runs. */
 export function knownVersions(
   { hosts }: DeploymentHistory,
   releases: readonly KnownRelease[],
@@ -20,12 +20,12 @@ export function knownVersions(
     [...hosts.values()].filter((host) => host.takesFiles === takesFiles).flatMap(({ runs }) => runs)
       .filter(({ version }) => version !== undefined).map(identityOf);
   const exact = [...releases.map(identityOf), ...runsOf(true)];
-  // A host that takes no files records none, although the version can have some.
+  // A host that accepts no files records none, even if the version has files.
   const others = runsOf(false).filter((run) => !exact.some((each) => isCompatible(each, run)));
   return distinct([...exact, ...others]);
 }
 
-/** @throws {Refusal} if the word means no version, or different ones on different hosts. */
+/** @throws {Refusal} if `word` matches no version, or matches different versions on different hosts. */
 export function versionMeantBy(
   history: DeploymentHistory,
   releases: readonly KnownRelease[],

@@ -10,13 +10,13 @@ import { isSameRevision, type Revision } from "../model/revision.ts";
 import { identityOf, isCompatible, isSameIdentity, type VersionIdentity } from "../model/version_identity.ts";
 import { concerning, type DeploymentHistory, releasesOf } from "./history.ts";
 
-/** An outcome, joined from what the members tell of it. */
+/** An outcome, merged from the members' reports. */
 export interface KnownOutcome extends Omit<ReleaseOutcome, "hosts"> {
   readonly revision: Revision;
   hasSelected(member: string): boolean;
 }
 
-/** A cache, because each member of a large fleet tells the same outcomes. */
+/** Cached, because every member of a large cluster reports the same outcomes. */
 const known = new WeakMap<DeploymentHistory, readonly KnownOutcome[]>();
 
 export function outcomesOf(history: DeploymentHistory): readonly KnownOutcome[] {
@@ -42,24 +42,24 @@ function joinOutcomes({ hosts, others }: DeploymentHistory): KnownOutcome[] {
   });
 }
 
-/** True for an event, and for the release of a leader before version 1.7.0. Later leaders record the named files. */
+/** True for events and for releases led by agents before version 1.7.0. Newer leaders always record `namedFiles`. */
 export function getsNoOutcome({ namedFiles }: KnownRelease): boolean {
   return namedFiles === undefined;
 }
 
-/** A release that gets no outcome counts as a success. */
+/** A release that cannot have an outcome (see {@linkcode getsNoOutcome}) counts as a success. */
 export function hasEndedWell(release: KnownRelease): boolean {
   return release.hasSucceeded === true || getsNoOutcome(release);
 }
 
-/** True if its leader has recorded that no host has begun the release. */
+/** True if the leader recorded that no host started deploying the release. */
 export function hasNotBegun(history: DeploymentHistory, { revision }: KnownRelease): boolean {
   return outcomesOf(history).some((each) =>
     each.kind === "not-begun" && isSameRevision(each.revision, revision)
   );
 }
 
-/** The rollbacks that have taken a release back. */
+/** The rollbacks that undid a release. */
 export function rollbacksOf(history: DeploymentHistory, release: KnownRelease): KnownOutcome[] {
   return outcomesOf(history).filter((each) => isRollbackOutcome(each) && undoes(each, release));
 }
@@ -92,7 +92,7 @@ function undoes({ mark }: KnownOutcome, release: KnownRelease): boolean {
   return isMarkedBy(mark, { ...release, intent: "release" });
 }
 
-/** Why a version is marked bad for some of these hosts; empty if it is not. */
+/** The outcomes that mark a version bad on any of these hosts. Empty if the version is not marked bad. */
 export function reasonsToAvoid(
   history: DeploymentHistory,
   version: VersionIdentity,
@@ -112,7 +112,7 @@ export function reasonsToAvoid(
     if (unjudged.some((release) => isNewer(release.revision, outcome.revision))) return false;
     const later = outcomesAfter(history, outcome).filter((each) => asksFor(each, version));
     const isCleared = (member: string) => later.some(({ hasSelected }) => hasSelected(member));
-    // A success on the hosts that had failed completes the release for the others too.
+    // A later success on the hosts that failed completes the release, which clears the mark on the other hosts too.
     if (outcome.failedHosts?.every(isCleared)) return false;
     return members.some((member) => outcome.hasSelected(member) && !isCleared(member));
   });
@@ -129,7 +129,7 @@ function marksBad({ kind, mark: { versions } }: KnownOutcome, version: VersionId
   return (kind === "failed" || kind === "rollback") && versions.some((each) => isSameIdentity(each, version));
 }
 
-/** True for a success of the version, and for a rollback that has named it. */
+/** True if the outcome is a successful rollout of the version, or a rollback that named it. */
 function asksFor({ kind, mark }: KnownOutcome, version: VersionIdentity): boolean {
   const wanted = kind === "succeeded" ? mark.versions[0] : mark.to;
   return wanted !== undefined && isSameIdentity(wanted, version);

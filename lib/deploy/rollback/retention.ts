@@ -25,9 +25,12 @@ export interface FleetState {
 
 export interface Retention {
   readonly retains: boolean;
-  /** The hosts that `only_if` has skipped. They are offered the version first, so that they do not catch up at once. */
+  /**
+   * The hosts that `only_if` skipped. The rollback offers them the version before retaining it, so that they don't all
+   * catch up at once.
+   */
   readonly offered: readonly string[];
-  /** Why it does not retain although it should. */
+  /** Why the version will not be retained, even though it should be. */
   readonly warning?: string;
 }
 
@@ -43,7 +46,7 @@ export function decideRetention(history: DeploymentHistory, routes: Routes, flee
     hasRetained && !routes.destinations.has(member) && !fleet.current.has(member)
   );
   const offered = lacking.filter(([, { wasSkipped }]) => wasSkipped).map(([member]) => member);
-  // A host that fails serves nobody, so it may catch up at once.
+  // A failing host is not serving any traffic, so it can safely catch up immediately.
   const lagging = lacking.filter(([member, { wasSkipped }]) => !wasSkipped && !fleet.failing.has(member));
   const behind = [...lagging.map(([member]) => member), ...fleet.behindOutside];
   // An automatic rollback must restore its own hosts, so it cannot simply refuse to spread a canary (see guard.ts).
@@ -67,8 +70,8 @@ export function leftOutBy(history: DeploymentHistory, routes: Routes, { retains 
 }
 
 /**
- * A value that is taken back must be replaced. One with the main version must be renewed if anything has run since,
- * because a host that returns with the bad version would otherwise not catch up.
+ * A retained value that is rolled back must be replaced. A value that already has the main version must be renewed if
+ * anything was deployed after it. Otherwise, a host that returns with the bad version would not catch up.
  */
 function isDue(
   { value, hosts, others }: DeploymentHistory,

@@ -29,23 +29,23 @@ import { leftOutTest } from "./left_out.ts";
 import { type KnownOutcome, outcomesOf, rollbacksOf, wasNamedAfter } from "./outcomes.ts";
 
 export interface Routes {
-  /** The hosts that must run, each with its version. */
+  /** The hosts that need a run, and the version that each will deploy. */
   readonly destinations: ReadonlyMap<string, VersionIdentity>;
-  /** The hosts with a run that the rollback marks, each with the version at which it ends. */
+  /** The hosts with a run that the rollback marks, and the version that each will end up on. */
   readonly concerned: ReadonlyMap<string, VersionIdentity>;
-  /** The hosts that must go back, but have no version to go to. */
+  /** The hosts that must roll back, but have no version to return to. */
   readonly stranded: readonly string[];
-  /** The targets of the release that no longer know what they have run. */
+  /** The release's targets that have lost their records. */
   readonly forgotten: readonly string[];
-  /** The version that most of the hosts go to, or have gone to. */
+  /** The version that most hosts will return to, or have already returned to. */
   readonly main: VersionIdentity;
-  /** True if all of them do. Only then can it be retained. */
+  /** True if all affected hosts end up on `main`. Only then can it be retained. */
   readonly isAgreed: boolean;
-  /** `taken-back`: the retained value must be replaced. `main`: it has the main version. */
+  /** `taken-back`: the retained value must be replaced. `main`: the retained value already has the main version. */
   readonly value: "taken-back" | "main" | "other";
 }
 
-/** One host, with the mark of the rollback applied. */
+/** A host's history with the rollback's mark applied. */
 interface MarkedHost {
   readonly member: string;
   readonly history: MemberHistory;
@@ -53,15 +53,18 @@ interface MarkedHost {
   readonly isConcerned: boolean;
   /** The runs to undo: every run marked by this rollback, or by an earlier rollback of the same release. */
   readonly leaving: ReadonlySet<PastRun>;
-  /** True if it has begun one of them since its last other success. */
+  /** True if the host started a run in `leaving` after its last successful run outside that set. */
   readonly mustReturn: boolean;
-  /** The version that it returns to, or keeps. */
+  /** The version that the host returns to or keeps. */
   readonly good: VersionIdentity | undefined;
-  /** The version that it keeps, unless it must return. */
+  /** The version that the host keeps. Undefined if it must roll back. */
   readonly kept: VersionIdentity | undefined;
 }
 
-/** @throws {Refusal} if no host has a rollback target, or if the retained value must be replaced and the hosts would differ. */
+/**
+ * @throws {Refusal} if no host has a rollback target, or if the retained value must be replaced and the hosts would end
+ *   up on different versions.
+ */
 export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes {
   const hosts = withFollowers(history, markHosts(history, mark));
   const returning = hosts.filter(({ mustReturn }) => mustReturn);
@@ -93,8 +96,9 @@ export function routesOf(history: DeploymentHistory, mark: RollbackMark): Routes
 }
 
 /**
- * The hosts that worked until an earlier attempt of this rollback failed on them, if their version has not worked on any host since.
- * The version itself may be broken then, so a repeated rollback must not try it on the healthy hosts as well.
+ * Finds the hosts that were working until an earlier attempt at this rollback failed on them, provided that the
+ * restored version has not worked on any host since. In that case the version itself may be broken, so repeating the
+ * rollback must not try it on the healthy hosts too.
  */
 export function brokenByRollback(
   history: DeploymentHistory,
@@ -137,11 +141,11 @@ export function brokenByRollback(
   const broken = failed.filter((member) =>
     !rollbacks.findLast(({ hasSelected }) => hasSelected(member))?.alreadyFailing?.includes(member)
   );
-  // The version has only failed so far, so at least one failure must count.
+  // So far, every attempt with this version has failed, so at least one failure must count.
   return broken.length > 0 ? broken : failed;
 }
 
-/** Where the hosts would go if a release failed on all of them, the most common version first. */
+/** The versions that the hosts would return to if a release failed on all of them, most common first. */
 export function fallbacksOf(history: DeploymentHistory, mark: RollbackMark): VersionIdentity[] {
   const versions = markHosts(history, mark).flatMap(({ good }) => good ?? []);
   const all = agreed(versions);
@@ -158,7 +162,7 @@ function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[]
       ...host.runs.filter((run) => run.isTakenBack && !isLeftOver(member, run)),
     ]);
     const { run, mustReturn } = successBefore(host.runs, leaving);
-    // A host that took no files then has recorded none, but the release tells them.
+    // A host that accepted no files at the time recorded none, so take the file set from the release.
     const own = run?.version === undefined
       ? undefined
       : identityOf(run.files ? run : releaseOf(run, releases) ?? run);
@@ -175,9 +179,9 @@ function markHosts(history: DeploymentHistory, mark: RollbackMark): MarkedHost[]
 }
 
 /**
- * The marks of an earlier rollback move no host, unless this rollback is a repeat of it. Only a recorded rollback tells
- * which release it was about, so the marks of older leaders still count.
- * @returns a test for a run that was taken back. It is true if the run's mark moves no host.
+ * Marks left by an earlier rollback don't make a host roll back, unless this rollback repeats the earlier one. Only a
+ * recorded rollback shows which release it undid, so marks from older leaders still count.
+ * @returns a predicate for rolled-back runs, which is true if the run's mark should be ignored.
  */
 function leftOverTest(
   history: DeploymentHistory,
@@ -212,9 +216,9 @@ function successBefore(
   };
 }
 
-/** Without revisions, the mark applies to the runs of its versions since the last success of another version. */
+/** If runs have no revision, the mark applies to the runs of its versions since another version last succeeded. */
 function markedRuns(runs: readonly PastRun[], mark: RollbackMark): Set<PastRun> {
-  // A run without files cannot be told from the named version if their payloads are equal.
+  // A run without files is indistinguishable from the named version if the payloads are equal.
   const isRunOf = (run: PastRun, version: VersionIdentity) =>
     isCompatible(version, identityOf(run)) && (Boolean(run.files) || version.version !== mark.to?.version);
   const isNamed = (run: PastRun) =>
@@ -229,8 +233,9 @@ function markedRuns(runs: readonly PastRun[], mark: RollbackMark): Set<PastRun> 
 }
 
 /**
- * A host without a success follows the others, if they agree. It does not follow them to files that were meant only for
- * them, and that must not keep them from going back. If nobody else goes back, guard.ts refuses instead.
+ * A host that never had a successful run gets the same version as the other hosts, if they all agree. The exception is
+ * a version whose files were meant only for the other hosts. The host is then left without a version, so that it
+ * doesn't block their rollback. If no other host is rolling back, guard.ts refuses instead.
  */
 function withFollowers(history: DeploymentHistory, hosts: readonly MarkedHost[]): readonly MarkedHost[] {
   const common = agreed(hosts.flatMap(({ good }) => good ?? []));
@@ -244,12 +249,12 @@ function withFollowers(history: DeploymentHistory, hosts: readonly MarkedHost[])
   );
 }
 
-/** The version at which each of these hosts ends. */
+/** The version that each host will end up on. */
 function endsOf(hosts: readonly MarkedHost[]): Map<string, VersionIdentity> {
   return new Map(hosts.flatMap(({ member, good }) => good ? [[member, good] as const] : []));
 }
 
-/** True if the host needs no run to have this version. */
+/** True if the host already has this version, and so needs no run. */
 export function hasVersion(host: MemberHistory, wanted: VersionIdentity | undefined): boolean {
   const last = identityOf(lastRunOf(host) ?? {});
   return host.isCurrent && last.version === wanted?.version &&
@@ -265,8 +270,8 @@ function judgeValue(
 ): Routes["value"] {
   if (value === undefined) return "other";
   const hasValue = (version: VersionIdentity | undefined) => version && isCompatible(version, value);
-  // The value can be bad even if it is older than the mark: hosts may have to leave a later run of the same version. An
-  // earlier rollback may also have marked that version, and ended before it replaced the value.
+  // The retained value can be bad even if it is older than the mark, because hosts may have to undo a later run of the
+  // same version. Also, an earlier rollback may have marked that version, but ended before replacing the value.
   const wasMarked = !hosts.some(({ good, kept }) => hasValue(good) || hasValue(kept)) &&
     hosts.some(({ history, leaving }) =>
       history.runs.some((run) =>
@@ -286,7 +291,7 @@ function forgottenHosts({ hosts }: DeploymentHistory, taken: readonly KnownRelea
   return [...hosts].filter(([member, host]) => hasForgotten(member, host)).map(([member]) => member);
 }
 
-/** The one version that all of these are. Hosts that take no files agree with any set. */
+/** Returns the common version, or undefined if the versions differ. A version without files matches any file set. */
 function agreed(versions: readonly VersionIdentity[]): VersionIdentity | undefined {
   const first = versions.find(({ files }) => files) ?? versions[0];
   return first && versions.every((version) => isCompatible(version, first)) ? first : undefined;
@@ -313,7 +318,7 @@ function noRollbackTarget(
   );
 }
 
-/** Such as `v1 on web1, web2; v2 on web3`. */
+/** For example, `v1 on web1 and web2; v2 on web3`. */
 function endsText(ends: ReadonlyMap<string, VersionIdentity>): string {
   const groups = [...Map.groupBy(ends, ([, version]) => identityKey(version)).values()];
   return groups.slice(0, 8).map((same) =>

@@ -31,7 +31,7 @@ import {
 import { versionMeantBy } from "./named_version.ts";
 import { hasEndedWell } from "./outcomes.ts";
 
-/** For `serf rollback NAME`: the last release that concerns the hosts, and any releases that the rollback stops. */
+/** For `serf rollback NAME`: the last release that affects the hosts, and any releases that the rollback stops. */
 export function markLastRelease(history: DeploymentHistory): RollbackMark {
   const all = releasesOf(history);
   const releases = concerning(history, all);
@@ -43,8 +43,8 @@ export function markLastRelease(history: DeploymentHistory): RollbackMark {
 }
 
 /**
- * For `-auto-rollback`: the roll-out's own release, and its canaries.
- * @param revision undefined while the roll-out is planned. The result then has only its canaries.
+ * For `-auto-rollback`: the rollout's own release, and its canaries.
+ * @param revision undefined while the rollout is being planned. The mark then covers only the canaries.
  */
 export function markOwnRelease(
   history: DeploymentHistory,
@@ -57,7 +57,7 @@ export function markOwnRelease(
   return markReleases([...canaries, ...revision ? [{ ...own, revision }] : []]);
 }
 
-/** True if an earlier release has brought a version to all its targets, and was no canary of the planned roll-out. */
+/** True if an earlier release of this version succeeded on all its targets, and was not a canary for this rollout. */
 export function repeatsRelease(history: DeploymentHistory, own: VersionIdentity): boolean {
   const earlier = releasesBefore(history, undefined);
   const canaries = canariesOf(history, own, earlier);
@@ -67,7 +67,7 @@ export function repeatsRelease(history: DeploymentHistory, own: VersionIdentity)
   );
 }
 
-/** @param revision undefined for all releases that have ended. */
+/** @param revision if undefined, all finished releases are returned. */
 function releasesBefore(history: DeploymentHistory, revision: Revision | undefined): KnownRelease[] {
   return concerning(history, releasesOf(history)).filter((release) =>
     revision === undefined ? !isRunning(history, release) : isNewer(revision, release.revision)
@@ -146,8 +146,8 @@ function markReleases(
 }
 
 /**
- * The version of the last release. A host before version 1.6.0 reports no revisions, and tells only the order of its
- * own versions. So a version is the last one if no host, and no list of releases, has another one after it.
+ * Finds the version of the last release. Hosts before version 1.6.0 report no revisions, only the order of their own
+ * runs. A version therefore counts as the last if no other version follows it on any such host or in the release list.
  */
 function lastVersion({ name, hosts }: DeploymentHistory, releases: readonly KnownRelease[]): VersionIdentity {
   const isForward = ({ intent }: PastRun) => intent === "release" || intent === "catch-up";
@@ -178,7 +178,7 @@ function lastVersion({ name, hosts }: DeploymentHistory, releases: readonly Know
   );
 }
 
-/** @throws {Refusal} if a newer version has come as a retained value, and no member knows its release. */
+/** @throws {Refusal} if a newer version arrived as a retained value, and no member has a record of its release. */
 function checkKnown(
   history: DeploymentHistory,
   releases: readonly KnownRelease[],
@@ -201,7 +201,7 @@ function checkKnown(
   throw new Refusal(`No member has a record of the release of ${quoted(identityOf(unknown))}`);
 }
 
-/** The runs of the selected hosts that have a revision, the oldest first. */
+/** The selected hosts' runs, oldest first. Omits runs without a revision. */
 function orderedRuns({ hosts }: DeploymentHistory): (PastRun & { readonly revision: Revision })[] {
   const runs = [...hosts.values()].flatMap((host) => host.runs);
   return runs.flatMap((run) => run.revision ? { ...run, revision: run.revision } : []).sort(byRevision);

@@ -21,7 +21,7 @@ export function rollbackWarnings(
   ].filter((text) => text !== undefined);
 }
 
-/** The warning for a rollback that names a version which was marked bad; undefined for none. */
+/** Warns if the user named a version that is marked bad. */
 function markedBadWarning(
   history: DeploymentHistory,
   { to }: RollbackMark,
@@ -39,12 +39,15 @@ function markedBadWarning(
     : `${quoted(to)} ${failureText(reasons)}, and is being released again`;
 }
 
-/** @param takenBack the hosts on which the version was taken back. */
+/** @param takenBack the hosts on which the version was rolled back. */
 export function releasedAgainText(version: VersionIdentity, takenBack: readonly string[]): string {
   return `${quoted(version)} was rolled back on ${listNames(takenBack)}, and is being released again`;
 }
 
-/** A selected host on which the version failed goes first, which protects the others. An unselected one does not. */
+/**
+ * Warns if the version failed on an unselected host. A selected host needs no warning, because it goes first and so
+ * protects the other hosts.
+ */
 function failedElsewhereWarning({ others }: DeploymentHistory, version: VersionIdentity): string | undefined {
   const failures = others.flatMap((host) => {
     const run = lastRunOf(host);
@@ -77,7 +80,7 @@ function undoneUpdateWarning(
     "If you still need that update, send it again afterwards with -keep-files";
 }
 
-/** The runs since this version that changed only the files of a later payload. */
+/** The runs after the restored version that updated a later version's files without changing its payload. */
 function fileUpdatesSince(runs: readonly PastRun[], restored: VersionIdentity): PastRun[] {
   const successes = runs.filter(({ state }) => state === "ok");
   const later = successes.slice(
