@@ -7,55 +7,55 @@ import type { TargetPhase } from "../model/phases.ts";
 import type { Settings } from "../model/request.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 
-/** A host, by its last answer and by gossip. Its lists have only services that count for the rules. */
+/** A host's state, based on its latest reply and on gossip. The lists omit services that the safety rules ignore. */
 export interface HostEvidence {
   readonly name: string;
   /** `left` includes a host that is leaving, or was removed. */
   readonly presence: "alive" | "failed" | "left";
-  /** True if the last request to it has got no answer. */
+  /** True if the host did not answer the last request. */
   readonly isSilent: boolean;
-  /** The services that the run would drain, and those that it would check. */
+  /** The services that the run would drain and check, respectively. */
   readonly drains: readonly string[];
   readonly checks: readonly string[];
-  /** The checked services that have had a check before its run, and have none now. */
+  /** The checked services that had a health check before the run, but no longer do. */
   readonly lost: readonly string[];
-  /** The drained and checked services that the leader has in DNS for the host, unless the host has taken them out. */
+  /** The drained and checked services that the leader sees in DNS for this host, minus any that it reports as held. */
   readonly seen: readonly string[];
-  /** The drained and checked services that the host may be serving: gossip has their tags, or its answer lists them. */
+  /** The drained and checked services that the host may be serving, according to either gossip or its reply. */
   readonly serves: readonly string[];
-  /** Why the host fails, as its last answer says; "" if it does not. */
+  /** Why the host is failing, according to its latest reply, or "" if it is not. */
   readonly failure: string;
-  /** True if a deployment runs on it that may interrupt the services of this one. */
+  /** True if a deployment running on the host may interrupt this rollout's services. */
   readonly isBusy: boolean;
   readonly reboots: boolean;
-  /** True if it is the leader, and its run restarts the agent. */
+  /** True if the host is the leader, and its run restarts the agent. */
   readonly endsLeader: boolean;
-  /** The version of its last run, if that has succeeded. */
+  /** The version of the host's last run, if that run succeeded. */
   readonly current: string | undefined;
-  /** True if one of its handlers has not run that version. */
+  /** True if one of the host's handlers has not run the `current` version. */
   readonly hasHandlerBehind?: boolean;
-  /** The stamp of the newest deployment with this name that it knows. */
+  /** The stamp of the newest deployment of this event that the host knows about. */
   readonly lastStamp: number;
 }
 
-/** How far a target has come in this roll-out. */
 export interface TargetProgress {
   readonly phase: TargetPhase;
-  /** The stamp of the roll-out when it started the host, or found the payload there. */
+  /** The rollout's stamp when it started the host, or found that the host already had the payload. */
   readonly stamp?: number;
-  /** The services that it was seen serving for `-observe`. */
+  /** The services that the host was seen serving for the whole `-observe` period. */
   readonly proves: readonly string[];
-  /** True if it has failed in this roll-out, and has said since that its services fail. */
+  /** True if the host failed in this rollout, and then reported that its services are failing. */
   readonly isLeftFailing?: boolean;
-  /**
-   * In a rollback: true if it has nothing to take back, if it was failing before, and if a handler still runs on it.
-   */
+  /** For rollbacks: whether the host has nothing to undo, was already failing, or still had a handler running. */
   readonly isUnaffected?: boolean;
   readonly wasFailing?: boolean;
   readonly wasRunning?: boolean;
-  /** True if it was failing only since an earlier attempt of this rollback, whose version has yet to work anywhere. */
+  /** True if an earlier attempt at this rollback broke the host, and the restored version has yet to work anywhere. */
   readonly wasBrokenByRollback?: boolean;
-  /** In a rollback: true if it has no version to go to, and its version if that is not the one of the settings. */
+  /**
+   * For rollbacks: `isStranded` is true if the host has no version to return to. `destination` is set if the host
+   * returns to a different version from the one in the settings.
+   */
   readonly isStranded?: boolean;
   readonly destination?: VersionIdentity & { readonly payload: string };
 }
@@ -63,13 +63,13 @@ export interface TargetProgress {
 export type Target = HostEvidence & TargetProgress;
 
 export interface ServiceEvidence {
-  /** The members that are seen serving it. */
+  /** The members that the leader sees serving the service. */
   readonly serving: ReadonlySet<string>;
-  /** The live members that serve it or should do so. One that an operator has drained is not among them. */
+  /** The live members that are serving the service or should be. Excludes members that an operator has drained. */
   readonly hosts: ReadonlySet<string>;
   /**
-   * The highest numbers during the roll-out: of its healthy hosts, and of all its hosts. A live host whose last run has
-   * failed counts as healthy here, so that a bad version does not lower the minimum.
+   * The service's peak number of healthy hosts and of all hosts during the rollout. A live host whose last run failed
+   * counts as healthy here, so that a bad version does not lower the minimum.
    */
   readonly mostHealthy: number;
   readonly mostOffering: number;
@@ -89,14 +89,14 @@ export interface FleetEvidence {
 
 export interface RolloutEvidence extends FleetEvidence {
   readonly isStopped: boolean;
-  /** True if another roll-out waits for the targets, and could start a host. */
+  /** True if another rollout is waiting for the targets, and is ready to start a host. */
   readonly isWanted: boolean;
   readonly batchLease: BatchLeaseState;
 }
 
 /** How long the leader has observed a host after its run. */
 export interface Observation {
-  /** The time in which it was seen serving, and the time in which something hid its health. */
+  /** How long the host was seen serving, and how long its health could not be determined. */
   readonly seenMs: number;
   readonly hiddenMs: number;
 }

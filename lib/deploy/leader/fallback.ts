@@ -13,7 +13,7 @@ import type { Fleet } from "./fleet.ts";
 import { payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 
-/** Finds where `-auto-rollback` would go, or says why it cannot. */
+/** Finds the version that `-auto-rollback` would restore, or explains why there is none. */
 export async function chooseFallback(
   leader: LeaderContext,
   fleet: Fleet,

@@ -11,7 +11,7 @@ import type { HostFacts } from "../peers/calls.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { Refusal } from "../rollback/history.ts";
 
-/** A rollback asks at most this many hosts which files change. */
+/** The maximum number of hosts to ask which files a rollback would change. */
 const COMPARED_MAX = 8;
 
 export const KEEP_MORE_ADVICE =
@@ -19,18 +19,18 @@ export const KEEP_MORE_ADVICE =
 
 type Facts = ReadonlyMap<string, HostFacts>;
 
-/** The targets that need the files of the roll-out. */
+/** The targets that need the rollout's files. */
 export function receiversOf({ targets, current, wayBack }: RolloutPlan, facts: Facts): string[] {
-  // A host that goes to another version fetches its files in its run, if it has not kept them.
+  // A host that returns to a different version fetches those files during its run, unless it still has them.
   const others = wayBack?.others?.flatMap(({ members }) => members) ?? [];
   const skipped = new Set([...current, ...others, ...wayBack?.stranded ?? []]);
   return targets.filter((member) => facts.get(member)?.takesFiles && !skipped.has(member));
 }
 
 /**
- * The id of the set for a roll-out that names none: the newest one for its payload. "" if there is none, or no target
- * takes files.
- * @throws {Refusal} for a rollback to a set that nobody has any more.
+ * Chooses the file set ID. A rollout that specifies no files uses the newest set for its payload, or "" if there is no
+ * such set or no target accepts files.
+ * @throws {Refusal} if a rollback needs a set that no live member still has.
  */
 export async function chooseFiles(
   search: SetSearch,
@@ -67,8 +67,9 @@ export async function hasWholeSet(
 }
 
 /**
- * For a dry run. The roll-out itself finds this out at its turn, because one before it can still bring the files.
- * @throws {Error} if a target needs files, and {@linkcode chooseFiles} has found none.
+ * Only for dry runs. A real rollout finds this out when its turn comes, because a rollout ahead of it may still supply
+ * the files.
+ * @throws {Error} if a target needs files, and {@linkcode chooseFiles} found none.
  */
 export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Facts): void {
   const receivers = receiversOf(plan, facts);
@@ -96,7 +97,10 @@ export async function changedFiles(
   return [...new Set(replies.values().flatMap(({ names }) => names))].sort();
 }
 
-/** Adds the warnings about files. @throws {Error} if the roll-out has files, and no target takes them. */
+/**
+ * Adds file-related warnings to the plan.
+ * @throws {Error} if the rollout has files, but no target accepts them.
+ */
 export function checkFiles(settings: Settings, plan: RolloutPlan, facts: Facts): RolloutPlan {
   const { name, files, retain } = settings;
   if (files === "" || plan.targets.length === 0 || isRollback(settings)) return plan;

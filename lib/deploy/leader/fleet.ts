@@ -14,8 +14,8 @@ import { type Cluster, hasLeft } from "../peers/cluster.ts";
 import type { HostEvidence, ServiceEvidence, Target } from "./evidence.ts";
 
 /**
- * The leader repeats a request whose answer gossip contradicts at most this often, and for only this many members at a
- * time.
+ * When gossip contradicts a member's reply, the leader asks again. These constants limit how often each member is
+ * asked, and how many members are asked at a time.
  */
 const REFRESH_MS = 1_000;
 const REFRESHED_MAX = 16;
@@ -27,13 +27,13 @@ type Gossip = Pick<MemberRecord, "tags" | "copies">;
 const GONE: Gossip = { tags: new Map(), copies: [] };
 
 export class Fleet implements LeaseChannel {
-  /** The last answer of each member. */
+  /** Each member's latest reply. */
   readonly facts = new Map<string, HostFacts>();
   readonly #cluster: Cluster;
   #request: RolloutSubject;
   /**
-   * When each member was last asked, and when the request for its stored answer was sent. A late answer to an earlier
-   * request must not replace that.
+   * When each member was last asked, and when the request that produced its stored reply was sent. A late reply to an
+   * earlier request must not overwrite the stored reply.
    */
   readonly #askedMs = new Map<string, number>();
   readonly #answeredMs = new Map<string, number>();
@@ -41,8 +41,8 @@ export class Fleet implements LeaseChannel {
   readonly #decoded = new WeakMap<MemberRecord, Gossip>();
   readonly #peaks = new Map<string, Omit<ServiceEvidence, "serving" | "hosts">>();
   /**
-   * The services that a run on each member would drain. Version 1.3.0 names only those that it serves at the moment,
-   * so its answers are added up.
+   * The services that a run on each member would drain. Version 1.3.0 lists only the services that it is currently
+   * serving, so its replies are accumulated.
    */
   readonly #drained = new Map<string, readonly string[]>();
 
@@ -51,14 +51,14 @@ export class Fleet implements LeaseChannel {
     this.#request = { name, version, ...files && { files } };
   }
 
-  /** For `-keep-files`. Only later answers are about this set. */
+  /** Used by `-keep-files`. Replies that are already stored still refer to the previous file set. */
   setFiles(files: string): void {
     this.#request = { ...this.#request, files };
   }
 
   /**
-   * Asks a member for its facts, and stores them. With a lease, the request also asks for that.
-   * @returns undefined without an answer.
+   * Fetches and stores a member's facts. Also requests the lease, if one is given.
+   * @returns undefined if the member does not answer.
    */
   async ask(member: string, lease?: Lease, stamp: number = NO_STAMP): Promise<HostFacts | undefined> {
     const { calls, clock } = this.#cluster;
@@ -78,7 +78,8 @@ export class Fleet implements LeaseChannel {
   }
 
   /**
-   * An agent that leaves for its reboot names no handlers and no services any more, but its run still interrupts them.
+   * An agent that is leaving to reboot no longer reports any handlers or services. Keep its earlier facts, because its
+   * run is still interrupting those services.
    */
   #store(member: string, facts: HostFacts): void {
     const known = facts.isLeaving ? this.facts.get(member) : undefined;
@@ -87,7 +88,7 @@ export class Fleet implements LeaseChannel {
     this.#drained.set(member, facts.drains ?? [...new Set([...this.drainsOf(member), ...facts.drained])]);
   }
 
-  /** Asks those of these members again that are silent, or whose last answer gossip contradicts. */
+  /** Refetches the facts of members that did not answer, or whose latest reply conflicts with gossip. */
   refresh(members: readonly string[]): void {
     const askedMs = (member: string) => this.#askedMs.get(member) ?? -Infinity;
     const dueMs = this.#cluster.clock.nowMs() - REFRESH_MS;
@@ -97,7 +98,7 @@ export class Fleet implements LeaseChannel {
     }
   }
 
-  /** The tags by which a member is selected. Those of a check count while it fails. */
+  /** The tags used to select a member. A tag controlled by a health check counts even while the check is failing. */
   tagsOf({ name, tags, copies = [] }: MemberRecord): Tags {
     const told = this.facts.get(name)?.tags;
     const repaired = copies.map((copy) =>
@@ -111,8 +112,8 @@ export class Fleet implements LeaseChannel {
   }
 
   /**
-   * Combines the last answer of a member with what gossip says of it.
-   * @param expected the services that it has had checks for before its run.
+   * Combines a member's latest reply with its gossiped state.
+   * @param expected the services that had health checks before the member's run.
    */
   host(name: string, expected: readonly string[] = []): HostEvidence {
     const { roster } = this.#cluster;
@@ -121,7 +122,7 @@ export class Fleet implements LeaseChannel {
     const { tags } = this.#gossipOf(name);
     const drains = this.drainsOf(name);
     const present = this.#checksOf(name);
-    // A service that an operator has drained meanwhile no longer counts, but is still in the gossip.
+    // A service that an operator has since drained no longer counts, but still appears in gossip, so it is not lost.
     const lost = expected.filter((service) => !present.includes(service) && !this.#offers(name, service));
     const checks = [...present, ...lost];
     const own = [...new Set([...checks, ...drains])];
@@ -148,7 +149,7 @@ export class Fleet implements LeaseChannel {
     };
   }
 
-  /** The services that these targets check or drain. Each call also raises their highest numbers of hosts. */
+  /** Describes the services that these targets check or drain. Also updates each service's peak host counts. */
   services(targets: readonly Target[]): Map<string, ServiceEvidence> {
     const byName = new Map(targets.map((target) => [target.name, target]));
     const members = this.#cluster.roster.members().map(({ name }) => name).filter((name) =>
@@ -182,8 +183,8 @@ export class Fleet implements LeaseChannel {
   }
 
   /**
-   * True if the last run of a member with this service has failed. Version 1.5.0 does not tell that, so only its
-   * failure in this roll-out counts.
+   * True if the member's last run failed and involved this service. Version 1.5.0 does not report this, so for such
+   * members only a failure in the current rollout counts.
    */
   #hasFailed(member: string, target: Target | undefined, service: string): boolean {
     if (target?.phase === "failed" && target.checks.includes(service)) return true;
@@ -194,7 +195,7 @@ export class Fleet implements LeaseChannel {
     return this.#gossipOf(member).copies?.filter((copy) => copy.service === service) ?? [];
   }
 
-  /** True if gossip has a check of the service on this member, in any state. */
+  /** True if gossip shows a health check for the service on this member, in any state. */
   #offers(member: string, service: string): boolean {
     return this.#copiesOf(member, service).length > 0;
   }
@@ -205,20 +206,20 @@ export class Fleet implements LeaseChannel {
     return copies.length > 0 && copies.every(({ state, isAtWork }) => state === "drained" && !isAtWork);
   }
 
-  /** True if gossip has the service on this member, and the member has not said that it holds it. */
+  /** True if gossip shows the member serving the service, and the member has not reported a hold on it. */
   #isSeen(member: string, service: string): boolean {
     return this.#gossipOf(member).tags.has(service) && !this.facts.get(member)?.held.includes(service);
   }
 
-  /** True if only another deployment or late gossip hides the host's service. */
+  /** True if the host's service appears to be down only because of another deployment or delayed gossip. */
   #isReturning(member: string, service: string): boolean {
     const facts = this.facts.get(member);
     return facts !== undefined && [...facts.held, ...facts.drained].includes(service);
   }
 
   /**
-   * The services that a run on this member would check. Version 1.4.0 also names some that do not count, and leaves
-   * them out of `tags`. Version 1.3.0 names none, so they come from gossip.
+   * The services that a run on this member would check. Version 1.4.0 also lists services that the safety rules ignore,
+   * but omits them from `tags`. Version 1.3.0 lists no services, so they are taken from gossip.
    */
   #checksOf(member: string): readonly string[] {
     const { checks, tags = {}, drained = [], isFailing } = this.facts.get(member) ?? {};
@@ -229,8 +230,8 @@ export class Fleet implements LeaseChannel {
   }
 
   /**
-   * True if a live member must be asked again: it has not answered, a deployment runs on it, or gossip contradicts its
-   * answer.
+   * True if a live member must be asked again, because it did not answer, a deployment is running on it, or gossip
+   * contradicts its reply.
    */
   #isDoubtful(member: string): boolean {
     const facts = this.facts.get(member);

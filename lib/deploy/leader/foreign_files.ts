@@ -1,6 +1,6 @@
 /**
- * Stops `-keep-files` from releasing a file, such as a staging secret, to hosts that it was never meant for. A live host
- * protects itself by reporting a different version. This check covers the hosts that cannot report one.
+ * Stops `-keep-files` from releasing a file, such as a staging secret, to hosts that it was never meant for. A live
+ * host protects itself by reporting a different version. This check covers the hosts that cannot report one.
  */
 import { listNames } from "../../base/human_text.ts";
 import { isNewer } from "../../serf/event_log/newest_events.ts";
@@ -57,8 +57,8 @@ function emptyHosts({ hosts }: DeploymentHistory): string[] {
 }
 
 /**
- * A kept file belongs to a member if the base was released to that member, or if the last release that gave the member a
- * file of that name is a _carrier_: a release whose set has the same copy of the file as the base.
+ * A kept file belongs to a member if the base was released to that member, or if the last release that gave the member
+ * a file of that name is a _carrier_: a release whose set has the same copy of the file as the base.
  */
 class FileOwnership {
   readonly #history: DeploymentHistory;
@@ -80,7 +80,7 @@ class FileOwnership {
     );
   }
 
-  /** The members to which this file of the base does not belong. */
+  /** The members that the base's copy of this file does not belong to. */
   leftOut(file: string, members: readonly string[]): string[] {
     const { base } = this.#kept;
     const sets = this.#setsWith(file, base.files);
@@ -96,7 +96,7 @@ class FileOwnership {
     });
   }
 
-  /** A carrier that worked nowhere or was rolled back gives nothing, because its selection may have been the mistake. */
+  /** Ignores a carrier that worked nowhere or was rolled back, because it may have targeted the wrong hosts. */
   #gives(release: KnownRelease, member: string): boolean {
     const history = this.#history;
     if (history.value !== undefined && isSameIdentity(history.value, identityOf(release))) return true;
@@ -114,14 +114,15 @@ class FileOwnership {
   }
 
   #isMeantFor(release: KnownRelease, member: string): boolean {
-    // If a release does not list the selected hosts that were down, doubt it only when a host is about to get its files.
+    // If a release does not list the selected hosts that were down, assume that it included the member, unless a live
+    // host with no runs is about to get the files.
     return isForAllHosts(this.#history, release) || (release.targets?.includes(member) ?? true) ||
       (release.away?.includes(member) ?? !this.#hasEmptyHost);
   }
 
   /**
-   * True if no release sets the member apart from the hosts that have the file. It was never a target, or only of
-   * releases that kept the same file, or that it shared with those hosts and never began.
+   * True if no release distinguishes the member from the hosts that have the file. That is, every release that targeted
+   * the member either kept the same file, or also targeted one of those hosts and never started on the member.
    */
   #isNew(member: string, file: string, carriers: readonly KnownRelease[]): boolean {
     const host = this.#history.hosts.get(member);
@@ -135,7 +136,7 @@ class FileOwnership {
       .every((release) => keepsFile(release) || isSharedAttempt(release));
   }
 
-  /** The ids of the sets through which `-keep-files` carried a file, from this set back to the one that introduced it. */
+  /** The IDs of the sets that `-keep-files` carried a file through, from `newest` back to the set that added it. */
   #setsWith(file: string, newest: string | undefined): string[] {
     const sets: string[] = [];
     for (let set = newest; set && !sets.includes(set);) {
@@ -147,7 +148,10 @@ class FileOwnership {
     return sets;
   }
 
-  /** Leaders before version 1.9.0 did not record the base, so use the set that last worked on the targets, if they agree. */
+  /**
+   * Leaders before version 1.9.0 did not record the base, so use the set that last worked on the targets, if they all
+   * agree.
+   */
   #setBefore({ revision, targets }: KnownRelease): string | undefined {
     const { hosts, others } = this.#history;
     const sets = [...hosts.values(), ...others]

@@ -20,10 +20,10 @@ import type { LeaderContext } from "./leader_context.ts";
 import { withLostFiles } from "./lost_files.ts";
 import type { SelectedMembers } from "./member_selection.ts";
 
-/** This many hosts are asked for a payload that is too long for a list of runs. */
+/** The maximum number of hosts to ask for a payload that is too long to be included in a run list. */
 const HOLDERS_MAX = 8;
 
-/** Asks the members that have told the fleet their facts. */
+/** Collects the history of this member and of every member that has reported its facts. */
 export async function askHistory(
   leader: LeaderContext,
   { facts }: Fleet,
@@ -68,7 +68,10 @@ export async function askHistory(
   }));
 }
 
-/** @param facts undefined for this member. @returns undefined without an answer, and for a member without records. */
+/**
+ * @param facts may be undefined for the local member.
+ * @returns undefined if the member does not answer, or is too old to keep records.
+ */
 export async function askMember(
   { cluster: { calls }, records }: LeaderContext,
   member: string,

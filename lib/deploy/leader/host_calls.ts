@@ -24,15 +24,15 @@ export class HostCalls {
     return roster.state !== "shutdown" && roster.member(this.#member)?.status === MemberStatus.alive;
   }
 
-  /** True after `force-leave -prune`, which says that it will not return. */
+  /** True after `force-leave -prune`, which signals that the host will not return. */
   get isRemoved(): boolean {
     return this.#cluster.roster.member(this.#member) === undefined;
   }
 
   /**
-   * Asks until the member answers, is gone, or has been silent for too long.
-   * @param limitMs is read again after each attempt.
-   * @param onSilent is called after each attempt without an answer.
+   * Retries until the member answers, is gone, or has been silent for too long.
+   * @param limitMs re-evaluated after each attempt.
+   * @param onSilent called after each unanswered attempt.
    */
   retryWhileAlive<T>(
     ask: Ask<T>,
@@ -43,8 +43,8 @@ export class HostCalls {
   }
 
   /**
-   * Like {@linkcode retryWhileAlive}, for a member that is expected to be away. It has returned when it is in the
-   * cluster.
+   * Like {@linkcode retryWhileAlive}, but for a member that is expected to be down for a while. Requests resume once
+   * the member has rejoined the cluster.
    */
   awaitReturn<T>(ask: Ask<T>, limitMs: () => number, onSilent: () => void): Promise<T | undefined> {
     const askIfAlive = () => this.isAlive ? ask() : Promise.resolve(undefined);

@@ -45,9 +45,11 @@ interface BaseOptions {
 export class KeepFilesResolver {
   readonly #leader: LeaderContext;
   readonly #upload: CommandUpload;
-  /** True if the payload has named the base at the start. The command then changes only files, such as a secret. */
+  /**
+   * True if the payload initially matched the base's, meaning that the command only changes files, such as a secret.
+   */
   #namesBase = false;
-  /** The base of the present set; undefined for none. */
+  /** The base of the current file set, if any. */
   #base: Base | undefined = undefined;
 
   constructor(leader: LeaderContext, upload: CommandUpload) {
@@ -56,24 +58,24 @@ export class KeepFilesResolver {
   }
 
   /**
-   * Gives the settings the set that they would have now, so that the files can travel before the turn.
-   * @throws {Error} if there is no clear base, unless a running roll-out may be the cause.
+   * Adds a provisional file set to the settings, so that the transfer can start before the rollout has its lease.
+   * @throws {Error} if the base is ambiguous, unless a running rollout may be the cause.
    */
   async atStart(settings: Settings, isDryRun: boolean): Promise<Settings> {
     const options = await this.#options(settings, undefined);
     if (options === undefined) return settings;
     this.#namesBase = options.candidates.some(({ version }) => version === settings.version);
     const mayWait = !isDryRun && this.#leader.leases.running.some(({ name }) => name === settings.name);
-    // While the base is in doubt, none of the targets gets the files of another.
+    // While the base is ambiguous, use none, so that no target receives another target's files.
     const base = mayWait ? attempt(() => chooseBase(settings, options)) : chooseBase(settings, options);
     return await this.#withBase(settings, base, options.own);
   }
 
   /**
-   * Chooses the base for good. Call it with the lease.
-   * @param requested the revision of the roll-out's request.
-   * @returns the same settings if the base has not changed.
-   * @throws {Error} if there is no clear base, or if the payload would bring back an earlier version.
+   * Makes the final choice of base. Call this while holding the lease.
+   * @param requested the revision of the rollout's request.
+   * @returns the same settings object if the base has not changed.
+   * @throws {Error} if the base is ambiguous, or if the payload would bring back an earlier version.
    */
   async atTurn(settings: Settings, requested: Revision | undefined): Promise<Settings> {
     const options = await this.#options(settings, requested);
@@ -94,7 +96,7 @@ export class KeepFilesResolver {
     return isSame ? settings : await this.#withBase(settings, base, options.own);
   }
 
-  /** Asks the members. @returns undefined without a target. */
+  /** Queries the members for possible bases. Returns undefined if there are no targets. */
   async #options(settings: Settings, requested: Revision | undefined): Promise<BaseOptions | undefined> {
     const { cluster } = this.#leader;
     const fleet = new Fleet(cluster, settings);
@@ -148,7 +150,9 @@ export class KeepFilesResolver {
     return { ...settings, files: await this.#upload.finish(name, version), kept: { from: "", names: [] } };
   }
 
-  /** The good version of each target that takes files. If one of them has the retained version, only that counts. */
+  /**
+   * The good version of each target that accepts files. If any has the retained version, other versions are dropped.
+   */
   async #candidates(fleet: Fleet, name: string, targets: readonly string[]): Promise<Base[]> {
     const { cluster: { calls }, retained } = this.#leader;
     const takers = targets.filter((member) => fleet.facts.get(member)?.takesFiles);
@@ -167,7 +171,8 @@ export class KeepFilesResolver {
   async #goodVersion({ facts }: Fleet, name: string, holder: string): Promise<Base | "none" | "unknown"> {
     const { good } = facts.get(holder)!;
     if (good?.files !== undefined) return { ...identityOf(good), holder };
-    // Version 1.5.0 tells no good version. A later one tells a newer retained value, even if it will never run that.
+    // Version 1.5.0 does not report a good version. Later agents report a newer retained value as their good version,
+    // even if they will never deploy it.
     const history = await askMember(this.#leader, holder, name, facts.get(holder));
     if (history === undefined || good !== undefined && history.hasRetained) return "unknown";
     const success = goodVersionOf(history.runs, undefined);
@@ -176,9 +181,9 @@ export class KeepFilesResolver {
 }
 
 /**
- * The base is what the targets have, unless that would give the payload another one's files in place of its own.
- * @returns undefined if no target has had a version.
- * @throws {Error} in doubt.
+ * Uses the targets' version as the base, unless that would replace the payload's own files with another version's.
+ * @returns undefined if no target has ever had a version.
+ * @throws {Error} if the choice is ambiguous or unsafe.
  */
 function chooseBase({ version }: Settings, options: BaseOptions): Base | undefined {
   const { candidates, own: { missing, ownSet } } = options;
@@ -206,7 +211,10 @@ function unknownFilesText(members: readonly string[], value: RetainedEntry | und
     `Or, if that event was a mistake, first run: ${shellCommand("serf retained -delete", value)}`;
 }
 
-/** @returns undefined if no target has had a version. @throws {Error} if they differ. */
+/**
+ * @returns undefined if no target has ever had a version.
+ * @throws {Error} if the targets have different versions.
+ */
 function onlyBase(candidates: readonly Base[]): Base | undefined {
   const groups = [...Map.groupBy(candidates, identityKey).values()];
   if (groups.length <= 1) return candidates[0];

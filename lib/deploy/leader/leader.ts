@@ -22,25 +22,25 @@ import type { StopOthers } from "./rollback_settings.ts";
 import type { Rollout, RolloutListener } from "./rollout.ts";
 
 const RUNNING_MAX = 64;
-/** The number of ended roll-outs that the agent can still tell about. */
+/** The number of finished rollouts that the agent remembers. */
 const ENDED_ROLLOUTS_MAX = 16;
 
-/** The part of the agent's history that is about roll-outs. */
+/** The part of the agent's history that is about rollouts. */
 export interface RolloutHistory {
   onRollout(name: string, summary: string): void;
-  /** A roll-out lets this member restart. */
+  /** Called when a rollout is about to restart this member. */
   onRestart(member: string, name: string): void;
 }
 
 export class Leader {
-  /** Resolves when a roll-out from before the restart runs again. */
+  /** Resolves once any rollout that was saved before the agent restarted is running again. */
   readonly resumed: Promise<void>;
   readonly #context: LeaderContext;
   readonly #listener: RolloutListener;
   readonly #logger: Logger;
   readonly #history: RolloutHistory;
   readonly #led: LedRollouts;
-  /** The oldest first. */
+  /** Oldest first. */
   #rollouts: readonly Rollout[] = [];
 
   constructor(context: LeaderContext, logger: Logger, history: RolloutHistory) {
@@ -81,8 +81,8 @@ export class Leader {
   }
 
   /**
-   * Answers a member that follows a roll-out, or that asks whether a lease is still needed.
-   * @param id the id of a roll-out, or the encoded id of a lease.
+   * Answers a member that is watching a rollout, or checking whether a lease is still needed.
+   * @param id a rollout ID or an encoded lease ID.
    */
   watch(id: number, known: number): RolloutView | undefined {
     const lease = decodeLeaseId(id);
@@ -96,9 +96,9 @@ export class Leader {
   }
 
   /**
-   * The running ones, and then the last ended one of each name. An automatic rollback that has ended is a part of the
-   * view of its roll-out, because both have one result.
-   * @param name "" for all.
+   * Lists the running rollouts, followed by the last finished rollout for each event name. A finished automatic
+   * rollback appears only within its rollout's view, because the two share one result.
+   * @param name an event name, or "" for all names.
    */
   views(name: string): RolloutView[] {
     const automatic = new Set(this.#rollouts.map(({ rollbackId }) => rollbackId));
@@ -111,7 +111,7 @@ export class Leader {
       .map((rollout) => rollout.view());
   }
 
-  /** The releases of this name that it leads, and that nobody has stopped. */
+  /** The releases of this event that this agent is leading and that have not been stopped. */
   runningReleases(name: string): Revision[] {
     return this.#running.flatMap((rollout) => rollout.name === name && rollout.runningRelease || []);
   }
@@ -121,9 +121,9 @@ export class Leader {
   }
 
   /**
-   * Stops the roll-outs with this name.
-   * @param sparesWaiting if true, a roll-out goes on if one of its hosts waits for an earlier run. The result has its
-   *   stamp in `spared`.
+   * Stops the rollouts with this name.
+   * @param sparesWaiting if true, a rollout continues if one of its hosts is waiting for an earlier run. Its stamp is
+   *   returned in `spared`.
    */
   stop(
     name: string,
@@ -178,7 +178,7 @@ export class Leader {
     });
   }
 
-  /** Reports a roll-out that the previous process has led, and that this one does not resume. */
+  /** Reports a rollout that was interrupted by this agent's restart and will not be resumed. */
   #onCut({ id, name, version, by, isRollback, release }: LedRollout): void {
     if (release !== undefined) {
       this.#context.records.releases.cut(name, release, this.#context.cluster.roster.localMember().name);
@@ -201,7 +201,7 @@ export class Leader {
     const ended = this.#rollouts.filter((other) => other.isOver && other !== rollout);
     this.#rollouts = [...ended.slice(1 - ENDED_ROLLOUTS_MAX), rollout, ...this.#running];
     const { cluster: { roster }, records } = this.#context;
-    // The note of a roll-out that ends with its agent stays, so that the next process reports it.
+    // If the rollout ends because the agent is exiting, keep its note, so that it is reported after the restart.
     if (roster.state === "shutdown" || roster.state !== "alive" && exitCode === 1) return;
     if (rollout.release !== undefined) records.releases.end(name, rollout.release, "ended");
     this.#led.delete(rollout.plan.id);
@@ -214,7 +214,7 @@ export class Leader {
       rollout.plan.wayBack?.from.map(({ version }) =>
         version === "" ? "the empty payload" : `\`${version}\``
       ) ?? [];
-    // The counts come first, because the history cuts a long entry at its end.
+    // The counts come first, because the history truncates long entries.
     const entry = [
       counts,
       version && `Payload \`${version}\``,

@@ -10,11 +10,11 @@ export interface LeaderContext {
   readonly cluster: Cluster;
   readonly retained: RetainedValues;
   readonly files: LocalSetManager;
-  /** The leases that this member has granted, also to other leaders. */
+  /** The leases that this member has granted, to itself or to other leaders. */
   readonly leases: GrantedLeases;
-  /** These two keep a roll-out over a restart of its leader. See saved_rollout.ts. */
+  /** `records` and `extras` preserve a rollout across a restart of its leader. See saved_rollout.ts. */
   readonly records: Records;
   readonly extras: ExtraFile;
-  /** How long before the start of this agent its own run of this name has asked for the restart. */
+  /** The time from when this host's run of the event requested a restart until the agent started again. */
   awayMs(name: string): number;
 }

@@ -6,13 +6,13 @@ import { belongsTo, byRevision, type KnownRelease, type PastRun } from "../model
 import { isSameRevision } from "../model/revision.ts";
 import type { DeploymentHistory, MemberHistory } from "../rollback/history.ts";
 
-/** Stands for one of several sets of a version. No member has it, so a rollback to it is refused. */
+/** A placeholder for a run that may have used any of several sets. No member has it, so rollbacks to it are refused. */
 const UNKNOWN_SET = "unknown";
 
-/** What all members have recorded, without the doubtful runs. */
+/** All members' records, excluding the runs whose file set may have been lost. */
 interface Witnesses {
   readonly runs: readonly PastRun[];
-  /** The oldest first. */
+  /** Oldest first. */
   readonly releases: readonly KnownRelease[];
 }
 
@@ -44,12 +44,18 @@ function repair(member: MemberHistory, witnesses: Witnesses): MemberHistory {
   };
 }
 
-/** A host infers a release from a run without an intent. That release lacks the files too. */
+/**
+ * Finds the run that a release was inferred from. Hosts infer releases from runs with no recorded intent, so if the run
+ * lost its file set, the release lacks it too.
+ */
 function doubtfulRunOf({ revision, files }: KnownRelease, { runs }: MemberHistory): PastRun | undefined {
   return files ? undefined : runs.find((run) => run.mayLackFiles && isSameRevision(run.revision, revision));
 }
 
-/** @param own all runs of its host. @returns undefined if no member knows a set. */
+/**
+ * @param own all runs of the same host.
+ * @returns undefined if no member knows the run's file set.
+ */
 function filesOf(run: PastRun, own: readonly PastRun[], { runs, releases }: Witnesses): string | undefined {
   const peer = runs.find((each) =>
     each.version === run.version && isSameRevision(each.revision, run.revision)
@@ -60,6 +66,6 @@ function filesOf(run: PastRun, own: readonly PastRun[], { runs, releases }: Witn
   if (last === undefined) return undefined;
   const isFirstRun = own.find((each) => belongsTo(each, last)) === run;
   if (isFirstRun || earlier.every(({ files }) => files === last.files)) return last.files;
-  // It has repeated the last set, or gone back to another. That matters only once the host is to return to it.
+  // The run either repeated the last set or restored another. This matters only once the host must return to the run.
   return run === own.at(-1) ? undefined : UNKNOWN_SET;
 }

@@ -13,17 +13,15 @@ import { type Cluster, hasLeft, isCallable } from "../peers/cluster.ts";
 import type { Fleet } from "./fleet.ts";
 import { checkPlainWords, selectByTags, whyNobody } from "./tag_filters.ts";
 
-/** Members that have failed within this time of each other can be the other side of a partition. */
+/** Members that failed within this time of each other may be on the other side of a network partition. */
 const TOGETHER_MS = 120_000;
 
-/** The members of the cluster, as a roll-out selects them. */
+/** The result of applying a rollout's filters to the member list. */
 export interface SelectedMembers {
-  /** Sorted by their names. */
+  /** Sorted by name. */
   readonly all: readonly MemberRecord[];
   readonly selected: readonly MemberRecord[];
-  /**
-   * The names of the selected members with a handler, and of those outside the selection, as far as they were asked.
-   */
+  /** The members with a handler, inside and outside the selection respectively. Only members that were asked count. */
   readonly targets: readonly string[];
   readonly outside: readonly string[];
   readonly warnings: readonly string[];
@@ -32,8 +30,8 @@ export interface SelectedMembers {
 export type Absent = Pick<RolloutPlan, "down" | "silent" | "older" | "left">;
 
 /**
- * @param asksAll false to ask only the members that the selection can have.
- * @throws {Error} for a selection that is invalid, or probably not what the user means.
+ * @param asksAll false to ask only the members that could match the filters.
+ * @throws {Error} if the selection is invalid, or probably not what the user meant.
  */
 export async function findMembers(
   { roster, clock, calls }: Cluster,
@@ -52,14 +50,14 @@ export async function findMembers(
     members.map((member) => ({ member, name: member.name, tags: fleet.tagsOf(member) }));
   const kept = new Set(alsoNodes);
   const select = async () => {
-    // `-auto-rollback` acts on the hosts of its own command.
+    // `-auto-rollback` acts only on the hosts that its rollout selected.
     const candidates = alsoNodes !== undefined && settings.isAutomatic ? [] : named;
     const matching = new Set(
       (await selectByTags(tagged(candidates), filterTags, clock)).map(({ name }) => name),
     );
     return new Set(named.filter(({ name }) => matching.has(name) || kept.has(name)));
   };
-  // Only a member itself knows whether the tag of one of its checks counts.
+  // Only the member itself knows whether a health check's tag counts for selection.
   const mayHaveTag = ({ copies }: MemberRecord) =>
     copies?.some(({ service }) => filterTags.has(service)) ?? true;
   const likely = await select();
@@ -96,7 +94,7 @@ export async function hasLostTargets(
   return (await selectByTags(tagged, new Map(Object.entries(filterTags)), clock)).length < tagged.length;
 }
 
-/** Groups the members that cannot take part by their reasons. */
+/** Groups the members that cannot take part by reason. */
 export function absentOf({ facts }: Fleet, members: readonly MemberRecord[]): Absent {
   return {
     down: namesOf(members.filter(({ status }) => status === MemberStatus.failed)),
@@ -121,8 +119,8 @@ export function behindOutside(
 }
 
 /**
- * True if this agent may be on the smaller side of a partition. Members outside the selection count only if it is cut
- * off from most of the cluster.
+ * True if this agent may be on the minority side of a network partition. Members outside the selection count only if
+ * this agent is cut off from most of the cluster.
  */
 export function isMinority(fleet: Fleet, { all, selected, targets, outside }: SelectedMembers): boolean {
   const lostOf = (members: readonly MemberRecord[]) => {
@@ -133,7 +131,10 @@ export function isMinority(fleet: Fleet, { all, selected, targets, outside }: Se
   return lostOf(selected) > targets.length + outside.length || lostOf(all) > fleet.facts.size;
 }
 
-/** How many of these members can have failed together. A failure that a push/pull has told of has no known time. */
+/**
+ * The largest number of these members that may have failed together. Failures learned through a push/pull have no known
+ * time, so they always count.
+ */
 function largestGroup(failed: readonly MemberRecord[]): number {
   const seen = failed.filter(({ reason: { kind } }) => kind !== "listedGone" && kind !== "listedFailed");
   const times = seen.map(({ goneMs }) => goneMs).sort((a, b) => a - b);

@@ -14,12 +14,12 @@ import { amountOf, isRollback, type Settings } from "../model/request.ts";
 import type { FleetEvidence, HostEvidence, Observation, RolloutEvidence, Target } from "./evidence.ts";
 
 /**
- * The leader waits at least this long to see a host's health, even with a shorter `-wait`. Gossip and answers can
- * always be a little late.
+ * The leader waits at least this long to learn a host's health, even if `-wait` is shorter, because gossip and replies
+ * can always be slightly delayed.
  */
 export const HIDDEN_MS_MIN = 15_000;
 
-/** Why a host cannot go. */
+/** Why a host cannot start: one of its services would be left with too few healthy hosts. */
 export interface Shortage {
   readonly host: string;
   readonly service: string;
@@ -34,25 +34,25 @@ export type LeaderStep =
   | { readonly action: "skip"; readonly hosts: readonly SkippedHost[] }
   /** With `shortage`, wait until a service can spare a host. Otherwise wait for the hosts that have started. */
   | { readonly action: "wait"; readonly shortage?: Shortage }
-  /** Stop at once, because the hosts that the service would need have all failed in this roll-out. */
+  /** Stop immediately, because all of the service's other hosts failed in this rollout. */
   | { readonly action: "give-up"; readonly shortage: Shortage }
-  /** `canStart` is false if no host is spare, so that the lease would be of no use yet. */
+  /** `canStart` is false if no host can be spared, so the rollout could not use the lease yet. */
   | { readonly action: "acquire-batch-lease"; readonly claims: readonly string[]; readonly canStart: boolean }
   | { readonly action: "return-batch-lease" }
-  /** Give both leases back for another roll-out, then wait for the targets, and plan again. */
+  /** Release both leases so that another rollout can run, then wait for the targets and plan again. */
   | { readonly action: "yield" }
   /** Stop, because a newer deployment has replaced the version on this host. */
   | { readonly action: "resign"; readonly host: string }
-  /** No more hosts start. `isFailure` if failures are the reason. `isBusy` while hosts have no result. */
+  /** Start no more hosts. `isFailure` is true if failures are the reason, and `isBusy` if results are outstanding. */
   | { readonly action: "end"; readonly isFailure: boolean; readonly isBusy: boolean }
   | { readonly action: "retain" };
 
-/** `hidden`: the leader cannot tell at the moment whether the host is well. */
+/** `hidden`: the leader cannot currently tell whether the host is healthy. */
 export type Health =
   | { readonly is: "well" | "gone" }
   | { readonly is: "failing" | "hidden"; readonly why: string };
 
-/** Decides what the leader does now. The reasons to end come first, then skips, leases and starts. */
+/** Decides what the leader does next. Considers reasons to stop first, then skips, leases, and hosts to start. */
 export function nextStep(rollout: RolloutEvidence): LeaderStep {
   const { targets, batch, settings, isStopped } = rollout;
   const replaced = targets.find((target) =>
@@ -80,7 +80,8 @@ export function nextStep(rollout: RolloutEvidence): LeaderStep {
     targets.some(({ phase, stamp, presence }) =>
       stamp !== undefined || phase === "skipped" && presence !== "left"
     );
-  // A failure within `-max-failures` must not leave the bad version retained, if the restored one works on another host.
+  // If the restored version works on another host, a failure within `-max-failures` must not leave the bad version
+  // retained.
   const isTolerated = isRollback(settings) &&
     targets.some(({ phase, current, failure, presence }) =>
       phase === "ok" ||
@@ -90,7 +91,7 @@ export function nextStep(rollout: RolloutEvidence): LeaderStep {
   return retains ? { action: "retain" } : { action: "end", isFailure: false, isBusy };
 }
 
-/** True if the roll-out would not have to wait for a spare host. */
+/** True if the rollout would not have to wait for a spare host. */
 export function canStart(fleet: FleetEvidence): boolean {
   const { hosts, shortage } = choose(fleet);
   return hosts.length > 0 || shortage === undefined;
@@ -101,7 +102,7 @@ export function canStart(fleet: FleetEvidence): boolean {
  * broken host from a broken version, but it must not put the last healthy host of a service at risk.
  */
 export function canPassFailedHost({ targets, services }: FleetEvidence): boolean {
-  // A plain repeat gets past a host that is excused, as it will be after a success on any other host.
+  // Simply repeating the rollback gets past an excused host. A host is excused once any other host has succeeded.
   const [failed, ...more] = targets.filter((target) =>
     target.phase === "failed"
       ? !isExcused(target)
@@ -121,7 +122,7 @@ export function canPassFailedHost({ targets, services }: FleetEvidence): boolean
   return pending.length > 0 && pending.every(hasSpare);
 }
 
-/** Why a target that has not started needs no run. */
+/** Returns the reason to skip a pending target, if there is one. */
 export function skipOf(target: Target, settings: FleetEvidence["settings"]): SkippedHost | undefined {
   const { name: member, phase, presence, current, failure, isUnaffected } = target;
   if (phase !== "pending") return undefined;
@@ -132,7 +133,7 @@ export function skipOf(target: Target, settings: FleetEvidence["settings"]): Ski
   return isCurrent ? { member, reason: "current" } : undefined;
 }
 
-/** Finds the services that one batch can take down, because their minimum is 0. The plan warns of them. */
+/** Finds the services that a single batch could take down, because their minimum is 0. The plan warns about them. */
 export function unguarded(fleet: FleetEvidence): string[] {
   const going = fleet.targets.filter((target) => skipOf(target, fleet.settings) === undefined);
   return [...fleet.services].filter(([service, { serving }]) => {
@@ -148,7 +149,7 @@ function isFailing({ failure, wasFailing }: Target): boolean {
   return failure !== "" || wasFailing === true;
 }
 
-/** True if a rollback tolerates the failure of this host, because something else had broken it before. */
+/** True if a rollback tolerates this host's failure, because it was already broken for an unrelated reason. */
 function isExcused({ wasFailing, wasBrokenByRollback }: Target): boolean {
   return wasFailing === true && !wasBrokenByRollback;
 }
@@ -183,7 +184,7 @@ function choose(fleet: FleetEvidence): HostChoice {
 
 /** Returns the candidates that rules 1 and 2 allow to start now. */
 function chooseFrom(candidates: readonly Target[], fleet: FleetEvidence): HostChoice {
-  // A host with an unknown result may still be at work, so it still counts towards the batch.
+  // A host with an unknown result may still be deploying, so it still counts towards the batch.
   const inBatch = fleet.targets.filter((target) =>
     isAtWork(target.phase) || target.phase === "unknown" && !isExcused(target)
   );
@@ -195,7 +196,7 @@ function chooseFrom(candidates: readonly Target[], fleet: FleetEvidence): HostCh
   for (const target of candidates) {
     const { name, serves, checks } = target;
     if (inBatch.length + hosts.length >= fleet.batch) break;
-    // While a whole batch of a service waits for its proof, only a failing host that does not serve it may start.
+    // While an unproven service has a full batch on trial, only failing hosts that are not serving it may start.
     const full = [...tried.keys()].filter((service) => tried.get(service)! >= fleet.batch);
     if (full.some((service) => !isFailing(target) || serves.includes(service))) break;
     const lost = interrupted(target, fleet).filter((service) => serves.includes(service));
@@ -214,8 +215,8 @@ function chooseFrom(candidates: readonly Target[], fleet: FleetEvidence): HostCh
 }
 
 /**
- * Failing hosts come first. Hosts on which a handler still runs wait for all others, and a leader that restarts itself
- * goes last of all.
+ * Failing hosts go first. Hosts on which a handler is still running wait for all the others, and a leader that restarts
+ * itself goes last of all.
  */
 function candidatesOf(pending: readonly Target[], { targets }: FleetEvidence): Target[] {
   const priorityOf = ({ endsLeader, wasRunning }: Target) => endsLeader ? 2 : wasRunning ? 1 : 0;
@@ -226,7 +227,7 @@ function candidatesOf(pending: readonly Target[], { targets }: FleetEvidence): T
   );
 }
 
-// Rule 1, spare: a host may go only if each service that it serves, and that the run interrupts, keeps its minimum.
+// Rule 1, spare: a host may start only if each service that its run would take offline keeps its minimum of hosts.
 
 /**
  * The services that a run on this host interrupts by draining them. Without `drain`, its checked services count
@@ -237,8 +238,10 @@ function interrupted({ drains, checks }: HostEvidence, { settings }: FleetEviden
 }
 
 /**
- * How many hosts must keep serving a service. The default is 1. It is 0 if the service has not had two hosts
- * during the roll-out that were healthy or had a failed run, because no host could ever go, and if the user has put all targets into one batch.
+ * How many hosts must keep serving a service. The default is 1, but drops to 0 in two cases:
+ * - At no point in the rollout did the service have two hosts that were healthy or had a failed run. With a minimum of
+ *   1, no host could ever start.
+ * - The user put all targets in one batch.
  */
 function minimumOf(
   service: string,
@@ -249,7 +252,7 @@ function minimumOf(
   return Number(mostHealthy >= 2 && batch < targets.length);
 }
 
-/** For each service, the hosts that count towards its minimum. One with a version that has no proof yet does not. */
+/** The hosts that count towards each service's minimum. Hosts running an unproven version don't count. */
 function spareHosts(fleet: FleetEvidence, proven: ReadonlySet<string>): Map<string, Set<string>> {
   const spare = new Map(Array.from(fleet.services, ([service, { serving }]) => [service, new Set(serving)]));
   for (const target of fleet.targets) {
@@ -276,7 +279,7 @@ function shortageOf(host: string, service: string, fleet: FleetEvidence): Shorta
   };
 }
 
-/** True if all other hosts of the service have failed in this roll-out, so that waiting for one is of no use. */
+/** True if all of the service's other hosts failed in this rollout, so there is no point in waiting for them. */
 function isLasting({ host, service }: Shortage, { services, targets }: FleetEvidence): boolean {
   const down = new Set(
     targets.filter((each) => each.isLeftFailing && each.failure !== "").map(({ name }) => name),
@@ -285,13 +288,13 @@ function isLasting({ host, service }: Shortage, { services, targets }: FleetEvid
   return others.length > 0 && others.every((name) => down.has(name));
 }
 
-// Rule 2, proof: until a host was seen serving a service for `-observe`, at most one batch of its hosts is on trial.
+// Rule 2, proof: at most one batch of a service's hosts is on trial until one has been seen serving for `-observe`.
 
 function provenServices({ targets }: FleetEvidence): Set<string> {
   return new Set(targets.flatMap(({ phase, proves }) => phase === "ok" ? proves : []));
 }
 
-/** For each service without a proof, how many of its hosts are at work or observed. */
+/** For each unproven service, the number of hosts that are deploying or being observed. */
 function hostsOnTrial(
   { targets, services }: FleetEvidence,
   proven: ReadonlySet<string>,
@@ -303,9 +306,9 @@ function hostsOnTrial(
   );
 }
 
-// Rule 3, evidence: only what was seen counts.
+// Rule 3, evidence: only what the leader has observed counts.
 
-/** What the evidence says of a host whose run has succeeded. */
+/** Assesses the health of a host whose run succeeded. */
 export function healthOf({ presence, isSilent, checks, seen, failure, isBusy }: HostEvidence): Health {
   if (presence === "left") return { is: "gone" };
   if (presence === "failed") return { is: "failing", why: "its agent has failed" };
@@ -320,7 +323,7 @@ export function healthOf({ presence, isSilent, checks, seen, failure, isBusy }: 
   return { is: "hidden", why };
 }
 
-/** The result of a host that the leader watches after its run; undefined while it must go on watching. */
+/** The result of observing a host after its run, or undefined if the observation must continue. */
 export function observationResult(
   host: HostEvidence,
   { seenMs, hiddenMs }: Observation,
@@ -339,7 +342,7 @@ export function observationResult(
   }
 }
 
-/** True if a newer deployment has begun on a host that has this version, so that its health is about another one. */
+/** True if a newer deployment has started on a host that had this version, so its health reflects another version. */
 export function isReplaced(
   { stamp, lastStamp, current }: Pick<Target, "stamp" | "lastStamp" | "current">,
   version: string,
@@ -347,15 +350,15 @@ export function isReplaced(
   return stamp !== undefined && lastStamp > stamp && current !== version;
 }
 
-// Rule 4, turns: roll-outs take turns batch by batch if they interrupt a common service, or both reboot hosts.
+// Rule 4, turns: rollouts take turns batch by batch if they interrupt a common service, or both reboot hosts.
 
-/** What to do about the leases before the chosen hosts can start; undefined for nothing. */
+/** The lease action needed before the chosen hosts can start, if any. */
 function leaseStep(rollout: RolloutEvidence, { hosts, shortage }: HostChoice): LeaderStep | undefined {
   const { targets, batchLease: { claims, isUsed, isWanted, isOver } } = rollout;
   const isBusy = targets.some(({ phase }) => isOpen(phase));
   const isShort = hosts.length === 0 && shortage !== undefined && !isBusy;
   if (isShort && rollout.isWanted) return { action: "yield" };
-  // Another roll-out's batch may be the cause of a shortage, so this one also queues for the lease during a shortage.
+  // Another rollout's batch may be causing the shortage, so queue for the lease even if no host can start.
   const next = isShort ? targets.filter(({ name }) => name === shortage.host) : hosts;
   const needed = next.flatMap((target) => claimsOf(target, rollout, target.serves));
   if (claims.length === 0) {
@@ -375,7 +378,10 @@ function leaseStep(rollout: RolloutEvidence, { hosts, shortage }: HostChoice): L
   return isEnding || needed.length === 0 ? { action: "return-batch-lease" } : undefined;
 }
 
-/** What the lease of a batch must claim for this host. @param services only these of its services are considered. */
+/**
+ * The claims that the batch lease needs for this host.
+ * @param services only these services are considered.
+ */
 function claimsOf(target: Target, fleet: FleetEvidence, services: readonly string[]): string[] {
   const lost = interrupted(target, fleet).filter((service) => services.includes(service));
   return [...lost.map(drainClaim), ...target.reboots ? [REBOOT_CLAIM] : []];

@@ -5,7 +5,7 @@
 import type { Clock } from "../../base/ports.ts";
 import type { Observation } from "./evidence.ts";
 
-/** After a longer gap between two samples, the leader has paused or waited, and has seen nothing. */
+/** A longer gap between two samples means that the leader was paused or waiting, and did not observe the host. */
 const GAP_MS = 1_000;
 
 export class Observer implements Observation {
@@ -19,9 +19,10 @@ export class Observer implements Observation {
   }
 
   /**
-   * Adds the time since the last sample.
-   * @param subject what is observed. If it changes, the earlier time says nothing about it, and the count begins anew.
-   * @returns true if the host is well now, but the time since the last sample does not count as seen.
+   * Adds the time since the last sample to one of the totals.
+   * @param subject identifies what is being observed. If it changes, earlier samples no longer apply, and `seenMs` is
+   *   reset.
+   * @returns true if the host is healthy now, but the time since the last sample does not count as seen.
    */
   sample(isWell: boolean, subject: unknown): boolean {
     const atMs = this.#clock.nowMs();

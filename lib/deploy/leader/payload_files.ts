@@ -12,13 +12,13 @@ import { identityOf, isCompatible, isSameIdentity, type Versioned } from "../mod
 import { type DeploymentHistory, quoted, releaseOf, wasTarget } from "../rollback/history.ts";
 import { hasVersion } from "../rollback/routes.ts";
 
-/** What the earlier releases of a payload mean for a command with `-keep-files`. */
+/** How a payload's earlier releases affect a command that uses `-keep-files`. */
 export interface PayloadFiles {
-  /** The files that were named for this payload and one of the targets, and that the command does not name. */
+  /** The files that were previously sent to a target with this payload, but that the command does not supply. */
   readonly missing: readonly string[];
-  /** The same for its releases to other hosts. */
+  /** Like `missing`, but for releases of this payload that went only to other hosts. */
   readonly missingElsewhere: readonly string[];
-  /** The set of the payload, if that was the last release of all targets, and one of them has begun it. */
+  /** The payload's own file set, if that was the last release for all targets and at least one started deploying it. */
   readonly ownSet: Base | undefined;
 }
 
@@ -49,7 +49,7 @@ export function payloadFilesOf(
   };
 }
 
-/** A change of files that hosts have begun, but that is not part of the base. */
+/** A file change that some hosts started deploying, but that is not part of the base. */
 export interface UnfinishedChange {
   readonly release: KnownRelease;
   readonly members: readonly string[];
@@ -60,8 +60,8 @@ export interface UnfinishedChange {
 }
 
 /**
- * The newest change that keeping the files of this base would undo. It can be a release that failed, was stopped or has
- * reached only a canary, or one whose rollback is unfinished.
+ * Finds the newest change that would be undone by keeping this base's files. The change may be a release that failed,
+ * was stopped, reached only a canary, or has not been fully rolled back.
  * @param named the files that the command names.
  */
 export function unfinishedChange(
@@ -72,7 +72,7 @@ export function unfinishedChange(
 ): UnfinishedChange | undefined {
   const isBase = (each: Versioned) => isCompatible(identityOf(each), base);
   const baseRelease = releases.findLast(isBase);
-  // Once the cluster is back on the base, a broken host that could not follow must not block the others.
+  // Once the cluster is back on the base, a broken host that failed to roll back must not block the others.
   const isRestored = value !== undefined && isSameIdentity(value, base) ||
     hosts.values().some((host) => host.takesFiles && hasVersion(host, base));
   const takers = [...hosts.values()].filter(({ takesFiles }) => takesFiles);
@@ -139,12 +139,12 @@ export function unnamedFiles(releases: readonly KnownRelease[], named: readonly 
   return [...names].filter((name) => isFileName(name) && !named.includes(name)).sort();
 }
 
-/** Such as `files app and env`. */
+/** For example, `files app and env`. */
 export function filesText(names: readonly string[]): string {
   return `${names.length === 1 ? "file" : "files"} ${listNames(names)}`;
 }
 
-/** Such as `-file=app -file=env`. */
+/** For example, `-file=app -file=env`. */
 export function fileFlags(names: readonly string[]): string {
   return names.map((name) => `-file=${name}`).join(" ");
 }

@@ -30,8 +30,8 @@ const REPAIR_WARNING =
   "-auto-rollback will do nothing, because the targets already had this version before this rollout";
 
 /**
- * @param firstTurn the revision of its first turn; undefined before that.
- * @throws {Error} for a selection that is invalid, or probably not what the user means.
+ * @param firstTurn the rollout's revision when it first acquired its lease, or undefined if it has not yet.
+ * @throws {Error} if the selection is invalid, or probably not what the user meant.
  */
 export async function planRollout(
   leader: LeaderContext,
@@ -67,12 +67,12 @@ export async function planRollout(
   };
 }
 
-/** True if the payload is retained at the end, unless something fails. */
+/** True if the payload will be retained at the end, provided that nothing fails. */
 export function retainsWith(settings: Pick<Settings, "retain">, { wayBack }: RolloutPlan): boolean {
   return settings.retain || wayBack?.retains === true;
 }
 
-/** @returns a function that tells what the plan of a rollback says of a host. */
+/** Returns a function that looks up a host's role in a rollback plan. */
 export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: string) => RollbackRole {
   const [unaffected, wereFailing] = [new Set(current), new Set(failing)];
   const [running, stranded, broken] = [wayBack?.running, wayBack?.stranded, wayBack?.broken]
@@ -94,8 +94,8 @@ export function rolesOf({ wayBack, current, failing }: RolloutPlan): (member: st
 }
 
 /**
- * Adds what only a roll-out has, and a rollback lacks.
- * @throws {Error} if `-retain` would make other members deploy.
+ * Adds the parts of the plan that apply to rollouts but not to rollbacks.
+ * @throws {Error} if `-retain` would make unselected members deploy.
  */
 async function planForward(
   leader: LeaderContext,
@@ -140,7 +140,7 @@ async function planForward(
   };
 }
 
-/** Finds what a failure of the roll-out would mean for its version, and where `-auto-rollback` would go. */
+/** Works out whether a failure would count against the version, and what `-auto-rollback` would restore. */
 async function planFailure(
   leader: LeaderContext,
   fleet: Fleet,
@@ -171,7 +171,7 @@ async function findBadMark(
   return { isMarkedBad: reasonsToAvoid(history, identityOf(settings), members.targets).length > 0 };
 }
 
-/** Sorts the targets, and adds what the rules say before the first host starts. */
+/** Sorts the targets, and adds what the safety rules can predict before the first host starts. */
 function withOrder(
   { roster }: Cluster,
   fleet: Fleet,
@@ -185,7 +185,7 @@ function withOrder(
     phase: "pending",
     proves: [],
   }));
-  // Hosts that serve nobody go first. The leader goes last, because a handler on its host may restart the agent.
+  // Hosts that are not serving go first. The leader goes last, because a handler on its host may restart the agent.
   const rank = ({ name, failure, endsLeader, wasFailing, wasRunning }: Target) => {
     const isOut = failure !== "" || wasFailing || fleet.facts.get(name)!.held.length > 0;
     if (endsLeader || wasRunning) return endsLeader ? 4 : 3;

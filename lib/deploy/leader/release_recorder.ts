@@ -37,10 +37,10 @@ import { askHistory, askMember } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import type { SelectedMembers } from "./member_selection.ts";
 
-/** The roll-out waits at most this long for members that only have to record something. */
+/** The rollout waits at most this long for members that only have to record something. */
 const TELL_MS = 1_000;
 
-/** True if the roll-out is a release, and false if it is a repair. */
+/** True if the rollout is a release, and false if it is a repair. */
 export async function isRelease(
   leader: LeaderContext,
   fleet: Fleet,
@@ -52,7 +52,7 @@ export async function isRelease(
     settings.autoRollback && await replacesWorkingVersion(leader, fleet, settings, members);
 }
 
-/** A host that could not catch up with the retained value still runs an older version, which a rollback must restore. */
+/** A host that failed to catch up to the retained value still runs an older version, which a rollback must restore. */
 async function replacesWorkingVersion(
   leader: LeaderContext,
   fleet: Fleet,
@@ -65,7 +65,7 @@ async function replacesWorkingVersion(
   );
 }
 
-/** True if the roll-out changes the good version of one of these targets. */
+/** True if the rollout changes the good version of one of these targets. */
 async function changesTarget(
   leader: LeaderContext,
   { facts }: Fleet,
@@ -88,8 +88,8 @@ async function changesTarget(
 }
 
 /**
- * True if an event has retained the payload, and no member knows files for it. The roll-out that brings them is a
- * release too, because only a release records the named files, which `-keep-files` needs.
+ * True if an event retained the payload, and no member knows of any files for it. The first rollout to supply files
+ * counts as a release, because only releases record `namedFiles`, which `-keep-files` needs.
  */
 async function bringsFirstFiles(
   leader: LeaderContext,
@@ -103,12 +103,12 @@ async function bringsFirstFiles(
   const hasTaker = members.targets.some((member) => fleet.facts.get(member)!.takesFiles);
   if (!hasTaker || fleet.facts.values().some(({ retained }) => retained?.files)) return false;
   const history = await askHistory(leader, fleet, settings, members);
-  // After a wait, the members know the release of this very roll-out.
+  // Ignore running releases: after a wait, the members already know about this rollout's own release.
   const ended = releasesOf(history).filter((release) => !isRunning(history, release));
   return !ended.some((release) => release.version === version && release.files);
 }
 
-/** A member before version 1.6.0 does not tell its good version, but its runs and its newest stamp do. */
+/** Members before version 1.6.0 don't report a good version, so derive it from their runs and newest stamp. */
 async function olderGoodVersion(
   leader: LeaderContext,
   member: string,
@@ -127,12 +127,12 @@ export class ReleaseRecorder {
   readonly #fleet: Fleet;
   readonly #onRelease: () => void;
   #settings: Settings;
-  /** The revision at which the roll-out was requested; undefined for a rollback. */
+  /** The revision at which the rollout was requested; undefined for a rollback. */
   #requested: Revision | undefined = undefined;
   #release: Release | undefined = undefined;
   /** After a restart of the leader, this revision stands in for the request's revision. */
   #restoredTurn: Revision | undefined = undefined;
-  /** The revision with which a rollback is yet to be recorded. See {@linkcode recordRollback}. */
+  /** The revision of a rollback that has not been recorded yet. See {@linkcode recordRollback}. */
   #postponed: Revision | undefined = undefined;
 
   constructor(leader: LeaderContext, fleet: Fleet, settings: Settings, onRelease: () => void) {
@@ -147,7 +147,7 @@ export class ReleaseRecorder {
     return this.#release;
   }
 
-  /** A revision that is newer than all that this member and the others know of the name. */
+  /** Creates a revision that is newer than any that this member or the others know of for the event name. */
   nextRevision(): Revision {
     const { cluster: { order }, retained } = this.#leader;
     const { name } = this.#settings;
@@ -157,32 +157,32 @@ export class ReleaseRecorder {
     return order.nextRevision(name, [...told, retained.table.get(name)?.revision.stamp]);
   }
 
-  /** For the lease; undefined for a rollback. */
+  /** The value for the lease's `request` field. Undefined for a rollback. */
   get request(): { readonly revision: Revision; readonly isRelease: boolean } | undefined {
     return this.#requested && { revision: this.#requested, isRelease: this.#release !== undefined };
   }
 
-  /** Gives a roll-out its position among the requests of its name. Call it before it sends files or waits. */
+  /** Assigns the rollout its position among the requests for its event. Call this before sending files or waiting. */
   begin(plan: RolloutPlan): void {
     if (isRollback(this.#settings)) return;
     this.#requested = this.nextRevision();
     this.record(plan);
   }
 
-  /** For `-keep-files`. The members hear of it with the next {@linkcode record}. */
+  /** Used by `-keep-files`. The next call to {@linkcode record} tells the members about the change. */
   setFiles({ files, kept }: Settings): void {
     this.#settings = { ...this.#settings, files, ...kept && { kept } };
   }
 
-  /** Continues with the release from before a restart of the leader. */
+  /** Restores the release after a restart of the leader. */
   restore(release: Release | undefined, turn: Revision): void {
     this.#release = release;
     this.#restoredTurn = turn;
   }
 
   /**
-   * Tells all members of a release, once. While it waits, a repair can become one, and its files can change. So call it
-   * again at its turn.
+   * Announces a release to all members, unless it was already announced and is unchanged. Call this again when the
+   * rollout's turn comes: during the wait, a repair can become a release, and the files can change.
    */
   record({ isRepair, targets, down, silent, left }: RolloutPlan): void {
     const away = [...down, ...silent, ...left];
@@ -211,7 +211,7 @@ export class ReleaseRecorder {
     void this.#tell([from, ...peersOf(roster)], (member) => own.has(member) ? "target" : "other");
   }
 
-  /** Tells all members that the release will not begin, so that it does not hide the one before it from a rollback. */
+  /** Tells all members that the release will not start, so that a rollback still finds the previous release. */
   async withdraw(): Promise<void> {
     if (this.#release === undefined) return;
     const { roster, clock } = this.#leader.cluster;
@@ -219,13 +219,16 @@ export class ReleaseRecorder {
     await waitAtMost(clock, this.#tell([this.#release.from, ...peersOf(roster)], () => "other"), TELL_MS);
   }
 
-  /** Tells these hosts that the release counts as a success there, although it does not run. */
+  /** Tells these hosts to record the release as a success, even though they were skipped. */
   async recordCurrent(members: readonly string[]): Promise<void> {
     if (this.#release === undefined || members.length === 0) return;
     await waitAtMost(this.#leader.cluster.clock, this.#tell(members, () => "current"), TELL_MS);
   }
 
-  /** Lets the targets of a rollback mark what it undoes, unless that is postponed. @param until the revision of its first turn. */
+  /**
+   * Tells the targets to mark the runs that a rollback undoes, unless recording has been postponed.
+   * @param until the revision of the rollback's first turn.
+   */
   async sendMarks({ targets }: RolloutPlan, until: Revision): Promise<void> {
     if (this.#postponed !== undefined) return;
     const { calls, roster } = this.#leader.cluster;
@@ -244,7 +247,8 @@ export class ReleaseRecorder {
   }
 
   /**
-   * Lets the targets mark what a rollback undoes, and all members record it. Call it once, after its plan.
+   * Tells the targets to mark what a rollback undoes, and all members to record the rollback. Call this once, after
+   * planning.
    *
    * A mark cannot be withdrawn, and a rollback whose signature is rejected can never be finished. So if hosts check
    * signatures, a manual rollback is not recorded until {@linkcode confirmRollback} is called.
@@ -277,8 +281,8 @@ export class ReleaseRecorder {
   }
 
   /**
-   * Tells all members how a roll-out has ended. A repair cannot be taken back, so only its success counts.
-   * @param isFailure true if failures have stopped it.
+   * Tells all members how a rollout ended. A repair cannot be rolled back, so it is recorded only if it succeeded.
+   * @param isFailure true if failures stopped the rollout.
    */
   async recordEnd(
     plan: RolloutPlan,
@@ -320,9 +324,9 @@ export class ReleaseRecorder {
   }
 
   /**
-   * Tells why the roll-out must not go on: one with another version was requested later, but has had its turn on a
-   * target first. After a yield, only a release counts, because the roll-out has yielded to let a repair through.
-   * @returns "" if it may go on.
+   * Checks whether this rollout was overtaken: a rollout of another version was requested later, but got its turn on a
+   * target first. After yielding, only releases count, because the point of yielding is to let a repair through.
+   * @returns why the rollout must stop, or "" if it may continue.
    */
   overtakenText({ targets }: RolloutPlan, hasYielded: boolean): string {
     const { name } = this.#settings;
@@ -360,7 +364,7 @@ export class ReleaseRecorder {
   }
 }
 
-/** @returns the field `hosts` of an outcome, for each member that is told. */
+/** Returns a function that computes an outcome's `hosts` field for each recipient. */
 function selectionFor(
   targets: readonly string[],
   away: readonly string[],
@@ -368,7 +372,7 @@ function selectionFor(
   const all = [...new Set([...targets, ...away])].sort();
   if (areFew(all)) return () => all;
   const selected = new Set(targets);
-  // Without the names of the absent hosts, the outcome must apply to all hosts.
+  // If there are too many absent hosts to list, the outcome must apply to all hosts.
   if (!targets.every((member) => areFew([member, ...away]))) return () => undefined;
   return (member) => selected.has(member) ? [member, ...away] : [...away];
 }

@@ -11,13 +11,13 @@ import { type Cluster, hasLeft } from "../peers/cluster.ts";
 import { HostCalls } from "./host_calls.ts";
 import { HIDDEN_MS_MIN } from "./next_step.ts";
 
-/** The pause between two requests to a host is a tenth of its time so far, within these limits. */
+/** The polling interval is a tenth of the run's elapsed time, clamped to these limits. */
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 1_000;
-/** The longest wait for the explanation of a failure. */
+/** The maximum time to wait for the `explain` command after a failure. */
 const EXPLAIN_MS = 9_000;
 
-/** How the run on a target has ended, as far as the leader can tell. */
+/** How a target's run ended, as far as the leader can tell. */
 export interface RunOutcome {
   readonly status: "ok" | "skipped" | "failed" | "unknown";
   readonly failure?: Failure;
@@ -33,20 +33,20 @@ export const unknown = (text: string, cause?: Cause): RunOutcome => ({
   failure: failureOf(text, cause),
 });
 
-/** What the leader's side of a run needs to know about its roll-out. */
+/** What the leader's side of a run needs to know about its rollout. */
 export interface RolloutStatus {
   readonly settings: Settings;
   /** True if no more hosts may start. */
   isStopped(): boolean;
-  /** True after `serf rollout -stop`. The leader then no longer waits long for hosts that restart. */
+  /** True after `serf rollout -stop`. The leader then waits only briefly for restarting hosts. */
   isDismissed(): boolean;
 }
 
 export class RemoteRun {
-  /** The last lines of the handlers, and of the command `explain`. */
+  /** The last lines of output from the handlers and from the `explain` command. */
   output: readonly string[] = [];
   explanation: readonly string[] = [];
-  /** True if the host has failed before its handlers. */
+  /** True if the run failed before any handler started. */
   hasNotBegun = false;
   isSignatureRejected = false;
   readonly #cluster: Cluster;
@@ -58,7 +58,7 @@ export class RemoteRun {
   #wakeUp = Promise.withResolvers<void>();
   #isExplaining = false;
 
-  /** @param show is called with each phase of the run, and with what it waits for. */
+  /** @param show called with each phase of the run, and with what the run is waiting for. */
   constructor(
     cluster: Cluster,
     rollout: RolloutStatus,
@@ -74,15 +74,15 @@ export class RemoteRun {
     this.#show = show;
   }
 
-  /** The host says that its run has ended, so the next request need not wait. */
+  /** Called when the host reports that its run ended. Triggers the next poll immediately. */
   onEnded(): void {
     this.#wakeUp.resolve();
   }
 
   /**
-   * Asks the host again and again, until the run has a result.
-   * @param restarts true if the host is expected to be away for a while.
-   * @param askFirst the first request, which can start the run.
+   * Polls the host until the run has a result.
+   * @param restarts true if the host is expected to be down for a while.
+   * @param askFirst sends the first request, which may start the run.
    */
   async follow(restarts: boolean, askFirst = () => this.#askStatus()): Promise<RunOutcome> {
     const { clock, roster } = this.#cluster;
@@ -107,19 +107,19 @@ export class RemoteRun {
     }
   }
 
-  /** Asks whether the host has noted a failure since its success, which gossip can miss if it was short. */
+  /** Asks whether the host recorded a failure after its run succeeded. Gossip can miss a brief failure. */
   async askRelapse(): Promise<RunOutcome | undefined> {
     const state = await this.#askStatus();
     return state?.step === "failed" ? this.#onState(state, false) : undefined;
   }
 
-  /** Writes a failure that only the leader has seen into the host's record, and waits for what its check explains. */
+  /** Adds a failure that only the leader saw to the host's record, and waits for the check's `explain` output. */
   async recordFailure({ cause, text }: Failure): Promise<void> {
     const { clock, calls } = this.#cluster;
     const { settings: { name, version, files } } = this.#rollout;
     const tell = () => calls.ask(this.#member, RELAPSE, { name, version, files, failure: text });
     const ask = cause === "relapse" ? tell : () => this.#askStatus();
-    // An agent may only appear failed because of the network, which says nothing about the version on its host.
+    // A network problem can make an agent appear failed, which says nothing about the version on its host.
     if (cause === "relapse" && this.#calls.isAlive) {
       this.#takeOutput(await this.#calls.retryWhileAlive(ask, () => HIDDEN_MS_MIN));
     }
@@ -130,7 +130,7 @@ export class RemoteRun {
     }
   }
 
-  /** Takes an answer of the host. @returns undefined while the run goes on. */
+  /** Processes a reply from the host. Returns undefined if the run is still in progress. */
   #onState(state: RunState, restarts: boolean): RunOutcome | undefined {
     const { step, phase = step, failure } = state;
     this.#takeOutput(state);

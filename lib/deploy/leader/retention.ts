@@ -10,8 +10,8 @@ import { type Cluster, hasLeft } from "../peers/cluster.ts";
 import type { RolloutState } from "./rollout_state.ts";
 
 /**
- * Tells the hosts that have the payload from an earlier run to advance their cursors to this roll-out. They would
- * otherwise catch up with the new value, all at once.
+ * Tells the hosts that got the payload in an earlier run to advance their cursors to this rollout. Otherwise, they
+ * would all catch up to the new value at once.
  * @throws {Error} if the payload must not be retained.
  */
 export async function prepareRetention(

@@ -25,7 +25,7 @@ import { payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { fleetStateOf, type RollbackFacts } from "./rollback_facts.ts";
 
-/** The members are asked about at most this many earlier versions. */
+/** The maximum number of earlier versions to ask the members about. */
 const ASKED_MAX = 4;
 const LISTED_MAX = 8;
 
@@ -39,7 +39,7 @@ export class RollbackAdvice {
   readonly #leader: LeaderContext;
   readonly #settings: Settings;
   readonly #facts: RollbackFacts;
-  /** By version, because each search for files asks all members. */
+  /** File search results, cached by version because each search queries all members. */
   readonly #searches = new Map<string, Promise<boolean>>();
 
   constructor(leader: LeaderContext, settings: Settings, facts: RollbackFacts) {
@@ -49,7 +49,7 @@ export class RollbackAdvice {
   }
 
   /**
-   * The sentences that end a refusal: what is running now, and one command to paste if there is a safe one.
+   * Builds the text that follows a refusal: what is running now, and a command to paste if there is a safe one.
    * @param named the version that the user typed.
    */
   async afterRefusal(refusal: Error, named?: string): Promise<string> {
@@ -81,8 +81,8 @@ export class RollbackAdvice {
   }
 
   /**
-   * For a rollback that has nothing to do. If `-auto-rollback` has done its work, the user probably wants to leave the
-   * version that all hosts are running.
+   * Gives advice for a rollback that has nothing to do. If `-auto-rollback` already undid the last release, the user
+   * probably wants to roll back the version that all hosts are running now.
    */
   async afterAutoRollback(mark: RollbackMark): Promise<string | undefined> {
     const { history } = this.#facts;
@@ -127,7 +127,7 @@ export class RollbackAdvice {
 
   #commandText({ word }: Suggestion): string {
     const { name, alsoNodes } = this.#settings;
-    // The tags of a command can have changed since it selected its hosts.
+    // The hosts' tags may have changed since the command selected them.
     const selection = alsoNodes ? { filterNodes: alsoNodes, filterTags: {} } : this.#settings;
     const command = rollbackToCommand(name, selection, word);
     return `To go to ${quoted({ version: word, files: "" })}, run: ${command}`;

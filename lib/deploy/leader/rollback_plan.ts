@@ -28,8 +28,8 @@ import { RollbackAdvice } from "./rollback_advice.ts";
 import { fleetStateOf } from "./rollback_facts.ts";
 
 /**
- * Adds to a plan which targets go back, where they go, and whether the rollback retains.
- * @param until the revision of the rollback; undefined before its first turn.
+ * Adds the rollback details to a plan: which targets roll back, to which versions, and whether a version is retained.
+ * @param until the rollback's revision, or undefined before its first turn.
  */
 export async function planRollback(
   leader: LeaderContext,
@@ -85,7 +85,7 @@ export async function planRollback(
   };
 }
 
-/** Moves the targets that have told no records to the members that cannot take part. */
+/** Moves the targets that did not report their records to the plan's `older` or `silent` list. */
 function withoutUnanswered(plan: RolloutPlan, { facts }: Fleet, targets: readonly string[]): RolloutPlan {
   const answered = new Set(targets);
   const unanswered = plan.targets.filter((name) => !answered.has(name));
@@ -98,7 +98,7 @@ function withoutUnanswered(plan: RolloutPlan, { facts }: Fleet, targets: readonl
   };
 }
 
-/** What the client shows of the versions, and what the hosts get that do not go to the version of the settings. */
+/** Describes the versions for the client, and adds the payloads for hosts that don't return to the main version. */
 async function describeRoutes(
   leader: LeaderContext,
   history: DeploymentHistory,

@@ -24,12 +24,16 @@ import { RollbackAdvice } from "./rollback_advice.ts";
 import { askForRollback } from "./rollback_facts.ts";
 
 /**
- * Stops the roll-outs of the name that have one of these targets; undefined stands for all.
- * @returns true if it has stopped one.
+ * Stops this event's rollouts that include any of these targets, or all of its rollouts if `targets` is undefined.
+ * @returns true if a rollout was stopped.
  */
 export type StopOthers = (targets: readonly string[] | undefined) => Promise<boolean>;
 
-/** For `serf rollback`. @param plan makes the plan for the settings. @throws {Error} in doubt. */
+/**
+ * Plans a rollback for `serf rollback`.
+ * @param plan builds the plan from the settings.
+ * @throws {Error} if the rollback is ambiguous or unsafe.
+ */
 export async function planRequestedRollback<Planned>(
   leader: LeaderContext,
   request: RollbackRequest,
@@ -37,7 +41,7 @@ export async function planRequestedRollback<Planned>(
   plan: (settings: Settings) => Promise<Planned>,
 ): Promise<Planned> {
   const settings = withoutForwardOptions(settingsOf({ ...request, payload: null }));
-  // The history comes first, because it tells which releases still run.
+  // Fetch the history before stopping anything, because it shows which releases are still running.
   const facts = await askForRollback(leader, settings);
   const { history } = facts;
   const hasStopped = await stop(history.selected && [...history.selected]);
@@ -56,9 +60,9 @@ export async function planRequestedRollback<Planned>(
 }
 
 /**
- * For `-auto-rollback`, which acts on the hosts of its own command.
+ * Plans a rollback for `-auto-rollback`, which acts only on the hosts that its rollout selected.
  * @param revision the failed release's revision.
- * @throws {Error} in doubt.
+ * @throws {Error} if the rollback is ambiguous or unsafe.
  */
 export async function planAutoRollback<Planned>(
   leader: LeaderContext,
@@ -81,8 +85,8 @@ export async function planAutoRollback<Planned>(
 }
 
 /**
- * Completes the settings of a rollback with what it takes back, and with the version that most hosts go to.
- * @throws {Refusal} in doubt.
+ * Completes a rollback's settings with the releases to undo and the version that most hosts return to.
+ * @throws {Refusal} if the rollback is ambiguous or unsafe.
  */
 async function rollbackSettings(
   leader: LeaderContext,
@@ -96,7 +100,7 @@ async function rollbackSettings(
   return withMark({ ...keepingHosts(settings, history.selected ?? []), ...routes.main, payload }, mark);
 }
 
-/** Keeps these members in the selection. A handler can change their tags, and a rollback must not lose them for that. */
+/** Keeps these members selected, so that the rollback still includes them if a handler changes their tags. */
 function keepingHosts(settings: Settings, members: Iterable<string>): Settings {
   return Object.keys(settings.filterTags).length === 0 ? settings : { ...settings, alsoNodes: [...members] };
 }

@@ -34,9 +34,9 @@ import { TargetTracker, type TrackedRollout } from "./target_tracker.ts";
 
 export interface RolloutListener {
   onStarted(rollout: Rollout): void;
-  /** Called when it is known to be a release, before the members are told. */
+  /** Called once the rollout is known to be a release, before the members are told. */
   onRelease(rollout: Rollout): void;
-  /** Called before the run of a target that restarts. */
+  /** Called before starting a run that restarts its target. */
   onRestart(rollout: Rollout, member: string): void;
   onEnded(rollout: Rollout): void;
 }
@@ -49,11 +49,11 @@ export class Rollout {
   readonly #controller: RolloutController;
   readonly #recorder: ReleaseRecorder;
   readonly #files: RolloutSetSender;
-  /** What is saved for the next process. It is undefined until the leader starts a run that may restart itself. */
+  /** The state saved for resuming after a restart. Undefined until the leader starts a run that may restart it. */
   #saved: SavedRollout | undefined = undefined;
-  /** When the roll-out was planned or, once it is over, when it ended. The age in its view counts from then. */
+  /** When the rollout was planned or, once it is over, when it ended. The age in its view counts from then. */
   #sinceMs: number;
-  /** The rollback that its failure has started. */
+  /** The automatic rollback that this rollout's failure triggered. */
   #rollback: Rollout | undefined = undefined;
   #isStarted = false;
   #isStopped = false;
@@ -61,8 +61,8 @@ export class Rollout {
   #fault = "";
 
   /**
-   * Asks the members, and starts nothing.
-   * @param upload only with `-keep-files`: the files that the client has named, which can be none.
+   * Queries the members and plans a rollout, without starting it.
+   * @param upload the files that the client supplied, possibly none. Used only with `-keep-files`.
    * @throws {Error} for an invalid request.
    */
   static async plan(
@@ -80,7 +80,10 @@ export class Rollout {
     return rollout;
   }
 
-  /** Like {@linkcode plan}, but it stops other roll-outs. @throws {Error} also if the records leave a doubt. */
+  /**
+   * Like {@linkcode plan}, but for a rollback. Also stops conflicting rollouts.
+   * @throws {Error} if the request is invalid or the records are ambiguous.
+   */
   static async planRollback(
     leader: LeaderContext,
     listener: RolloutListener,
@@ -93,12 +96,15 @@ export class Rollout {
       stop,
       (back) => Rollout.#plan(leader, listener, back),
     );
-    // The marks come first. If this rollback ends early, or no host must run, the next one still finds them.
+    // Record the marks first, so that the next rollback finds them even if this one ends early or deploys nothing.
     if (!request.dryRun) await rollback.#recorder.recordRollback(rollback.plan);
     return rollback;
   }
 
-  /** Continues the roll-out that has restarted this agent. @param text what the records have kept of it. */
+  /**
+   * Resumes the rollout that restarted this agent.
+   * @param text the saved rollout, as stored in the deployment records.
+   */
   static resume(leader: LeaderContext, listener: RolloutListener, text: string): void {
     const saved = readRollout(leader, text);
     if (saved === undefined) return void saveRollout(leader, undefined);
@@ -130,7 +136,7 @@ export class Rollout {
     const fleet = new Fleet(leader.cluster, settings);
     const plan = await planRollout(leader, fleet, settings, newId(leader.cluster.random));
     const files = await chooseFiles(leader.files.search, settings, plan, fleet.facts);
-    // The set is a part of the version, so it changes which hosts are current. That needs a new plan.
+    // The file set is part of the version, so it affects which hosts are current. Plan again.
     if (files !== settings.files) return await Rollout.#plan(leader, listener, { ...settings, files });
     if (isDryRun) checkFilesExist(settings, plan, fleet.facts);
     const checked = checkFiles(settings, plan, fleet.facts);
@@ -217,23 +223,23 @@ export class Rollout {
     return this.#leases.lease.ownerId;
   }
 
-  /** Its stamp if it is not stopped, and one of its hosts waits for an earlier run; otherwise undefined. */
+  /** The rollout's stamp, but only if it is not stopped and one of its hosts is waiting for an earlier run. */
   get waitingStamp(): number | undefined {
     const isWaiting = !this.#isStopped && this.#state.trackers.some(({ phase }) => phase === "waiting");
     return isWaiting ? this.#controller.event?.revision.stamp : undefined;
   }
 
-  /** The id of the rollback that its failure has started. */
+  /** The ID of the automatic rollback that this rollout's failure triggered. */
   get rollbackId(): number | undefined {
     return this.#rollback?.plan.id;
   }
 
-  /** The revision of its release; undefined for a repair or a rollback. */
+  /** The release's revision. Undefined for a repair or a rollback. */
   get release(): Revision | undefined {
     return this.#recorder.release?.revision;
   }
 
-  /** The revision of its release, unless it is stopped, a repair or a rollback. */
+  /** Like {@linkcode release}, but undefined once the rollout is stopped. */
   get runningRelease(): Revision | undefined {
     return this.#isStopped ? undefined : this.release;
   }
@@ -244,14 +250,14 @@ export class Rollout {
     return kind === "rollout" ? lease.isAcquired : batchLease.state.claims.length > 0;
   }
 
-  /** Starts the planned roll-out. Further calls do nothing. */
+  /** Starts the planned rollout. Further calls do nothing. */
   start(): void {
     this.#drive(() => this.#controller.begin());
   }
 
   /**
-   * Starts no more hosts, and retains nothing.
-   * @param why the reason that the client shows; "" if that client has asked for the stop.
+   * Prevents the rollout from starting more hosts or retaining its version.
+   * @param why the reason for the client to show, or "" if the client itself requested the stop.
    */
   stop(why = ""): void {
     if (this.#isStopped || this.isOver) return;
@@ -262,8 +268,8 @@ export class Rollout {
   }
 
   /**
-   * Like {@linkcode stop}, but the roll-out also stops waiting for hosts that restart, and no longer keeps its leases
-   * for them.
+   * Like {@linkcode stop}, but the rollout also stops waiting for restarting hosts, and no longer holds its leases for
+   * them.
    */
   dismiss(why: string): void {
     this.#isDismissed = true;
@@ -274,7 +280,7 @@ export class Rollout {
     this.#state.trackers.find((target) => target.member === member)?.onEnded();
   }
 
-  /** The client is gone. That stops the roll-out, unless the restart of this agent may be the cause. */
+  /** Called when the client disconnects. Stops the rollout, unless this agent's restart may be the cause. */
   abandon(): void {
     if (this.#saved === undefined) this.stop("The command that started this rollout exited");
   }
@@ -304,14 +310,14 @@ export class Rollout {
   }
 
   /**
-   * True if no more hosts may start. A leader that reboots leaves the cluster first, which does not end its roll-out.
+   * True if no more hosts may start. A leader leaves the cluster before it reboots, but that does not end its rollout.
    */
   get #isEnding(): boolean {
     const { state } = this.#leader.cluster.roster;
     return this.#isStopped || state === "shutdown" || state !== "alive" && this.#saved === undefined;
   }
 
-  /** Runs the controller, at most once, and ends the roll-out afterwards. */
+  /** Runs the controller, at most once, and ends the rollout afterwards. */
   #drive(lead: () => Promise<void>): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
@@ -322,8 +328,8 @@ export class Rollout {
   }
 
   /**
-   * Collects the last results, gives the leases back, and publishes the end. With `-auto-rollback`, it transfers the
-   * leases to the rollback instead.
+   * Collects the remaining results, releases the leases, and publishes the outcome. If an automatic rollback follows,
+   * it takes over the leases instead.
    */
   async #end(): Promise<void> {
     const { cluster: { roster, clock }, retained } = this.#leader;
@@ -355,16 +361,16 @@ export class Rollout {
       ...rollback && { rollbackId: rollback.plan.id },
     };
     this.#sinceMs = clock.nowMs();
-    // A leader that shuts down cannot tell how its roll-out ends.
+    // A leader that is shutting down cannot know how its rollout will end.
     if (roster.state === "alive") void this.#recorder.recordEnd(state.plan, state.outcome, isFailure);
     this.#listener.onEnded(this);
     rollback?.start();
   }
 
-  /** Plans the rollback of `-auto-rollback`. @returns undefined in doubt, or if it was dismissed meanwhile. */
+  /** Plans the automatic rollback. Returns undefined if planning fails or the rollout is dismissed in the meantime. */
   async #planOwnRollback(): Promise<Rollout | undefined> {
     try {
-      // A roll-out that a leader of version 1.5.0 has saved has no release.
+      // A rollout saved by a version 1.5.0 leader has no release.
       const revision = this.#recorder.release?.revision ?? this.#controller.event!.revision;
       const plan = (back: Settings) => Rollout.#plan(this.#leader, this.#listener, back, this.#leases);
       const rollback = await planAutoRollback(this.#leader, this.#state.settings, this.plan, revision, plan);
@@ -378,15 +384,15 @@ export class Rollout {
   }
 
   /**
-   * Announces the run of a host. Before its own restart, the leader saves the roll-out.
-   * @returns why it must not start.
+   * Announces a host's run. If the run restarts the leader itself, saves the rollout first.
+   * @returns why the run must not start, or "".
    */
   async #prepare(member: string, restarts: boolean): Promise<string> {
     const { lease, batchLease } = this.#leases;
     const { settings } = this.#state;
     batchLease.onStarted();
     if (restarts && member === selfOf(this.#leader.cluster)) {
-      // The next process would not know that the rollback has yet to be recorded.
+      // After the restart, the agent would not know that the rollback still has to be recorded.
       await this.#controller.confirmRollback();
       const fault = await this.#save(this.#snapshot());
       if (fault !== "") {
@@ -398,7 +404,7 @@ export class Rollout {
     return "";
   }
 
-  /** Another host can still fail while the leader waits for its own restart. The next process must know that. */
+  /** Another host can fail while the leader is waiting to restart. Save that failure, so it survives the restart. */
   #onResult(result: HostResult | SkippedHost): void {
     const saved = this.#saved;
     this.#state.add(result);
@@ -407,7 +413,7 @@ export class Rollout {
     void this.#save({ ...saved, results: [...saved.results, withoutOutput(result)] });
   }
 
-  /** What the next process needs to continue. The outputs are left out. */
+  /** The state needed to resume after a restart. Command output is omitted. */
   #snapshot(): SavedRollout {
     const { settings, plan, results, skipped } = this.#state;
     return {

@@ -24,10 +24,10 @@ import { lastHostText, WaitDeadline } from "./wait_deadline.ts";
 const POLL_MS = 250;
 /** If the file transfer takes longer than this, the rollout is planned again. */
 const PLAN_MS = 5_000;
-/** After its own restart, the leader waits this long for the cluster. */
+/** After restarting, the leader waits at most this long to rejoin the cluster. */
 const REJOIN_MS = 60_000;
 
-/** The state and the resources of the one roll-out that a controller drives. */
+/** The state and resources of the rollout that a controller drives. */
 export interface RolloutContext {
   readonly state: RolloutState;
   readonly fleet: Fleet;
@@ -47,7 +47,7 @@ export class RolloutController {
   readonly #context: RolloutContext;
   #event: OrderedEvent | undefined = undefined;
   #wakeUp = Promise.withResolvers<void>();
-  /** Its revision when it first had its lease. */
+  /** The rollout's revision when it first acquired its lease. */
   #firstTurn: Revision | undefined = undefined;
   #isFailure = false;
 
@@ -58,17 +58,17 @@ export class RolloutController {
     this.deadline = new WaitDeadline(leader.cluster.clock, context.state.settings.waitMs);
   }
 
-  /** The name, the payload and the revision of the roll-out; undefined until it has its lease. */
+  /** The name, the payload and the revision of the rollout; undefined until it has its lease. */
   get event(): OrderedEvent | undefined {
     return this.#event;
   }
 
-  /** True if failures have ended the roll-out. */
+  /** True if failures ended the rollout. */
   get isFailure(): boolean {
     return this.#isFailure;
   }
 
-  /** True if failures have ended the roll-out, and it has kept its lease for `-auto-rollback`. */
+  /** True if failures ended the rollout, and it is keeping its lease for `-auto-rollback`. */
   get mustRollBack(): boolean {
     return this.#isFailure && this.#context.state.plan.fallback !== undefined;
   }
@@ -80,28 +80,31 @@ export class RolloutController {
     if (isDue) await recorder.confirmRollback(state.plan, this.#firstTurn);
   }
 
-  /** Makes the next decision at once. */
+  /** Wakes the main loop, so that it chooses the next step immediately. */
   wake(): void {
     this.#wakeUp.resolve();
   }
 
   /**
-   * Sends the files, waits for the lease, and leads the roll-out to its end.
-   * @throws {Error} that tells the user why the roll-out has ended.
+   * Sends the files, waits for the lease, and runs the rollout to completion.
+   * @throws {Error} with a message that tells the user why the rollout ended.
    */
   async begin(): Promise<void> {
     const { clock } = this.#cluster;
     const { state, recorder, files, isStopped } = this.#context;
     const beganMs = clock.nowMs();
     recorder.begin(state.plan);
-    // The files travel before the lease, so that other roll-outs do not wait for them.
+    // Send the files before acquiring the lease, so that the transfer does not block other rollouts.
     await files.deliver(isStopped);
-    // A rollback has stopped other roll-outs, whose last hosts can have started since its plan.
+    // A rollback stops other rollouts, but their last hosts may have started after the rollback was planned.
     const isOutdated = isRollback(state.settings) || clock.nowMs() - beganMs > PLAN_MS;
     if (await this.#waitForTurn(isOutdated)) await this.#lead();
   }
 
-  /** Continues after the leader's own restart. @param awayMs how long that has taken. */
+  /**
+   * Continues after the leader's own restart.
+   * @param awayMs how long the restart took.
+   */
   async resume({ event, results, skipped, batchClaims, atMs }: SavedRollout, awayMs: number): Promise<void> {
     const { clock, roster } = this.#cluster;
     const { state, fleet, lease, batchLease, isStopped, stop } = this.#context;
@@ -128,10 +131,10 @@ export class RolloutController {
   }
 
   /**
-   * Waits for the lease of all targets. Only then does the rollout get its revision, so that it follows the rollouts that
-   * it has waited for.
+   * Waits until all targets grant the lease. Only then does the rollout get its revision, so that it is ordered after
+   * the rollouts that it waited for.
    * @param isOutdated true if the plan must be recomputed.
-   * @returns false if it was stopped before.
+   * @returns false if the rollout was stopped while waiting.
    */
   async #waitForTurn(isOutdated: boolean): Promise<boolean> {
     const { state, isStopped } = this.#context;
@@ -152,9 +155,9 @@ export class RolloutController {
   }
 
   /**
-   * Plans and delivers again if the base of `-keep-files` has changed. It keeps the lease meanwhile, because a later
-   * roll-out would overtake it otherwise. The targets already have most pieces.
-   * @returns true if it has changed.
+   * Plans again and resends the files if the `-keep-files` base has changed. The rollout holds its lease throughout, so
+   * that a later rollout cannot overtake it. The targets already have most of the pieces.
+   * @returns true if the base changed.
    */
   async #followBase(): Promise<boolean> {
     const { state, fleet, lease, recorder, files, isStopped } = this.#context;
@@ -171,7 +174,10 @@ export class RolloutController {
     return true;
   }
 
-  /** Gives the roll-out its revision, and lets the members record its intent. @throws {Error} if it was overtaken. */
+  /**
+   * Assigns the rollout its revision, and tells the members to record its intent.
+   * @throws {Error} if a later rollout overtook this one.
+   */
   async #beginTurn(): Promise<void> {
     const { order } = this.#cluster;
     const { state, lease, recorder } = this.#context;
@@ -188,7 +194,7 @@ export class RolloutController {
     if (isRollback(state.settings)) await recorder.sendMarks(state.plan, this.#firstTurn);
   }
 
-  /** Gets the lease, or else waits until the roll-out that holds it has ended. @returns true in the second case. */
+  /** Acquires the lease, or waits for the rollout that holds it to end. Returns true if it had to wait. */
   async #acquireLease(): Promise<boolean> {
     const { state, lease, isStopped } = this.#context;
     let conflict = await lease.acquire(state.plan.targets, canStart(state.collectEvidence()));
@@ -211,7 +217,7 @@ export class RolloutController {
     }
   }
 
-  /** The main loop: it decides on a step and takes it, until the roll-out is over. */
+  /** The main loop. Chooses and executes steps until the rollout is over. */
   async #lead(): Promise<void> {
     const { state, lease, recorder } = this.#context;
     for (;;) {
@@ -226,10 +232,10 @@ export class RolloutController {
     }
   }
 
-  /** Asks the rules for the next step. After the loss of the lease, it stops the roll-out first. */
+  /** Chooses the next step according to the safety rules. If the lease was lost, stops the rollout first. */
   #decide(): LeaderStep {
     const { state, lease, batchLease, isStopped, stop } = this.#context;
-    // Without the lease, another roll-out may be at work on the finished hosts.
+    // Watch finished hosts only while holding the lease. Otherwise, another rollout may be deploying to them.
     if (lease.isAcquired && lease.lossReason === "") { for (const target of state.trackers) target.watch(); }
     batchLease.renewIfDue();
     const step = nextStep({
@@ -252,7 +258,7 @@ export class RolloutController {
         return await this.#skip(step.hosts);
       case "start": {
         const hosts = new Set(step.hosts);
-        // The members hear of the version before any host can fail with it, so that a rollback takes back no other one.
+        // Announce the version before it can fail on any host, so that a rollback does not undo the wrong version.
         if (!isRollback(state.settings)) lease.onBegun();
         this.deadline.onStarted();
         for (const target of state.trackers) if (hosts.has(target.member)) void target.start(this.#event!);
@@ -295,9 +301,9 @@ export class RolloutController {
   }
 
   /**
-   * Stops the roll-out because a wait has taken too long. If hosts have failed, they count as the cause, so that
+   * Stops the rollout because it gave up waiting. If any hosts failed, they count as the cause, so that
    * `-auto-rollback` applies.
-   * @param fault "" or undefined to go on.
+   * @param fault the reason to stop. If "" or undefined, the rollout continues.
    */
   #giveUpIf(fault: string | undefined): void {
     if (!fault) return;
@@ -306,8 +312,8 @@ export class RolloutController {
   }
 
   /**
-   * Waits for the hosts that have started. It gives the leases back as soon as no host needs them, so that a repair need
-   * not wait for a handler that hangs.
+   * Waits for the hosts that have started. Releases the leases as soon as no host needs them, so that a hung handler
+   * does not block a repair.
    */
   async #end({ isFailure, isBusy }: Extract<LeaderStep, { action: "end" }>): Promise<"over" | void> {
     const { state, lease } = this.#context;
@@ -318,19 +324,19 @@ export class RolloutController {
     await this.#idle();
   }
 
-  /** Lets other roll-outs go on before this one is over. Otherwise `Rollout` gives the leases back at the end. */
+  /** Releases the leases early, so that other rollouts can proceed. Normally, `Rollout` releases them at the end. */
   #returnLeases(): Promise<unknown> {
     const { lease, batchLease } = this.#context;
     return Promise.all([batchLease.giveBack(), lease.giveBack()]);
   }
 
-  /** Retains the payload if the last answers of all targets still allow it. */
+  /** Retains the payload, if the targets' latest replies still allow it. */
   async #retain(): Promise<"over" | void> {
     const { state, lease, recorder } = this.#context;
-    // A rollback also includes the hosts that have caught up with the bad version meanwhile.
+    // A rollback must also cover hosts that caught up to the bad version in the meantime.
     if (isRollback(state.settings)) {
       await Promise.all(state.trackers.map(({ reported }) => reported));
-      // Hosts that were already failing don't stop a rollback, but new hosts would reject the version just as they did.
+      // Hosts that were already failing don't stop a rollback. But if they rejected the signature, new hosts would too.
       if (isRejected(state.results)) return "over";
       await this.confirmRollback();
       await this.#planAgain();
@@ -361,13 +367,16 @@ export class RolloutController {
     return waitAtMost(this.#cluster.clock, this.#wakeUp.promise, POLL_MS);
   }
 
-  /** The pause is random, because two leaders that have refused each other must not try again in step. */
+  /** The delay is random, so that two leaders that blocked each other don't retry in lockstep. */
   #pause(): Promise<void> {
     return sleep(this.#cluster.clock, POLL_MS + this.#cluster.random.below(2 * POLL_MS));
   }
 }
 
-/** The first turn decides whether a roll-out is a release. Later, its own runs have changed the good versions. */
+/**
+ * Keeps the first turn's decision on whether the rollout is a release. A later plan cannot tell, because the rollout's
+ * own runs have changed the good versions by then.
+ */
 function withIntentOf({ isRepair, isRepeat, fallback }: RolloutPlan, plan: RolloutPlan): RolloutPlan {
   const { isRepair: _isRepair, isRepeat: _isRepeat, fallback: _fallback, ...rest } = plan;
   return { ...rest, ...isRepair && { isRepair }, ...isRepeat && { isRepeat }, ...fallback && { fallback } };

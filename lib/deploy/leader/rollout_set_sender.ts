@@ -33,8 +33,8 @@ export class RolloutSetSender {
   }
 
   /**
-   * Resolves when each target has the files, or cannot get them. An earlier transfer ends only then, so that the hosts
-   * keep the pieces that both sets have.
+   * Resolves once every target has either received the files or failed to get them. Any earlier transfer stays open
+   * until then, so that the hosts keep the pieces that the two sets share.
    */
   async deliver(isEnding: () => boolean): Promise<void> {
     const { files, cluster } = this.#leader;

@@ -20,7 +20,7 @@ import { hasLostTargets } from "./member_selection.ts";
 import { retainsWith, rolesOf } from "./planner.ts";
 import type { RollbackRole, TargetTracker } from "./target_tracker.ts";
 
-/** The limits of each list in a view. */
+/** Size limits for each list in a view. */
 const VIEWED_MAX = 24;
 const VIEWED_BYTES = 6_000;
 const SURVEYED_LINES = 8;
@@ -34,7 +34,7 @@ const CHANGED_PHASES: readonly TargetPhase[] = [
 ];
 
 export class RolloutState {
-  /** Only `-keep-files` changes them, and only before the first turn. */
+  /** Only `-keep-files` changes the settings, and only before the first turn. */
   settings: Settings;
   end: RolloutEnd | undefined = undefined;
   readonly #fleet: Fleet;
@@ -87,7 +87,7 @@ export class RolloutState {
     return hasLostTargets(cluster, this.#fleet, this.settings, this.#plan.targets).catch(() => false);
   }
 
-  /** Takes a new plan. The hosts that have a result, or have the payload, keep their state. */
+  /** Switches to a new plan. Hosts that already have a result or the payload keep their state. */
   applyPlan(plan: RolloutPlan): void {
     const unneeded = new Set(
       this.#skipped.filter(({ reason }) => reason === "unneeded").map(({ member }) => member),
@@ -115,7 +115,7 @@ export class RolloutState {
     };
   }
 
-  /** Adds a result. A host that fails after its success gets a second one. */
+  /** Adds a result. A host that succeeds and later fails gets a second result. */
   add(result: HostResult | SkippedHost): void {
     if ("status" in result) this.#results.push(result);
     else this.#skipped = [...this.#skipped, result];
@@ -130,8 +130,8 @@ export class RolloutState {
   }
 
   /**
-   * Returns what the leader sees now. If the last answer of a member is in doubt, this also sends it a new request.
-   * Hosts at work get no such request, because the leader asks them anyway.
+   * Returns the leader's current view of the hosts, and refreshes any replies that may be stale. Hosts that are
+   * deploying are not refreshed, because the leader is already polling them.
    */
   collectEvidence(): FleetEvidence {
     const followed = this.#trackers.filter(({ phase }) => isAtWork(phase) && phase !== "returning");
@@ -156,9 +156,9 @@ export class RolloutState {
   }
 
   /**
-   * The state for all callers except the roll-out's own client, cut to a bounded size.
-   * @param known the number of results that the caller has. If it is undefined, the view has the failures and the last
-   *   other results, with one line of output each.
+   * Builds the size-limited view that is sent to everyone except the rollout's own client.
+   * @param known the number of results that the caller already has. If undefined, the view contains the failures and
+   *   the most recent other results, with one line of output each.
    */
   view(known: number | undefined, waiting: string): Omit<RolloutView, "ageMs" | "hasLease" | "from"> {
     const { settings: { name, version, by }, plan: { id, targets, previous, wayBack }, end } = this;
@@ -173,7 +173,7 @@ export class RolloutState {
       .toSorted((a, b) => Number(a.step === "observing") - Number(b.step === "observing"));
     const passed = new Set([...running, ...this.#skipped].map(({ member }) => member));
     const pending = notStarted.filter((member) => !passed.has(member));
-    // A caller that follows the results gets the end with the last of them.
+    // A caller that is paging through the results gets `end` together with the last result.
     const isWhole = known === undefined || shown.length === results.length;
     const label = wayBack?.to.version ?? this.#plan.label ?? version;
     const isFirst = previous === undefined && wayBack === undefined;
@@ -205,7 +205,10 @@ export class RolloutState {
   }
 }
 
-/** A survey has little room, and hosts mostly fail alike. So only the first explanation stays, and only an excerpt. */
+/**
+ * Keeps only an excerpt of the first explanation, because survey replies are small and hosts tend to fail in the same
+ * way.
+ */
 function withOneExplanation<T extends Pick<HostResult, "explanation">>(hosts: readonly T[]): T[] {
   const first = hosts.find(({ explanation }) => explanation !== undefined);
   return hosts.map((host) => {

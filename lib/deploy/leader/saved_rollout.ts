@@ -41,13 +41,10 @@ const SAVED_ROLLOUT = objectOf({
   settings: SETTINGS,
   plan: ROLLOUT_PLAN,
   results: listOf(HOST_RESULT),
-  /**
-   * The owner's id in its leases. It differs from the id of the plan after an automatic rollback. 0 stands for the id
-   * of the plan.
-   */
+  /** The owner ID in the leases, or 0 to use the plan's ID. The two IDs differ for an automatic rollback. */
   leaseId: NUMBER,
   batchClaims: listOf(TEXT),
-  /** Missing for a repair and a rollback. */
+  /** Missing for repairs and rollbacks. */
   release: RELEASE,
 }, ["release"]);
 export type SavedRollout = Of<typeof SAVED_ROLLOUT>;
@@ -65,7 +62,10 @@ const LEGACY_ROLLOUT = objectOf({
   results: listOf(only(HOST_RESULT, "member status durationMs failure output")),
 });
 
-/** @param saved undefined if the roll-out has ended. @returns why it is not saved, or "". */
+/**
+ * @param saved undefined if the rollout has ended.
+ * @returns why saving failed, or "" on success.
+ */
 export async function saveRollout(
   { extras, records }: LeaderContext,
   saved: SavedRollout | undefined,
@@ -78,19 +78,22 @@ export async function saveRollout(
   return faults[0] || faults[1];
 }
 
-/** @param text what the records have kept. @returns undefined if it is damaged. */
+/**
+ * @param text the saved rollout, as stored in the deployment records.
+ * @returns undefined if the text is corrupt.
+ */
 export function readRollout({ extras }: LeaderContext, text: string): SavedRollout | undefined {
   const legacy = readStored(SAVED_ROLLOUT, attempt(() => JSON.parse(text)));
   const whole = extras.get(KEY, SAVED_ROLLOUT);
-  // The whole form counts only if it is about the same run. Version 1.4.0 can have saved another one since, and does
-  // not change the `.extra` file.
+  // Use the full state only if it describes the same run. Version 1.4.0 may have saved another rollout since, without
+  // updating the `.extra` file.
   if (legacy === undefined || whole?.plan.id !== legacy.plan.id || whole.atMs !== legacy.atMs) {
     return legacy;
   }
   return { ...whole, isStopped: legacy.isStopped, fault: legacy.fault };
 }
 
-/** The schema with only these fields. */
+/** Narrows a schema to the given space-separated fields. */
 function only({ properties, required, ...schema }: Schema, names: string): Schema {
   const kept = names.split(" ");
   return {
@@ -100,7 +103,7 @@ function only({ properties, required, ...schema }: Schema, names: string): Schem
   };
 }
 
-/** A result as it is saved. */
+/** Strips the output and explanation from a result before it is saved. */
 export function withoutOutput({ explanation: _, ...result }: HostResult): HostResult {
   return { ...result, output: [] };
 }

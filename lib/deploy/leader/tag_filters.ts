@@ -6,7 +6,10 @@ import { listNames } from "../../base/human_text.ts";
 import type { Tags } from "../../checks/check_spec.ts";
 import { Re2Matcher } from "../../support/regex/re2_matcher.ts";
 
-/** Words, or several with `|` between them. Their author may not know that a filter also matches a part of a value. */
+/**
+ * Matches a filter that is just words, optionally separated by `|`. A user who writes such a filter may not realize
+ * that it also matches substrings.
+ */
 const PLAIN_WORDS = /^[\p{L}\p{N}_|:/ -]+$/u;
 
 export interface Tagged {
@@ -34,7 +37,7 @@ export async function selectByTags<T extends Tagged>(
   return members;
 }
 
-/** Names the filter after which nobody is left, and the values that it could have had. */
+/** Explains an empty selection: names the filter that eliminated the last members, and lists the available values. */
 export async function whyNobody(all: readonly Tagged[], filters: Tags, clock: Clock): Promise<string> {
   let members = all;
   for (const [tag, expression] of filters) {
@@ -51,8 +54,8 @@ export async function whyNobody(all: readonly Tagged[], filters: Tags, clock: Cl
 }
 
 /**
- * @returns a warning for each filter of plain words that matches the targets only in part.
- * @throws {Error} if such a filter matches some targets wholly, and others only in part.
+ * @returns a warning for each plain-word filter that matches only substrings of the targets' tag values.
+ * @throws {Error} if such a filter matches some targets exactly, and others only by substring.
  */
 export function checkPlainWords(targets: readonly Tagged[], filters: Tags): string[] {
   return [...filters].flatMap(([tag, expression]) => {

@@ -19,28 +19,28 @@ import { healthOf, HIDDEN_MS_MIN, isReplaced, observationResult } from "./next_s
 import { Observer } from "./observer.ts";
 import { failed, OK, RemoteRun, type RolloutStatus, type RunOutcome, unknown } from "./remote_run.ts";
 
-/** How often the leader polls its own member list. The first polls come sooner, because gossip is mostly fast. */
+/** How often the leader polls its own member list. The interval starts short, because gossip is usually fast. */
 const POLL_MS_MIN = 5;
 const POLL_MS_MAX = 100;
-/** A host starts only if its last answer is younger than this. */
+/** A host starts only if its latest reply is more recent than this. */
 const FRESH_MS = 1_000;
 
 const STRANDED_TEXT =
   "it has no earlier version, and the other hosts have different versions. Specify the version to restore";
 
-/** The roll-out, as the tracker of one of its targets uses it. */
+/** The parts of a rollout that a target's tracker needs. */
 export interface TrackedRollout extends RolloutStatus {
   readonly fleet: Fleet;
   readonly lease: RolloutLease;
-  /** What the host records as the reason of its run. */
+  /** The reason for the run, which the host records. */
   intent(): StartIntent;
-  /** Called when a run starts. @returns why it must not, or "". */
+  /** Called just before a run starts. Returns why the run must not start, or "". */
   prepare(member: string, restarts: boolean): Promise<string>;
-  /** Called when the phase has changed, and later with the result. */
+  /** Called when the phase changes, and again later with the result. */
   onChanged(result?: HostResult | SkippedHost): void;
 }
 
-/** What the plan of a rollback says of a host. */
+/** A host's role in a rollback plan. */
 export type RollbackRole = Pick<
   TargetProgress,
   "isUnaffected" | "wasFailing" | "wasBrokenByRollback" | "wasRunning" | "isStranded" | "destination"
@@ -56,14 +56,14 @@ export class TargetTracker {
   #run: RemoteRun | undefined = undefined;
   #stamp: number | undefined = undefined;
   #proves: readonly string[] = [];
-  /** The services that it has had checks for before its run. */
+  /** The services that had health checks before the run. */
   #expected: readonly string[] = [];
-  /** True if it was not failing when the plan was made. */
+  /** True if the host was not failing when the plan was made. */
   readonly #wasWell: boolean;
-  /** The stamp of the roll-out when `only_if` skipped the host, if that was well. */
+  /** The rollout's stamp when `only_if` skipped the host. Set only if the host was healthy at planning time. */
   #skipStamp: number | undefined = undefined;
   #isLeftFailing = false;
-  /** The host's last answer before its start, and when it arrived. */
+  /** The host's last reply before its run starts, and when that reply arrived. */
   #ready: { readonly facts: HostFacts; readonly atMs: number } | undefined = undefined;
   #beganMs = 0;
   #durationMs = 0;
@@ -81,12 +81,12 @@ export class TargetTracker {
     return this.#phase;
   }
 
-  /** The stamp of the roll-out when it started the host, or found the payload there. */
+  /** The rollout's stamp when it started the host, or found that the host already had the payload. */
   get stamp(): number | undefined {
     return this.#stamp;
   }
 
-  /** Resolves when the last result has been given to `onChanged`. */
+  /** Resolves once the latest result has been passed to `onChanged`. */
   get reported(): Promise<void> {
     return this.#reported;
   }
@@ -101,7 +101,7 @@ export class TargetTracker {
     return { ...host, failure, ...this.#role, ...progress, isLeftFailing: this.#isLeftFailing };
   }
 
-  /** True while another leader could not see that the host is at work: before its drain, and during a restart. */
+  /** True while other leaders cannot see that the host is deploying: before its drain, and during a restart. */
   get needsLease(): boolean {
     const restarts = this.#rollout.fleet.facts.get(this.member)?.restarts || this.#phase === "restarting";
     return this.#phase === "starting" || isAtWork(this.#phase) && restarts && !this.#rollout.isDismissed();
@@ -113,7 +113,7 @@ export class TargetTracker {
       member: this.member,
       step: this.#phase,
       failure: this.#waitingFor,
-      // The observation counts from its own start.
+      // During the observation, report only the time since the observation began.
       durationMs: this.#elapsedMs - this.#durationMs,
       lastLine: output.at(-1) ?? "",
       ...this.#phase === "checking" && explanation.length > 0 && { explanation },
@@ -121,8 +121,8 @@ export class TargetTracker {
   }
 
   /**
-   * Starts the run if the host has just answered. Otherwise it only asks the host and renews its lease, and the host is
-   * pending again, so that the rules decide once more with that answer.
+   * Starts the run if the host answered very recently. Otherwise, only refreshes the host's facts, renews the lease
+   * there, and puts the host back in `pending`, so that the safety rules are applied again to the fresh reply.
    */
   async start(event: OrderedEvent): Promise<void> {
     const { clock } = this.#cluster;
@@ -148,7 +148,10 @@ export class TargetTracker {
     onChanged();
   }
 
-  /** Follows the leader's own run after its restart. @param agoMs the time since it began. */
+  /**
+   * Resumes tracking the leader's own run after its restart.
+   * @param agoMs the time since the run began.
+   */
   async resume(event: OrderedEvent, agoMs: number): Promise<void> {
     this.#phase = "restarting";
     this.#beganMs = this.#cluster.clock.nowMs() - agoMs;
@@ -162,7 +165,7 @@ export class TargetTracker {
     this.#durationMs = durationMs;
   }
 
-  /** Starts no run on the host. One that has the payload already, such as a canary, is watched like a finished one. */
+  /** Skips the host. If it already has the payload, as a canary does, it is monitored like a finished host. */
   skip(event: OrderedEvent, reason: SkippedHost["reason"]): void {
     this.#phase = "skipped";
     if (reason === "current") this.#open(event);
@@ -173,8 +176,8 @@ export class TargetTracker {
   }
 
   /**
-   * Takes the success of a finished host back if it fails now. The same holds for one that needed no run. A host that
-   * has no version to go to fails at once.
+   * Marks a host as failed if it succeeded or needed no run, but is failing now. A host with no version to roll back to
+   * fails immediately.
    */
   watch(): void {
     if (this.#phase === "pending" && this.#role.isStranded) return this.#end(failed(STRANDED_TEXT));
@@ -187,7 +190,7 @@ export class TargetTracker {
     }
   }
 
-  /** Stops following a host that has no result yet. */
+  /** Stops tracking a host that has no result yet. */
   abandon(why: string): void {
     if (!isOpen(this.#phase)) return;
     if (this.#run === undefined) this.#phase = "pending";
@@ -211,7 +214,7 @@ export class TargetTracker {
     return this.#run;
   }
 
-  /** Starts the run on the host, and follows it to its result. */
+  /** Starts the run on the host, and tracks it until it has a result. */
   async #deploy(event: OrderedEvent, { restarts, process, ...facts }: HostFacts): Promise<void> {
     const { calls, roster } = this.#cluster;
     const { lease, prepare, intent, settings: { by, observeMs, restartMs, ...settings } } = this.#rollout;
@@ -238,9 +241,9 @@ export class TargetTracker {
     await this.#finish(outcome);
   }
 
-  /** Reports how the run has ended. After a success, a host with checks is observed first. */
+  /** Reports how the run ended. If it succeeded and the host has health checks, observes the host first. */
   async #finish(ran: RunOutcome): Promise<void> {
-    // An operator can have ended a drain since the host's last answer. That service counts again.
+    // An operator may have ended a drain since the host's last reply, in which case that service counts again.
     const hasCopies = Boolean(this.#cluster.roster.member(this.member)?.copies?.length);
     if (ran.status === "ok" && hasCopies && this.evidence.checks.length === 0) {
       await this.#rollout.fleet.ask(this.member);
@@ -255,7 +258,7 @@ export class TargetTracker {
     this.#end(outcome);
   }
 
-  /** Watches the host until there is a verdict. A success needs an answer of the host from after the observation. */
+  /** Watches the host until there is a verdict. The host must confirm a success by replying after the observation. */
   async #observe(): Promise<RunOutcome> {
     const { clock } = this.#cluster;
     const { fleet, settings: { observeMs } } = this.#rollout;
@@ -275,13 +278,13 @@ export class TargetTracker {
     return OK;
   }
 
-  /** Judges the host by the present evidence. @returns undefined while the verdict is open. */
+  /** Judges the host on the current evidence. Returns undefined if there is no verdict yet. */
   #judge(observer: Observer): RunOutcome | undefined {
     const { fleet, settings, isStopped } = this.#rollout;
     const target = this.evidence;
     const health = healthOf(target);
-    // The subject changes if the agent restarts or the drain of a service ends, because earlier results do not cover
-    // that.
+    // Start the observation over if the agent restarts or a service's drain ends, because the earlier samples don't
+    // cover the new process or service.
     const subject = `${fleet.facts.get(this.member)?.process} ${target.checks.toSorted()}`;
     if (observer.sample(health.is === "well", subject)) this.#onVisible(observer);
     if (health.is === "hidden") this.#waitingFor = `${health.why}; -wait limits this`;
@@ -293,17 +296,17 @@ export class TargetTracker {
     if (verdict !== undefined) {
       return verdict.status === "failed" ? this.#relapse(verdict.why) : unknown(verdict.why);
     }
-    // Without -observe, a stop still waits for the moment in which gossip brings the tags.
+    // With -observe=0, even a stopped rollout waits briefly for the host's tags to reappear in gossip.
     const isCut = isStopped() && (settings.observeMs > 0 || observer.hiddenMs >= HIDDEN_MS_MIN);
     return isCut ? unknown("the rollout was stopped during this host's observation period") : undefined;
   }
 
-  /** The host is seen serving, for the first time or again. */
+  /** Called when the host is first seen serving, and again after each interruption. */
   #onVisible({ seenMs, hiddenMs }: Observer): void {
     const { calls } = this.#cluster;
     const { settings: { name, observeMs }, onChanged } = this.#rollout;
     if (seenMs >= observeMs) return;
-    // The host runs its checks often only for -observe after its run, and forgets that at a restart.
+    // The host runs its checks frequently only for the -observe period after its run, and a restart cancels that.
     if (hiddenMs >= FRESH_MS || this.#phase === "observing") {
       void calls.ask(this.member, OBSERVE, { name, forMs: observeMs - seenMs });
     }
@@ -325,7 +328,10 @@ export class TargetTracker {
     this.#waitingFor = waitingFor;
   }
 
-  /** The rules see the new phase at once. The result follows when the host has recorded and explained a failure. */
+  /**
+   * Updates the phase immediately, so that the safety rules see it. A failure is reported later, once the host has
+   * recorded and explained it.
+   */
   #end({ status, failure }: RunOutcome): void {
     const { member } = this;
     const { onChanged } = this.#rollout;
@@ -358,7 +364,10 @@ export class TargetTracker {
     this.#reported = this.#run.recordFailure(failure!).then(report);
   }
 
-  /** The last answer can be from before the run, and a run that has failed can still leave its services working. */
+  /**
+   * Asks whether the host is actually failing. Its last reply may predate the run, and a failed run can leave the
+   * services working.
+   */
   async #noteLeftFailing(): Promise<void> {
     const facts = await this.#rollout.fleet.ask(this.member);
     this.#isLeftFailing = facts !== undefined && this.evidence.failure !== "";

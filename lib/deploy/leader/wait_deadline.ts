@@ -7,7 +7,7 @@ import { rolloutText } from "../model/labels.ts";
 import type { Versioned } from "../model/version_identity.ts";
 import type { Shortage } from "./next_step.ts";
 
-/** The cause of a wait for a spare host. No lease has this id. */
+/** The value of `#cause` while waiting for a spare host. No lease has this ID. */
 const SPARE_HOST = 0;
 
 const SPARE_REMEDY = "-min-healthy=0 lets it go anyway";
@@ -19,14 +19,14 @@ export function lastHostText({ host, service }: Shortage): string {
 
 /** The timeout restarts whenever the rollout starts waiting for something else, such as another holder's lease. */
 export class WaitDeadline {
-  /** What the roll-out waits for, as the user reads it; "" while the roll-out does not wait. */
+  /** Tells the user what the rollout is waiting for. Empty if it is not waiting. */
   text = "";
   readonly #clock: Clock;
   readonly #waitMs: number;
-  /** The encoded id of the lease that it waits for, or {@linkcode SPARE_HOST}. */
+  /** The encoded ID of the lease that the rollout is waiting for, or {@linkcode SPARE_HOST}. */
   #cause: number | undefined = undefined;
   #endMs = 0;
-  /** How long it has waited for a spare host since the last start, and when that was last counted. */
+  /** The total time spent waiting for a spare host since a host last started, and when the total was last updated. */
   readonly #spare = { waitedMs: 0, atMs: 0 };
 
   constructor(clock: Clock, waitMs: number) {
@@ -35,9 +35,9 @@ export class WaitDeadline {
   }
 
   /**
-   * Call it again and again while another roll-out has the turn.
-   * @param own the version of this one.
-   * @returns why this one gives up; "" if it goes on waiting.
+   * Call this repeatedly while another rollout holds the lease.
+   * @param own this rollout's version.
+   * @returns why this rollout is giving up, or "" if it should keep waiting.
    */
   forTurn(holder: Lease, own: Versioned): string {
     return this.#wait(
@@ -47,11 +47,11 @@ export class WaitDeadline {
     );
   }
 
-  /** Like {@linkcode forTurn}, for the wait until a service can spare a host. */
+  /** Like {@linkcode forTurn}, but for waiting until a service can spare a host. */
   forSpare({ host, service, needed, failingLeader }: Shortage): string {
     const others = needed === 1 ? "another host" : `${needed} other hosts`;
     const atMs = this.#clock.nowMs();
-    // These waits add up, because two roll-outs without a spare host can pass the turn to each other for ever.
+    // These waits accumulate. Otherwise, two rollouts with no spare host could pass the lease back and forth forever.
     if (this.#cause !== SPARE_HOST) this.#endMs = atMs + this.#waitMs - this.#spare.waitedMs;
     else this.#spare.waitedMs += atMs - this.#spare.atMs;
     this.#spare.atMs = atMs;
