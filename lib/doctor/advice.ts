@@ -5,8 +5,8 @@
 import { shellCommand } from "../base/shell_command.ts";
 
 /**
- * Use this tag for every template of advice that contains a name, an address or other text from a report. It escapes the
- * backticks in these values, so that a member cannot add a command of its own.
+ * Use this template tag for all advice that includes a name, address or other text from a report. It escapes backticks
+ * in the values, so that a member cannot inject its own command.
  */
 export function advise(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
   return String.raw({ raw: parts }, ...values.map((value) => String(value).replaceAll("`", "\\x60")));

@@ -10,13 +10,16 @@ import type { LinkTest } from "../report/report.ts";
 export interface Explained {
   /** Members with a known problem that explains every failed ping from or to them. */
   readonly faultyMembers: ReadonlySet<string>;
-  /** Members that lose packets. The loss explains a failed test of their links, so that does not prove a blocked port. */
+  /** Members with packet loss. A failed test on their links does not prove that a port is blocked. */
   readonly lossyMembers: ReadonlySet<string>;
-  /** Members whose firewall limits UDP. The limit explains their lost UDP packets. */
+  /** Members whose firewall rate-limits UDP, which explains their lost UDP packets. */
   readonly limitedMembers: ReadonlySet<string>;
-  /** Failed tests whose cause is known, and is not the network. */
+  /** Failed tests with a known cause other than the network. */
   readonly tests: ReadonlySet<LinkTest>;
-  /** Links that are certainly broken, although both ends reach other members. One rule reports them for all protocols. */
+  /**
+   * Links that are definitely broken, although both ends can reach other members. A single rule reports them for all
+   * protocols.
+   */
   readonly brokenLinks: ReadonlySet<LinkState>;
 }
 
@@ -50,7 +53,7 @@ export function withExplanation(known: Explained, more: Explanation): Explained 
   };
 }
 
-/** The conclusion of a rule whose findings explain every failed ping from or to the members that they name. */
+/** Builds a conclusion whose findings explain every failed ping to or from the members that they name. */
 export function blaming(findings: readonly Finding[]): Conclusion {
   return { findings, explains: { faultyMembers: membersOf(findings) } };
 }

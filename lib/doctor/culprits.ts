@@ -7,23 +7,22 @@ export interface LinkState {
   readonly isOk: boolean;
 }
 
-/** The members that cause failed links, by name. The value contains the members at the other ends of these links. */
+/** Maps each member that is responsible for failed links to the peers at the other ends of those links. */
 export type Culprits = ReadonlyMap<string, readonly string[]>;
 
 /** A member counts as the cause of its failed links only if it has at most this many good links for each failed one. */
 const GOOD_PER_FAILED_MAX = 0.25;
 
-/** The members to which one member has good links, and those to which it has failed links. */
+/** A member's peers, split by whether the link to them works. */
 interface Peers {
   readonly good: Set<string>;
   readonly failed: Set<string>;
 }
 
 /**
- * Finds the member that has the most failed links and almost no good ones. Then leaves out all links of this member,
- * and searches for the next one.
+ * Repeatedly picks the member with the most failed links and almost no good ones, and removes all of its links.
  *
- * @returns the members that were found as `culprits`; the other failed links as `rest`.
+ * @returns the picked members as `culprits`, and the remaining failed links as `rest`.
  */
 export function findCulprits(
   links: readonly LinkState[],
@@ -45,7 +44,7 @@ export function findCulprits(
 export interface OneWayCulprits {
   /** Members that do not receive what others send. */
   readonly inbound: Culprits;
-  /** Members that send packets which do not arrive. */
+  /** Members whose outgoing packets do not arrive. */
   readonly outbound: Culprits;
   readonly rest: readonly LinkState[];
 }
@@ -82,9 +81,8 @@ function peersOf(links: readonly LinkState[]): ReadonlyMap<string, Peers> {
 }
 
 /**
- * True if a member is probably the cause of its failed links. If a member has only one failed link, the member at the
- * other end can also be the cause. So the result is true only if that member has a good link, which shows that it
- * works.
+ * True if a member is the likely cause of its failed links. A single failed link could be the fault of either end, so
+ * it counts only if the peer has a good link, which shows that the peer works.
  */
 function isCulprit({ good, failed }: Peers, all: ReadonlyMap<string, Peers>): boolean {
   if (failed.size === 0 || good.size > failed.size * GOOD_PER_FAILED_MAX) return false;

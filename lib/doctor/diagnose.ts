@@ -55,8 +55,8 @@ import { unremovedFiles } from "./rules/unremoved_files.ts";
 import { lostFiles, lostWaysBack, missingFiles } from "./rules/missing_files.ts";
 
 /**
- * The rules whose findings can explain unanswered pings, in the order in which they run. Each one sees what the earlier
- * ones have explained. So the rules that know a cause come before those that guess it from pings.
+ * The rules that can explain unanswered pings, in the order they run. Each rule sees what earlier rules have explained,
+ * so rules with direct evidence of a cause come before rules that infer it from pings.
  */
 const LINK_RULES: readonly ((facts: ReportIndex) => Conclusion)[] = [
   localFaults,
@@ -82,7 +82,7 @@ const LINK_RULES: readonly ((facts: ReportIndex) => Conclusion)[] = [
   failingReports,
 ];
 
-/** The rules that run after them. */
+/** These rules run after {@linkcode LINK_RULES}. */
 const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   openEncryption,
   differentKeyrings,
@@ -109,7 +109,7 @@ const OTHER_RULES: readonly ((facts: ReportIndex) => Finding[])[] = [
   mergedClusters,
 ];
 
-/** The rules for what is worth knowing, but is no fault. */
+/** Rules for facts that are worth knowing but are not problems. */
 const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
   reducedServices,
   startingServices,
@@ -132,14 +132,14 @@ const REMARK_RULES: readonly ((facts: ReportIndex) => Remark[])[] = [
 ];
 
 /**
- * Finds problems in reports of agents.
- * @returns the errors first, then the warnings; an empty list for a healthy cluster.
+ * Finds problems in the agents' reports.
+ * @returns errors first, then warnings. Empty for a healthy cluster.
  */
 export function diagnose(facts: Facts): Finding[] {
   return examine(facts).findings;
 }
 
-/** Like {@linkcode diagnose}, but also returns notes about what the reports show without proving a problem. */
+/** Like {@linkcode diagnose}, but also returns notes and remarks: observations that don't prove a problem. */
 export function examine(
   facts: Facts,
 ): { findings: Finding[]; notes: string[]; drained: string[]; remarks: Remark[] } {
@@ -164,7 +164,7 @@ export function examine(
   };
 }
 
-/** Runs the rules about links. @returns also the index with all that they have explained. */
+/** Runs the link rules. Returns their findings, and an index that includes everything they explained. */
 function examineLinks(index: ReportIndex): { all: ReportIndex; aboutLinks: Finding[] } {
   const aboutLinks: Finding[] = [];
   let all = index;
@@ -177,8 +177,8 @@ function examineLinks(index: ReportIndex): { all: ReportIndex; aboutLinks: Findi
 }
 
 /**
- * Like {@linkcode diagnose}, for a diagnosis that could not test the links between members. It ignores the link tests in
- * the reports, and reports each failed member without a cause.
+ * Like {@linkcode diagnose}, for when the links between members could not be tested. Ignores the link tests in the
+ * reports, and reports each failed member without a cause.
  */
 export function diagnoseWithoutLinks(self: AgentReport, others: readonly AgentReport[] = []): Finding[] {
   const withoutTests = (report: AgentReport) => ({ ...report, checks: [] });

@@ -4,9 +4,9 @@ import type { AgentReport } from "../report/report.ts";
 export interface Difference<Value> {
   /** The most common value first. */
   readonly groups: readonly { readonly value: Value; readonly names: readonly string[] }[];
-  /** False if two values are equally common, so that nobody knows which one is meant. */
+  /** False if there is a tie for the most common value, so that the intended value is unclear. */
   readonly hasMajority: boolean;
-  /** The agents outside the majority; all if there is none. */
+  /** The agents that differ from the majority, or all agents if there is no majority. */
   readonly members: readonly string[];
 }
 

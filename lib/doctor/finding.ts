@@ -15,7 +15,7 @@ import type { SurveyedDeployment } from "./causes/surveyed.ts";
 import { type AgentReport, LINK_TEST, TIME } from "../report/report.ts";
 
 /**
- * The codes of all findings. docs/reference/findings.md describes them. Do not change a code, because monitoring systems can
+ * All finding codes, as documented in docs/reference/findings.md. Never change a code, because monitoring systems may
  * depend on it.
  */
 export const FINDING_CODES = [
@@ -93,7 +93,7 @@ const FINDING = objectOf({
   text: TEXT,
   /** The observations that led to the finding, one sentence each. At most 8. */
   evidence: listOf(TEXT),
-  /** What to do, in one sentence or two. */
+  /** What to do, in one or two sentences. */
   advice: TEXT,
   /** The names of the members that have the problem. For a host that is not a member, its address. */
   members: listOf(TEXT),
@@ -102,7 +102,7 @@ const FINDING = objectOf({
 }, ["explanation", "deployment"]);
 export type Finding = Of<typeof FINDING>;
 
-/** docs/reference/findings.md describes them. */
+/** Documented in docs/reference/findings.md. */
 export const REMARK_CODES = [
   "bridge-advertised",
   "config-warning",
@@ -138,20 +138,20 @@ const REMARK = objectOf({
 export type Remark = Of<typeof REMARK>;
 
 /**
- * The input of a diagnosis. The fields `checks` and `heardAtMs` of all reports contain only data that was collected
- * during the diagnosis. There are two exceptions: a successful test can be up to a second older, and `heardAtMs` of a
- * failed member can be any time since its failure.
+ * The input to a diagnosis. In every report, `checks` and `heardAtMs` contain only data collected during the diagnosis,
+ * with two exceptions: a successful test may be up to a second older, and a failed member's `heardAtMs` may be any time
+ * since its failure.
  */
 export interface Facts {
   /** The report of the agent that runs the diagnosis. */
   readonly self: AgentReport;
   /** The reports of the other agents that answered. HashiCorp's agents send no reports. */
   readonly others: readonly AgentReport[];
-  /** The key is the name of a member. The value is the name of another agent, which answers at the member's address. */
+  /** Maps a member's name to the name of a different agent that answers at the member's address. */
   readonly answeredBy: Readonly<Record<string, string>>;
-  /** For each member whose last request for a report has failed: the errors since its last answer, the oldest first. */
+  /** For each member whose last report request failed, the errors since its last answer, oldest first. */
   readonly failedRequests?: Readonly<Record<string, readonly string[]>>;
-  /** The agents of this program that were asked, but did not deliver the results of their tests in time. */
+  /** The queried agents (excluding HashiCorp's) that did not deliver their test results in time. */
   readonly unfinished?: readonly string[];
   /** What all members have deployed. Missing if they were not asked. */
   readonly deployments?: readonly SurveyedDeployment[];
@@ -159,7 +159,7 @@ export interface Facts {
 
 export const DIAGNOSIS = objectOf({
   writtenAtMs: TIME,
-  /** The errors first. Empty for a healthy cluster. */
+  /** Errors come first. Empty for a healthy cluster. */
   findings: listOf(FINDING),
   /** `serf doctor -all` shows them as a table. */
   links: described(mapOf(listOf(LINK_TEST)), "The link test results, keyed by the agent that ran the tests."),
@@ -169,7 +169,7 @@ export const DIAGNOSIS = objectOf({
   notes: described(listOf(TEXT), "Observations that do not yet amount to a finding."),
   /** Undefined if there are none. */
   drained: described(listOf(TEXT), "The queried members that are drained. Each has an entry in 'notes'."),
-  /** Remarks have their own list, because version 1.3.0 takes every note for a sign of a problem. */
+  /** Remarks have their own list, because version 1.3.0 treats every note as a sign of a problem. */
   remarks: described(
     listOf(REMARK),
     "Informational messages that do not indicate a problem. Omitted if empty.",
@@ -179,7 +179,7 @@ export const DIAGNOSIS = objectOf({
     FLAG,
     "True if the diagnosis timed out before the links were evaluated or all queried agents had reported.",
   ),
-  /** Undefined if an older version has made the diagnosis. */
+  /** Undefined if an older version ran the diagnosis. */
   version: described(TEXT, "The version of the program that ran the diagnosis."),
 }, ["unchecked", "notes", "drained", "remarks", "services", "isIncomplete", "version"]);
 export type Diagnosis = Of<typeof DIAGNOSIS>;

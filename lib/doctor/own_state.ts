@@ -26,12 +26,12 @@ const PROBLEMS: readonly (readonly [rule: (facts: ReportIndex) => readonly unkno
 ];
 
 /**
- * Returns a sentence such as `web-1 is healthy.` It says so only if the report shows no problem of the agent.
- * @param isServiceBroken if true, "healthy" would mislead, so the sentence refers to the doctor in any case.
+ * Returns a sentence such as `web-1 is healthy.` The agent is called healthy only if its report shows no problems.
+ * @param isServiceBroken if true, "healthy" would be misleading, so the sentence always points to `serf doctor`.
  */
 export function ownStateOf(report: AgentReport, isServiceBroken = false): string {
   const { name, healthScore } = report;
-  // The member list can be long. These rules read only the agent's own entry, which says what a deployment works on.
+  // The member list can be long, and these rules need only the agent's own entry, which shows what is being deployed.
   const members = report.members.filter((member) => member.name === name);
   const facts = new ReportIndex({ self: { ...report, members }, others: [], answeredBy: {} });
   const problems = [
@@ -41,13 +41,13 @@ export function ownStateOf(report: AgentReport, isServiceBroken = false): string
   const score = healthScore === 0 ? [] : [`has a health score of ${healthScore} (0 is healthy)`];
   if (problems.length > 0) return `${name} ${listNames([...problems, ...score])}: run 'serf doctor'.`;
   if (isServiceBroken) return "Run 'serf doctor'.";
-  // An agent that does not report its start, such as HashiCorp's, does not report a failed join either.
+  // Agents that don't report their start time, such as HashiCorp's, don't report failed joins either.
   const isUnclear = report.startedAtMs === 0 && report.members.length === 1;
   const state = report.drainedAtMs === undefined ? "is healthy" : "is drained";
   return `${name} ${score[0] ?? (isUnclear ? "knows of no other members" : state)}.`;
 }
 
-/** Says why an agent has no other alive member, unless it was meant to be alone, or the others have left. */
+/** Explains why an agent has no live peers. Returns nothing if it is meant to run alone, or its peers have left. */
 function solitudeOf({ name, members, joinFault, rejoinFault }: AgentReport): string[] {
   if (members.some((member) => member.name !== name && member.status === "alive")) return [];
   if (members.some(({ status }) => status === "failed")) return ["cannot reach any other member"];

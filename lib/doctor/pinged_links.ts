@@ -42,12 +42,11 @@ export function linksByMember(links: readonly PingedLink[]): ReadonlyMap<string,
   return groups;
 }
 
-/** The links of one member. */
 export function linksWith(links: readonly PingedLink[], name: string): PingedLink[] {
   return links.filter(({ ends }) => ends.includes(name));
 }
 
-/** The smallest of the ages, or Infinity if there is none. The list can be too long for the arguments of Math.min. */
+/** The smallest age, or Infinity if the list is empty. The list may be too long to spread into Math.min. */
 export function leastAgeS(agesS: readonly number[]): number {
   return agesS.reduce((leastS, ageS) => Math.min(leastS, ageS), Infinity);
 }

@@ -11,7 +11,7 @@ import { overAny } from "./rules/link_results.ts";
 import { durationText, hostOf } from "../base/human_text.ts";
 import { isLoopback } from "../base/special_addresses.ts";
 
-/** The cause of an older refusal may be gone. A host that is still refused usually tries to join every 30 s. */
+/** Older refusals are ignored, because their cause may be gone. A refused host usually retries its join every 30 s. */
 export const REFUSAL_MS = 90_000;
 
 /** The agent `by` refuses `from`. */
@@ -19,23 +19,23 @@ export interface RefusedLink {
   readonly by: string;
   /** The name of a member, or the IP address of a stranger. */
   readonly from: string;
-  /** The source of the messages, with the port 0 if that is unknown. For a refused member, what it advertises. */
+  /** The source address of the messages, with port 0 if unknown. For a refused member, its advertised address. */
   readonly address: string;
   /** True if the name of the sender is unknown. */
   readonly isStranger: boolean;
-  /** `key` is for a message that no key decrypts, and `plain` for one that is certainly not encrypted. */
+  /** `key` means that no key could decrypt the message. `plain` means that it was definitely unencrypted. */
   readonly reason: RefusalReason | "key" | "plain";
   readonly evidence: string;
 }
 
-/** Leaves out the refusals on links that work by now. */
+/** Omits refusals on links that are now working. */
 export function refusedLinks(
   facts: ReportIndex,
   ...reasons: readonly RefusedLink["reason"][]
 ): RefusedLink[] {
   const all = [...facts.reports.flatMap((report) => reportedBy(facts, report)), ...errorReplies(facts)]
     .filter(({ reason, by, from }) => reasons.includes(reason) && by !== from);
-  // Connections come from random ports, so one agent can appear with its name and as a stranger.
+  // Connections come from random ports, so the same agent can appear both by name and as a stranger.
   const namedHosts = new Set(
     all.filter(({ isStranger }) => !isStranger).map(({ address }) => hostOf(address)),
   );
@@ -71,7 +71,10 @@ function reportedBy(
   ];
 }
 
-/** A member that lacks a new key sends no report, but its error reply has the old key. HashiCorp's texts are the same. */
+/**
+ * A member that is missing a new key cannot send a report, but its error reply is readable because it uses the old key.
+ * HashiCorp's agents send the same error texts.
+ */
 function errorReplies(facts: ReportIndex): RefusedLink[] {
   return facts.tests.filter(({ tcpError }) => /^remote error: .*crypt/i.test(tcpError)).map((
     { from, to, tcpError },
@@ -86,11 +89,11 @@ function errorReplies(facts: ReportIndex): RefusedLink[] {
 }
 
 /**
- * Finds the member that sent packets from `address`. If all members on this host have the same address, the port is
- * ignored, because TCP connections come from random ports. Otherwise the port decides.
+ * Finds the member that sent packets from `address`. If all members on that host share one address, the port is
+ * ignored, because TCP connections come from random ports. Otherwise, the port must match.
  *
- * An agent that has changed its name is listed under both names, with the same address. In that case, the name whose
- * status has changed last is returned.
+ * A renamed agent is listed under both names, with the same address. In that case, returns the name whose status
+ * changed most recently.
  */
 function memberAt({ self }: ReportIndex, address: string): string | undefined {
   const onHost = self.members.filter((member) => hostOf(member.address) === hostOf(address));
@@ -100,9 +103,9 @@ function memberAt({ self }: ReportIndex, address: string): string | undefined {
 }
 
 /**
- * Decides who differs from the cluster, for a setting that must be the same at both ends of a link.
- * @returns `odd`: those that differ from several others, or from one that reaches others. `rival`: the other end, if the
- *   diagnosing agent differs from one host, and nothing tells which of the two is right.
+ * Determines which hosts differ from the cluster in a setting that must match at both ends of a link.
+ * @returns `odd`: the hosts that disagree with several others, or with a host that can reach others. `rival`: the other
+ *   host, if the diagnosing agent disagrees with just one and there is no way to tell which is right.
  */
 export function findOddEnds(
   facts: ReportIndex,

@@ -2,13 +2,13 @@
 import type { Remark } from "./finding.ts";
 import { listNames } from "../base/human_text.ts";
 
-/** The maximum number of remarks with one code. */
+/** Maximum number of remarks per code. */
 const REMARKS_MAX = 16;
 
 /** Something to say about one host. */
 export interface HostRemark {
   readonly member: string;
-  /** @param hosts the names of all hosts with the same remark, as a list for people. */
+  /** @param hosts a human-readable list of all hosts that share the remark. */
   readonly text: (hosts: string) => string;
 }
 

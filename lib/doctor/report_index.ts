@@ -7,15 +7,15 @@ import { type PingedLink, pingedLinksOf } from "./pinged_links.ts";
 import type { AgentReport, LinkTest, MemberReport } from "../report/report.ts";
 import { withoutPingsBeforeStart } from "./restart_losses.ts";
 
-/** With this many tests in each direction, random loss makes only one direction fail in at most one of 8 000 diagnoses. */
+/** With this many tests each way, random loss looks like a one-way failure in at most 1 in 8,000 diagnoses. */
 const ONE_WAY_TESTS_MIN = 7;
-/** The shortest time after which Linux sends a lost packet of a TCP connection again. */
+/** A lower bound on the time that Linux waits before retransmitting a lost TCP packet. */
 const RESEND_MS = 180;
 
 /** The result of pings from the agent `from` to another member. */
 export interface TestedLink extends LinkTest {
   readonly from: string;
-  /** The round-trip time of the ping over UDP. If that got no answer, the median round-trip time of all links. */
+  /** The UDP ping's round-trip time or, if the ping was not answered, the median across all links. */
   readonly roundTripMs: number;
 }
 
@@ -23,30 +23,30 @@ export function isRefused({ tcpError }: LinkTest): boolean {
   return /refused/.test(tcpError);
 }
 
-/** True if the ping over TCP, or the pings of some size over UDP, got no answer. */
+/** True if the TCP ping went unanswered, or the UDP pings of at least one size did. */
 export function isFaulty(test: LinkTest): boolean {
   return test.tcpMs === undefined || losesUdp(test);
 }
 
-/** True if the pings of some size over UDP got no answer. */
+/** True if the UDP pings of at least one size went unanswered. */
 export function losesUdp({ udpMs, udpBytes, udpBytesMax }: LinkTest): boolean {
   return udpMs === undefined || udpBytes < udpBytesMax;
 }
 
-/** True if the ping over TCP got no answer, or got it only after a packet was sent again. */
+/** True if the TCP ping went unanswered, or needed a retransmission. */
 export function losesTcp(test: TestedLink): boolean {
   return test.tcpMs === undefined || hasResent(test);
 }
 
 /**
- * True if a TCP connection took much longer than its two round trips. Either one of its packets was lost and sent again,
- * or one of its hosts is busy.
+ * True if a TCP ping took much longer than the two round trips it needs. Either a packet was retransmitted, or one of
+ * the hosts is busy.
  */
 export function hasResent({ roundTripMs, tcpMs = 0 }: TestedLink): boolean {
   return tcpMs > 2 * roundTripMs + RESEND_MS;
 }
 
-/** The data of all reports in the forms in which the rules search it. */
+/** Builds the lookup tables that the rules use. */
 function tablesOf(facts: Facts) {
   const reports = [facts.self, ...facts.others];
   const probeTimeoutMs = median(reports.map(({ probeTimeoutMs }) => probeTimeoutMs).filter((ms) => ms > 0));
@@ -56,7 +56,7 @@ function tablesOf(facts: Facts) {
       return { ...test, from: name, roundTripMs: test.udpMs ?? typicalMs };
     })
   );
-  // An agent with a shorter timeout counts answers as lost that are in time for the others.
+  // Ignore pings from agents with a shorter timeout. They count answers as lost that other agents would accept.
   const patient = new Set(
     reports.filter((report) => report.probeTimeoutMs >= probeTimeoutMs).map(({ name }) => name),
   );
@@ -70,15 +70,15 @@ function tablesOf(facts: Facts) {
   };
 }
 
-/** It never changes. {@linkcode after} returns the index for the next rule. */
+/** Immutable. {@linkcode after} returns the index for the next rule. */
 export class ReportIndex {
   /** The reports of all agents. The first one is from the agent that runs the diagnosis. */
   readonly reports: readonly AgentReport[];
   /** The results of all pings between members, from all reports. */
   readonly tests: readonly TestedLink[];
-  /** The pings of the regular probes of the last 3 minutes. */
+  /** The failure detector's pings from the last 3 minutes. */
   readonly pingedLinks: readonly PingedLink[];
-  /** The median, because the timeout of the local agent can be the mistake. 0 if no agent reports one. */
+  /** The median across agents, because the local agent's timeout may be misconfigured. 0 if no agent reports one. */
   readonly probeTimeoutMs: number;
   readonly #tables: ReturnType<typeof tablesOf>;
 
@@ -91,7 +91,7 @@ export class ReportIndex {
     this.probeTimeoutMs = tables.probeTimeoutMs;
   }
 
-  /** The same reports, with more of them explained. */
+  /** Returns an index of the same reports, with this explanation added. */
   after(explanation: Explanation): ReportIndex {
     return new ReportIndex(this.facts, withExplanation(this.explained, explanation), this.#tables);
   }
@@ -119,12 +119,12 @@ export class ReportIndex {
     return address === "" ? name : `${name} (${address})`;
   }
 
-  /** True if the host of a member refuses connections to the member's port: the host runs, but not the agent. */
+  /** True if connections to the member's port are refused, meaning that the host is up but the agent is not running. */
   isRefusing(name: string): boolean {
     return this.tests.some((test) => test.to === name && isRefused(test));
   }
 
-  /** Returns the results of pings, except the explained ones, and those from or to faulty members. */
+  /** Returns the tests that are not yet explained and don't involve a faulty member. */
   unexplainedTests(): readonly TestedLink[] {
     const { faultyMembers, tests } = this.explained;
     return this.tests.filter((test) =>
@@ -132,7 +132,7 @@ export class ReportIndex {
     );
   }
 
-  /** Like {@linkcode unexplainedTests}, but also leaves out the failed tests from or to members that lose packets. */
+  /** Like {@linkcode unexplainedTests}, but also omits failed tests that involve members with packet loss. */
   steadyTests(isOk: (test: TestedLink) => boolean): readonly TestedLink[] {
     const tests = this.unexplainedTests();
     const lossy = new Set([...this.explained.lossyMembers].filter((name) => !failsOneWay(tests, name, isOk)));
@@ -144,7 +144,7 @@ export class ReportIndex {
     return this.unexplainedTests().map((test) => ({ from: test.from, to: test.to, isOk: isOk(test) }));
   }
 
-  /** The agents that have received a UDP ping from the member `name` during the diagnosis, or since it has failed. */
+  /** The agents that received a UDP ping from `name` during the diagnosis or, for a failed member, since it failed. */
   hearersOf(name: string): string[] {
     return this.reports.filter((report) => report.name !== name && hasHeard(report, name)).map((one) =>
       one.name

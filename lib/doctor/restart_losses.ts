@@ -1,10 +1,12 @@
 /** Filters out ping failures caused by an agent restart, so that they are not mistaken for packet loss. */
 import type { AgentReport } from "../report/report.ts";
 
-/** A ping counts as lost when its probe ends, which can be some seconds after the agent is back. */
+/** A ping is counted as lost when its probe ends, which can be a few seconds after the agent is back. */
 const NOTICED_S = 5;
 
-/** Removes the pings that were sent to a member before its agent started. Only its own report tells when that was. */
+/**
+ * Removes pings that were sent to a member before its agent started. The start time is known only from its own report.
+ */
 export function withoutPingsBeforeStart(
   reports: readonly AgentReport[],
 ): Pick<AgentReport, "name" | "pings">[] {

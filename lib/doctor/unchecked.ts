@@ -8,13 +8,13 @@ import { listNames } from "../base/human_text.ts";
 
 /** The first version that reports slow disks and failed reloads. */
 const FULL_REPORTS_VERSION = "1.2.0";
-/** The first version that tries its next start. */
+/** The first version that tests whether the agent would start again. */
 const START_TRIALS_VERSION = "1.4.0";
 const SERVICES_MAX = 16;
 
 /**
- * The alive agents whose reports the diagnosis needed and did not get. An agent is left out if its silence is explained:
- * a finding names it, it is restarting for a rollout, or it rejects this agent, which has a finding of its own.
+ * The live agents whose reports the diagnosis needed but did not get. Omits agents whose silence is explained: they are
+ * named in a finding, are restarting for a rollout, or reject the local agent while it has a finding of its own.
  */
 export function overdueAgents(
   { self, unfinished = [] }: Facts,
@@ -33,10 +33,10 @@ export function overdueAgents(
 }
 
 /**
- * Names the alive members whose reports are missing, or are those of an older version.
- * @param findings members that they name are left out, because their problem explains the missing report.
+ * Lists the live members whose reports are missing or come from an older version.
+ * @param findings members named in a finding are omitted, because their problem explains the missing report.
  * @param overdue the result of {@linkcode overdueAgents}.
- * @returns whole sentences; "" if all reports are there and complete.
+ * @returns complete sentences, or "" if all reports are present and complete.
  */
 export function uncheckedAgents(
   { self, others }: Facts,
@@ -73,7 +73,7 @@ export function uncheckedAgents(
   ].filter(Boolean).join(" ");
 }
 
-/** The services to which `serf doctor -service` can connect, without those that are known to refuse connections. */
+/** The services that `serf doctor -service` can test, excluding any that are known to refuse connections. */
 export function publishedServices(report: AgentReport, others: readonly AgentReport[] = []): string[] {
   const closed = new Set(
     [report, ...others].flatMap(({ closedCopies = [] }) => closedCopies.map(({ service }) => service)),
@@ -83,7 +83,10 @@ export function publishedServices(report: AgentReport, others: readonly AgentRep
     .slice(0, SERVICES_MAX).map(({ name }) => name);
 }
 
-/** Only a connection from another host finds a firewall in front of a service. @returns "" if nothing is untested. */
+/**
+ * Only a connection from another host can detect a firewall in front of a service.
+ * @returns "" if there is nothing left to test.
+ */
 export function untestedServices({ services = [], remarks = [] }: Diagnosis): string {
   if (services.length === 0 || remarks.some(({ code }) => code === "service-tried")) return "";
   // The name comes from another member, so it is included only if it has no special characters.
@@ -93,10 +96,10 @@ export function untestedServices({ services = [], remarks = [] }: Diagnosis): st
   } were not tested. To test them from this host, add -service=${name}.`;
 }
 
-/** Adds a sentence to `unchecked` if an older version than `version` has made the diagnosis. */
+/** Adds a warning to `unchecked` if the diagnosis was run by an agent older than `version`. */
 export function withAgeWarning(diagnosis: Diagnosis, version: string): Diagnosis {
   if (!isOlder(diagnosis.version ?? "", version)) return diagnosis;
-  // Versions that do not name themselves in a diagnosis lack these rules.
+  // Agents that are too old to include their version in a diagnosis also lack these rules.
   const examples = diagnosis.version === undefined
     ? ", such as unenforced encryption, slow disks and failed reloads"
     : "";
@@ -105,7 +108,7 @@ export function withAgeWarning(diagnosis: Diagnosis, version: string): Diagnosis
   return { ...diagnosis, unchecked: [warning, diagnosis.unchecked].filter(Boolean).join(" ") };
 }
 
-/** Compares versions such as `1.10.0` by their numbers. "" is older than all others. */
+/** Compares versions such as `1.10.0` numerically. "" is older than any other version. */
 function isOlder(version: string, than: string): boolean {
   const numbersOf = (text: string) => text.split(".").map((part) => parseInt(part) || 0);
   const own = numbersOf(version);

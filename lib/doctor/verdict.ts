@@ -1,9 +1,9 @@
 /** Builds the one-line summary of a diagnosis, for `serf doctor` and the dashboard. */
 import type { Diagnosis } from "./finding.ts";
 
-/** True if the diagnosis has run to its end, and has seen nothing that could be a problem. */
+/** True if the diagnosis completed and found no sign of a problem. */
 export function isAllClear({ findings, notes = [], drained = [], isIncomplete = false }: Diagnosis): boolean {
-  // A drain is on purpose, so its note does not count.
+  // Drains are intentional, so their notes don't count.
   return findings.length === 0 && notes.length === drained.length && !isIncomplete;
 }
 

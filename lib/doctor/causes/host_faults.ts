@@ -9,38 +9,40 @@ import type { ReportIndex } from "../report_index.ts";
 import type { ServiceCheck } from "../../report/service_checks.ts";
 import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
 
-/** A failed rollout is reported for this time, unless it counts as the failure of a retained name. */
+/** How long a failed rollout is reported. The limit does not apply to the failed run of a retained event. */
 const FAILED_ROLLOUT_MS = 3_600_000;
-/** With less room, a disk explains a failed run. The agent itself takes no files below 32 MB. */
+/**
+ * With less free space than this, a failed run is blamed on the disk. The agent itself rejects files below 32 MB free.
+ */
 const ROOM_BYTES_MIN = 50_000_000;
-/** With less room, even small writes are about to fail. */
+/** With less free space than this, even small writes are about to fail. */
 const FULL_DISK_BYTES = 1_000_000;
-/** Two times in a report can differ by this much for the same moment. */
+/** Two timestamps for the same moment can differ by this much in a report. */
 const ROUNDING_MS = 100;
 
 export interface BrokenRun {
   readonly name: string;
   readonly atMs: number;
   readonly failure: string;
-  /** Only if the name is retained, and the host lags behind or has a broken version. */
+  /** Defined only if the event is retained, and the host is behind or has a broken version. */
   readonly retained: FailedRun | undefined;
-  /** Agents before version 1.6.0 report none. */
+  /** Not reported by agents older than 1.6.0. */
   readonly details: RunFailure | undefined;
 }
 
-/** It has a run, or exactly one check. */
+/** Either a failed run with its related checks, or exactly one check with no run. */
 export interface HostFault {
   readonly report: AgentReport;
   readonly run: BrokenRun | undefined;
   readonly checks: readonly ServiceCheck[];
-  /** The name of the run, or the one that has deployed the service last. */
+  /** The deployment that the run belongs to or, if there is no run, the service's most recent deployment. */
   readonly deployment: SurveyedDeployment | undefined;
   readonly installation: Installation | undefined;
-  /** The ids that the hosts report for the files of the retained version. There is one, unless they disagree. */
+  /** The file set IDs that hosts report for the retained version. There is only one, unless the hosts disagree. */
   readonly retainedFiles: readonly string[];
 }
 
-/** @param checks those of the host that fail or flap without an excuse. */
+/** @param checks the host's failing or flapping checks, excluding excused ones. */
 export function faultsOn(
   facts: ReportIndex,
   report: AgentReport,
@@ -54,7 +56,7 @@ export function faultsOn(
     installation: installationOn(report, name),
     retainedFiles: retainedFilesOf(facts, name),
   });
-  // A host that waits for files has a finding of its own, which explains that nothing could be started there.
+  // A host that is waiting for files gets a separate finding, which already explains why nothing could start.
   const awaited = (report.awaitedFiles ?? []).map(({ name }) => name);
   const runs = brokenRuns(facts, report).filter(({ name, details }) =>
     !(details?.hasNotBegun && awaited.includes(name))
@@ -86,7 +88,7 @@ export function brokenRuns(facts: ReportIndex, report: AgentReport): BrokenRun[]
   return [...ofRetained, ...ofOthers];
 }
 
-/** The rollouts that a command `prepare` has refused on this host before any host began them. They have broken nothing. */
+/** The rollouts that this host's `prepare` command rejected before any host started deploying. They broke nothing. */
 export function refusedRuns(facts: ReportIndex, report: AgentReport): (RunFailure & { name: string })[] {
   if (lacksRoom(report)) return [];
   return (report.installations ?? []).flatMap(({ name, failure }) => {
@@ -98,7 +100,7 @@ export function refusedRuns(facts: ReportIndex, report: AgentReport): (RunFailur
   });
 }
 
-/** Since the start of the agent. */
+/** True if the check has not passed since the agent started. */
 export function hasNeverPassed({ runs, failures }: ServiceCheck): boolean {
   return runs === failures;
 }
@@ -112,13 +114,13 @@ export function isDiskFull({ freeBytes = Infinity, diskBytes = Infinity }: Agent
   return freeBytes < FULL_DISK_BYTES && freeBytes <= diskBytes / 10;
 }
 
-/** True if all failing checks have failed before the run began, although the run before it had succeeded. */
+/** True if every failing check was already failing before this run began, even though the previous run succeeded. */
 export function precedesRun({ run, checks, installation }: HostFault): boolean {
   if (run === undefined || !installation?.hasWayBack || run.details?.followsFailure) return false;
   return checks.some(({ status }) => status === "failing") && !hasFailedSinceRun(run, checks);
 }
 
-/** True if a check has begun to fail during the run, or after it. */
+/** True if a check started failing during or after the run. */
 export function hasFailedSinceRun(run: BrokenRun, checks: readonly ServiceCheck[]): boolean {
   return checks.some(({ status, sinceMs }) => status === "failing" && sinceMs >= run.atMs - ROUNDING_MS);
 }
@@ -127,7 +129,7 @@ export function installationOn(report: AgentReport, name: string | undefined): I
   return report.installations?.find((each) => each.name === name);
 }
 
-/** For how long the host has had the fault. */
+/** How long the host has had this problem. */
 export function faultAgeMs({ report, run, checks }: HostFault): number {
   return report.writtenAtMs - Math.min(run?.atMs ?? Infinity, ...checks.map(({ sinceMs }) => sinceMs));
 }
@@ -143,7 +145,10 @@ function deploymentNamed({ facts }: ReportIndex, name: string | undefined): Surv
   return facts.deployments?.find((each) => each.name === name);
 }
 
-/** False if the failed rollout is old, was taken back, was followed by another release, or is a rollback that has worked late. */
+/**
+ * False if the failed rollout no longer matters: it is old, was rolled back, was superseded by another release, or was
+ * itself a rollback whose checks eventually passed.
+ */
 function isCurrent(
   deployment: SurveyedDeployment | undefined,
   { writtenAtMs }: AgentReport,
@@ -157,7 +162,10 @@ function isCurrent(
   return release.version === version ? !release.isTakenBack : release.ageMs > writtenAtMs - atMs;
 }
 
-/** An agent that does not tell the services of a name still quotes the check in the failure of its run. */
+/**
+ * True if the run accounts for the check's failure. If the agent doesn't report which services the event deploys, looks
+ * for the check's reason in the run's failure message.
+ */
 function explains(report: AgentReport, { name, failure, details }: BrokenRun, check: ServiceCheck): boolean {
   const installation = installationOn(report, name);
   if (installation === undefined) return check.reason !== "" && failure.includes(check.reason);
@@ -168,7 +176,10 @@ function deploys({ services }: Installation, { tags }: ServiceCheck): boolean {
   return services.some((service) => Object.hasOwn(tags, service));
 }
 
-/** Among the names that deploy the service, the one with the newest release. One without a version only restarts it. */
+/**
+ * Of the events that deploy these services, returns the one with the newest release. Ignores events without a version,
+ * which only restart the service.
+ */
 export function deployerOf(
   facts: ReportIndex,
   report: AgentReport,

@@ -3,18 +3,18 @@ import { ageText } from "../../base/human_text.ts";
 import { faultAgeMs, hasNeverPassed, type HostFault } from "./host_faults.ts";
 import { runsOn, type SurveyedDeployment } from "./surveyed.ts";
 
-/** A check that fails within this time after a reload or a boot is attributed to it. */
+/** A check failure that begins this soon after a reload or boot is attributed to that reload or boot. */
 const EFFECT_MS = 300_000;
-/** Two times in a report can differ by this much for the same moment. */
+/** Two timestamps for the same moment can differ by this much in a report. */
 const SAME_TIME_MS = 1_000;
 
 /**
- * The reload or boot right before a check has begun to fail, if the check has not passed since, and the host has got no
- * release since.
+ * Finds a reload or boot that happened just before a check started failing. It counts only if, since then, the check
+ * has not passed and the host has not received a release.
  */
 export function suspectChange(fault: HostFault): { kind: "reload" | "boot"; text: string } | undefined {
   const { report: { name, writtenAtMs, lastReload, bootedAtMs }, checks, run, deployment } = fault;
-  // Agents before version 1.7.0 tell only whether a check has passed since their start.
+  // Agents older than 1.7.0 only report whether a check has passed since the agent started.
   if (run !== undefined || !checks.every((check) => check.hasNotPassed ?? hasNeverPassed(check))) {
     return undefined;
   }

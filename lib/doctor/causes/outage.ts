@@ -3,17 +3,17 @@ import type { ReportIndex } from "../report_index.ts";
 import type { Part, ServiceState } from "../../report/service_state.ts";
 import { hasNeverPassed } from "./host_faults.ts";
 
-/** A restart of the only copy ends within this time. */
+/** Long enough for a service's only copy to restart. */
 const OUTAGE_MS = 30_000;
 
-/** True if the service has served, and has had no copy for 30 s, while no rollout is at work on it. */
+/** True if a service that used to work has had no healthy copy for 30 s, and no rollout is deploying it. */
 export function isOutageLasting(facts: ReportIndex, { name, parts }: ServiceState): boolean {
   if (parts.some(({ condition }) => condition === "deploying" || condition === "restarting")) return false;
   const losses = parts.flatMap((part) => lossesOf(facts, name, part));
   return losses.some(({ hasServed }) => hasServed) && losses.every(({ ageMs }) => ageMs >= OUTAGE_MS);
 }
 
-/** Since when a copy is away. A member that was not asked tells nothing. */
+/** How long a copy has been unavailable. Returns nothing for a live member whose report we don't have. */
 function lossesOf(facts: ReportIndex, service: string, part: Part): { ageMs: number; hasServed: boolean }[] {
   const { member, condition } = part;
   if (condition === "down" || condition === "left") {
@@ -28,7 +28,8 @@ function lossesOf(facts: ReportIndex, service: string, part: Part): { ageMs: num
     const sinceMs = Math.min(drainedAtMs ?? Infinity, ...own.map(({ sinceMs }) => sinceMs));
     return [{ ageMs: writtenAtMs - sinceMs, hasServed: true }];
   }
-  // A restart of the agent resets the counts of a check. A deployment tells more, unless a reload has added the check.
+  // Restarting the agent resets a check's counters. A past deployment is better evidence that the service once worked,
+  // unless a reload added the check.
   const wasDeployed = !lastReload?.keys.includes("checks") &&
     installations.some(({ services, succeededAtMs, hasWayBack }) =>
       services.includes(service) && (succeededAtMs !== undefined || hasWayBack)

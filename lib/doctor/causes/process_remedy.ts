@@ -27,7 +27,7 @@ export function processOf(checks: readonly ServiceCheck[]): ToldProcess | undefi
   return told.find(({ state }) => state !== "running") ?? told[0];
 }
 
-/** The advice names all hosts on which the process is in that state. Undefined unless a check tells the state. */
+/** The advice lists every host where the process is in the same state. Undefined if no check reports a state. */
 export function processAdvice({ reports }: ReportIndex, { checks }: HostFault): string | undefined {
   const process = processOf(checks);
   if (process === undefined) return undefined;

@@ -23,13 +23,13 @@ const FLAP_ADVICE =
   "Run `serf history` to see why it failed. Fix the service, or raise the check's `timeout` or `threshold` and reload.";
 
 const MINUTE_MS = 60_000;
-/** Checks that pass later than this after the start of a run were repaired, and not slow. */
+/** If the checks pass more than this long after a run began, assume that the service was fixed, not slow to start. */
 const SLOW_START_MS_MAX = 15 * MINUTE_MS;
 
 export interface Remedy {
-  /** `shared` is something that all copies need. `unknown` if the evidence points to none of them. */
+  /** `shared` means a dependency of all copies. `unknown` means that the evidence is inconclusive. */
   readonly culprit: "release" | "shared" | "host" | "unknown";
-  /** Why it was chosen, in whole sentences. */
+  /** Why this remedy was chosen, in complete sentences. */
   readonly reasons: readonly string[];
   readonly advice: string;
   /** For a release or a shared cause: all failing hosts, including any that were not queried. */
@@ -38,7 +38,7 @@ export interface Remedy {
 
 type Rule = (fault: HostFault, spread: Spread, facts: ReportIndex) => Remedy | undefined;
 
-/** The rules that know a cause come before those that infer it from the other hosts. */
+/** Rules with direct evidence of a cause come before rules that infer it by comparing hosts. */
 const RULES: readonly Rule[] = [
   stoppedProcess,
   fullDisk,
@@ -90,7 +90,10 @@ function notBegun(fault: HostFault): Remedy | undefined {
   };
 }
 
-/** Checks that pass late were not slow if the version has started in time before, or if other hosts came back with them. */
+/**
+ * Attributes checks that passed late to an outage rather than a slow start, if this version started in time before or
+ * other hosts recovered at the same moment.
+ */
 function endedOutage(fault: HostFault, _spread: Spread, facts: ReportIndex): Remedy | undefined {
   const { report, run, deployment } = fault;
   if (run?.details?.passedAtMs === undefined) return undefined;
@@ -128,7 +131,7 @@ function slowStart(fault: HostFault): Remedy | undefined {
   };
 }
 
-/** A host with other services can have a handler that needs no files. */
+/** Compares only hosts with the same services, because a handler for other services may not need files. */
 function takesNoFiles(fault: HostFault, { same }: Spread, facts: ReportIndex): Remedy | undefined {
   const { report, deployment, installation } = fault;
   if (installation?.takesFiles !== false || !runsOn(deployment, report.name)?.files) return undefined;
@@ -173,7 +176,7 @@ function brokenBefore(fault: HostFault, { same, other }: Spread): Remedy | undef
     reasons: [
       `The service was already failing on ${fault.report.name} before this run began.`,
     ],
-    // The run has replaced the process of an application, so the earlier fault may be gone, and this may be another one.
+    // The run replaced the application's process, so the earlier problem may be gone and this may be a new one.
     advice: hostAdvice(fault) + (processOf(fault.checks) === undefined ? "" : logAlternative(fault)),
   };
 }
@@ -198,7 +201,7 @@ function sharedCause(fault: HostFault, spread: Spread, facts: ReportIndex): Reme
   };
 }
 
-/** If the release passed at first and no other version does better, it is only one possible cause. */
+/** If the release passed initially and no other version is healthy, the release is only one of the possible causes. */
 function toldProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
   const advice = processAdvice(facts, fault);
   const isWorseThanOthers = spread.other.serving.length > 0 && isReleaseAtFault(fault, spread);
@@ -207,7 +210,7 @@ function toldProcess(fault: HostFault, spread: Spread, facts: ReportIndex): Reme
   return { culprit: "host", reasons: worksElsewhereTexts(fault, spread), advice: advice + alternative };
 }
 
-/** One failure does not justify a change of the whole fleet while the other hosts with that version pass. */
+/** A single failure doesn't justify rolling back the whole fleet while other hosts are passing with that version. */
 function firstToFail(fault: HostFault, spread: Spread, facts: ReportIndex): Remedy | undefined {
   const { same, unproven } = spread;
   if (same.failing.length > 1 || same.serving.length > 0 || unproven.length === 0) return undefined;
@@ -234,7 +237,7 @@ function badRelease(fault: HostFault, spread: Spread, facts: ReportIndex): Remed
         ? unprovenText(fault, unproven)
         : `It is not working on any host that has it${comparison}.`,
     ],
-    // A single host proves little.
+    // A failure on a single host is weak evidence against the release.
     advice: same.failing.length > 1
       ? advice + sharedAlternative(spread)
       : `${advice} ${hostAlternative(fault)}`,
@@ -288,7 +291,7 @@ function rollbackAlternative(
   return ` ${condition}, ` + advise`roll back: \`${rollbackCommand(fault.deployment!.name)}\`.`;
 }
 
-/** A copy that passes shows that what the copies share works. */
+/** Any passing copy proves that the shared dependencies work. */
 function sharedAlternative({ other, unproven }: Spread): string {
   return other.serving.length + unproven.length > 0
     ? ""
@@ -319,7 +322,7 @@ function thenText(fault: HostFault): string {
   return command === undefined ? "Then repeat the rollout." : advise`Then run \`${command}\`.`;
 }
 
-/** A host without an earlier version follows the others. */
+/** One host with an earlier version is enough. Hosts that have none roll back to the same version as the others. */
 function hasRollbackTarget({ deployment }: HostFault, { other }: Spread, { reports }: ReportIndex): boolean {
   return other.serving.length > 0 ||
     reports.some((report) => installationOn(report, deployment!.name)?.hasWayBack);

@@ -7,8 +7,9 @@ import { runsOn } from "./surveyed.ts";
 const SHELL_WORD = /^(?:[\w.:/-]+|'[^'"`\\&|<>^%\u2018-\u201f]*'|"\$\(printf '[\w./\\-]*'\)")$/;
 
 /**
- * Finishes the rollout that the host has stopped. Without one, it gives only this host the version that it should have.
- * @returns undefined if that version is unknown, or no command line can carry it.
+ * Returns a command that finishes the rollout that stopped at this host. If there is no such rollout, the command
+ * deploys the intended version to this host only.
+ * @returns undefined if that version is unknown, or cannot be expressed on a command line.
  */
 export function repairCommand(fault: HostFault): string | undefined {
   const { report: { name: member }, run, deployment } = fault;
@@ -25,8 +26,8 @@ export function repairCommand(fault: HostFault): string | undefined {
 }
 
 /**
- * Gives the host the retained version. The member has written the command, and users paste it. So it may only roll out
- * this name to that member.
+ * Returns the command that deploys the retained version to the host. The command comes from the member's report, and
+ * users paste it into a shell, so it is accepted only if all it does is roll out this event to that member.
  */
 export function retainedCommand(fault: HostFault): string | undefined {
   const { report, run } = fault;
@@ -41,7 +42,7 @@ export function retainedCommand(fault: HostFault): string | undefined {
   return !hasFlag && (payload === "" || SHELL_WORD.test(payload)) ? repeat : undefined;
 }
 
-/** The command names only the payload, and other files can have been rolled out with the same payload since. */
+/** The command specifies only the payload, and a later rollout may have used the same payload with different files. */
 function installsRetainedFiles({ deployment, installation, retainedFiles }: HostFault): boolean {
   if (deployment === undefined) return !installation?.takesFiles;
   return deployment.defaultFiles === retainedFiles.join();

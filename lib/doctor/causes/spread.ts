@@ -5,9 +5,9 @@ import { faultAgeMs, hasFailedSinceRun, type HostFault, precedesRun } from "./ho
 import { runsOn, type SurveyedRuns } from "./surveyed.ts";
 import { checksOn, hasJustRecovered, servicesOf, unprovenHosts } from "./timing.ts";
 
-/** A release that fails everywhere is at fault if that has begun within this time. */
+/** A release that is failing everywhere is blamed if the failure began within this time of the release. */
 export const FRESH_RELEASE_MS = 3_600_000;
-/** The reports and the survey are some seconds apart. */
+/** The reports and the survey are collected a few seconds apart. */
 const SURVEY_MS = 10_000;
 
 interface Hosts {
@@ -16,14 +16,14 @@ interface Hosts {
 }
 
 export interface Spread {
-  /** The hosts with the version of the faulty host, and those with other versions. */
+  /** The hosts that run the same version as the failing host, and the hosts that run other versions. */
   readonly same: Hosts;
   readonly other: Hosts;
-  /** They pass with the same version, but not for long enough to prove it. `same.serving` lacks them. */
+  /** Hosts that are passing with the same version, but not yet for long enough to prove it. Not in `same.serving`. */
   readonly unproven: readonly string[];
 }
 
-/** Hosts that deploy, are drained or lack the service count as neither serving nor failing. */
+/** Hosts that are deploying, are drained or don't have the service count as neither serving nor failing. */
 export function spreadOf(
   facts: ReportIndex,
   fault: HostFault,
@@ -41,7 +41,8 @@ export function spreadOf(
   const peers = new Set(groups.filter(isSame).flatMap(({ members }) => members));
   const hasJustFailed = (member: string) =>
     peers.has(member) && hasJustRecovered(facts.reportOf(member), fault);
-  // A service that crashes again and again passes most of the time. If its run has failed here, one crash there is enough.
+  // A service in a crash loop passes most of the time. If the run failed on this host, a single crash on a peer is
+  // enough to count the peer as failing.
   const flapsOn = (member: string) =>
     checksOn(facts.reportOf(member), fault).some(isFlapping) ||
     fault.run !== undefined && hasJustFailed(member);
@@ -70,8 +71,8 @@ export function spreadOf(
 }
 
 /**
- * True if the last release fails on all hosts that have it, and either other versions serve, or it has failed everywhere
- * soon after its rollout.
+ * True if the latest release is not serving on any host that has it, and either another version is serving or the
+ * release failed everywhere soon after its rollout.
  */
 export function isReleaseAtFault(fault: HostFault, { same, other }: Spread): boolean {
   const { report, deployment, installation, run } = fault;
@@ -79,7 +80,7 @@ export function isReleaseAtFault(fault: HostFault, { same, other }: Spread): boo
   if (release === undefined || !runsOn(deployment, report.name)?.isLastRelease) return false;
   if (!(release.version || release.files) || same.serving.length > 0 || precedesRun(fault)) return false;
   const delayMs = release.ageMs - faultAgeMs(fault);
-  // What failed before the release has another cause, unless that was an earlier bad version, or the lack of any.
+  // A failure that predates the release has some other cause, unless the previous version was bad or there was none.
   const isOlder = delayMs < -SURVEY_MS && !(run !== undefined && hasFailedSinceRun(run, fault.checks));
   if (isOlder && installation?.hasWayBack && !run?.details?.followsFailure) return false;
   return other.serving.length > 0 || other.failing.length === 0 && delayMs <= FRESH_RELEASE_MS;

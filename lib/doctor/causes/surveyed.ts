@@ -15,34 +15,37 @@ export interface SurveyedRelease {
   readonly by: string;
   readonly from: string;
   readonly ageMs: number;
-  /** Missing if it is unknown. */
+  /** Omitted if unknown. */
   readonly isSelection?: boolean;
   readonly isRetained: boolean;
   readonly isTakenBack: boolean;
 }
 
-/** The hosts on which the last runs have one version and one result. */
+/** A group of hosts whose latest runs have the same version and result. */
 export interface SurveyedRuns {
   readonly members: readonly string[];
   readonly version: string;
-  /** The id of the set of files; "" for none. */
+  /** The file set ID, or "" if there are no files. */
   readonly files: string;
   readonly state: string;
-  /** True if it is the version of the last release. */
+  /** True if this is the version of the latest release. */
   readonly isLastRelease: boolean;
-  /** Rolls this version out. @returns undefined if no command line can carry it, or if it might install other files. */
+  /**
+   * Builds the command that rolls out this version.
+   * @returns undefined if the version cannot be expressed on a command line, or the command might install other files.
+   */
   command(flags: readonly string[]): string | undefined;
 }
 
 export interface SurveyedDeployment {
   readonly name: string;
-  /** Members before version 1.6.0 know no releases. */
+  /** Members older than 1.6.0 don't track releases. */
   readonly release: SurveyedRelease | undefined;
-  /** The newest first. */
+  /** Newest first. */
   readonly runs: readonly SurveyedRuns[];
   /**
-   * The id of the set that a rollout of the retained payload would install without `-file`. "" for none; undefined if that
-   * is unknown.
+   * The ID of the file set that a rollout of the retained payload would install without `-file`. "" if there are no
+   * files, and undefined if unknown.
    */
   readonly defaultFiles: string | undefined;
   /** The hosts that have a handler with `retained`. */

@@ -10,11 +10,11 @@ import type { ReportIndex } from "../report_index.ts";
 import { hasJustPassed, type ServiceCheck } from "../../report/service_checks.ts";
 import { type HostFault, installationOn } from "./host_faults.ts";
 
-/** The checks of two hosts notice the same change up to this far apart. */
+/** Checks on two hosts may detect the same change up to this far apart. */
 const CHECK_LAG_MS = 5_000;
-/** Failures are simultaneous if the installations were at least this many times as far apart. */
+/** Failures count as simultaneous if the installations were spread over at least this many times as long a period. */
 const SIMULTANEITY_RATIO = 3;
-/** A version that has served for this time has proved itself in any case. */
+/** A version that has served for this long always counts as proven. */
 const PROOF_MS_MAX = 3_600_000;
 
 interface Ages {
@@ -33,7 +33,7 @@ export function checksOn(report: AgentReport | undefined, fault: HostFault): Ser
   );
 }
 
-/** Those of `passing` that have not yet had the version for longer than the `failing` hosts had when they failed. */
+/** The `passing` hosts that have not yet run the version for longer than it lasted on the `failing` hosts. */
 export function unprovenHosts(
   facts: ReportIndex,
   fault: HostFault,
@@ -46,7 +46,7 @@ export function unprovenHosts(
   return passing.filter((member) => (installedMsOn(facts.reportOf(member), fault) ?? Infinity) <= proofMs);
 }
 
-/** True if a check of this host has failed since the version was installed there, and has passed only for a short time. */
+/** True if a check on this host failed after the version was installed, and recovered only recently. */
 export function hasJustRecovered(report: AgentReport | undefined, fault: HostFault): boolean {
   const installedMs = installedMsOn(report, fault);
   if (report === undefined || installedMs === undefined) return false;
@@ -56,7 +56,7 @@ export function hasJustRecovered(report: AgentReport | undefined, fault: HostFau
   );
 }
 
-/** True if the version had passed on all these hosts, and has failed at one moment, although they got it at different times. */
+/** True if these hosts installed the version successfully at different times, and then all failed at once. */
 export function haveFailedTogether(
   facts: ReportIndex,
   fault: HostFault,
@@ -64,7 +64,7 @@ export function haveFailedTogether(
 ): boolean {
   const reports = failing.flatMap((member) => facts.reportOf(member) ?? []);
   const ages = reports.flatMap((report) => agesOn(report, fault) ?? []);
-  // The failures of copies that flap coincide by chance.
+  // Flapping copies can fail at the same time by chance.
   const flaps = reports.some((report) => checksOn(report, fault).some(({ falls }) => falls));
   if (flaps || ages.length < Math.max(2, reports.length)) return false;
   const installationsMs = rangeOf(ages.map(({ installedMs }) => installedMs));
@@ -73,7 +73,7 @@ export function haveFailedTogether(
     failuresMs <= Math.min(installationsMs / SIMULTANEITY_RATIO, 2 * CHECK_LAG_MS);
 }
 
-/** True if a host that has not taken part in the failed run began to pass at the same moment as this one. */
+/** True if a host that was not part of the failed run recovered at the same moment as this host. */
 export function hasRecoveredWithOthers(
   { reports }: ReportIndex,
   fault: HostFault,
@@ -96,7 +96,7 @@ function installedMsOn(report: AgentReport | undefined, { deployment }: HostFaul
   return atMs === undefined ? undefined : report!.writtenAtMs - atMs;
 }
 
-/** Undefined unless the version has passed on this host, and fails now. */
+/** Defined only if the version passed on this host and is now failing. */
 function agesOn(report: AgentReport | undefined, fault: HostFault): Ages | undefined {
   const installedMs = installedMsOn(report, fault);
   const check = checksOn(report, fault).find(({ status }) => status === "failing");

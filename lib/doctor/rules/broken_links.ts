@@ -17,7 +17,7 @@ export function brokenLinks(facts: ReportIndex): Conclusion {
     links.some(({ from, to }) => test.from === from && test.to === to)
   );
   const names = endsOf(broken);
-  // With only two members, nothing tells which of them is the cause.
+  // With only two members involved, there is no way to tell which one is at fault.
   const shared = names.length > 2
     ? names.find((name) => broken.every(({ from, to }) => from === name || to === name))
     : undefined;
@@ -36,7 +36,7 @@ function aboutHost(facts: ReportIndex, name: string, tests: readonly TestedLink[
       `The links between ${facts.describe(name)} and ${listNames(peers)} do not work over ${protocols}. ` +
       `All broken links have ${name} at one end.`,
     evidence: evidenceOf(facts, tests),
-    // A firewall can block one protocol alone. If both fail, the packets more often go to the wrong place.
+    // A firewall may block just one protocol. If both fail, misrouted packets are the more likely cause.
     advice: protocols === NEITHER
       ? advise`Run \`serf doctor\` on ${name}. Check its netmask, routes and firewall, and whether another host has its IP address.`
       : advise`Run \`serf doctor\` on ${name}. Check that its firewall allows ${protocols} port ${

@@ -103,7 +103,7 @@ function outageFinding(facts: ReportIndex, service: ServiceState, faults: readon
         : ` It is failing on ${listNames(members)}${isOneReason ? `: ${reason}` : ""}.`),
     evidence: [
       ...decisive === undefined ? releaseTexts(faults[0]?.deployment) : reasonsFor(decisive),
-      // The time shows whether the release or something shared can be the cause.
+      // The timing helps the user judge whether the release or a shared dependency could be the cause.
       ...faults.length === 0 || decisive?.remedy.culprit === "host"
         ? []
         : [`The first copy started failing ${ageText(Math.max(...faults.map(faultAgeMs)))}.`],
@@ -142,7 +142,7 @@ function attachmentsOf(
   return { ...explanation && { explanation }, ...deployment !== undefined && { deployment } };
 }
 
-/** A large cluster has members that a diagnosis does not ask. Gossip tells that their copies fail, but not why. */
+/** In a large cluster, not every member is queried. Gossip shows that their copies are failing, but not why. */
 function unaskedChecks(services: readonly ServiceState[], isUntold: (member: string) => boolean): Finding[] {
   return services.flatMap((service): Finding[] => {
     const members = failingMembers(service).filter(isUntold);

@@ -14,7 +14,7 @@ import { unreachableCopyText } from "./services.ts";
 
 type Copy = ClosedCopy & { readonly report: AgentReport };
 
-/** A service gets one finding. */
+/** Returns one finding per service. */
 export function closedCopies(facts: ReportIndex): Finding[] {
   const copies = facts.reports.flatMap((report) =>
     (report.closedCopies ?? []).map((copy) => ({ ...copy, report }))
@@ -50,7 +50,7 @@ function findingOf(facts: ReportIndex, copies: readonly Copy[]): Finding {
   };
 }
 
-/** True if a fresh release is closed on all asked hosts on which it passes, and no other version is. */
+/** True if a recent release refuses connections on every queried host where it passes, and no other version does. */
 function isReleaseAtFault(
   facts: ReportIndex,
   deployment: SurveyedDeployment,

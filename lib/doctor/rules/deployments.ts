@@ -11,20 +11,20 @@ import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { durationText, listNames } from "../../base/human_text.ts";
 
-/** A deployment gets a remark when its handler has run for this time. */
+/** A deployment gets a remark once its handler has been running for this long. */
 const LONG_RUN_MS = 30_000;
 
-/** A host that still serves, but has lost its handler for a retained name that it once ran. */
+/** A host that still runs a service, but no longer has a handler for a retained event that it ran before. */
 interface SkippedHost {
   readonly member: string;
   readonly name: string;
-  /** The names that its handlers wait for, and that nobody has deployed. One of them can be the misspelt name. */
+  /** Event names that the host handles but that have never been deployed. One of them may be a typo for `name`. */
   readonly undeployed: readonly string[];
 }
 
 function skippedHosts(facts: ReportIndex): SkippedHost[] {
   const deployed = new Set(facts.reports.flatMap(({ deployed = [] }) => deployed.map(({ name }) => name)));
-  // A failing copy counts too, because the rollout that repairs it would skip its host.
+  // A failing copy counts too, because a rollout with the fix would skip its host.
   const serves = (member: string) =>
     facts.member(member)?.copies?.some(({ state }) => state === "passing" || state === "failing") ?? false;
   return facts.reports.filter(({ name }) => serves(name)).flatMap(
@@ -59,7 +59,7 @@ export function misspeltHandlers(facts: ReportIndex): Finding[] {
   }));
 }
 
-/** Without a sign of a misspelling, the handler can have been removed on purpose. */
+/** Only a remark: with no sign of a typo, the handler may have been removed on purpose. */
 export function removedHandlers(facts: ReportIndex): Remark[] {
   const remarks = skippedHosts(facts).filter(({ undeployed }) => undeployed.length === 0).map((
     { member, name },
@@ -72,12 +72,12 @@ export function removedHandlers(facts: ReportIndex): Remark[] {
   return sharedRemarks("handler-removed", remarks);
 }
 
-/** The names of the deployments whose handlers run on a host. Versions before 1.4.0 do not report them. */
+/** The names of the deployments whose handlers are running on a host. Agents older than 1.4.0 don't report them. */
 export function runningNames({ deployed = [] }: AgentReport): string[] {
   return deployed.filter(({ state }) => state === "running").map(({ name }) => name);
 }
 
-/** The command that ends a rollout or a catch-up together with its handlers. */
+/** The command that stops a rollout or catch-up and kills its handlers. */
 export function killCommand(name: string): string {
   return shellCommand("serf rollout -stop -kill", { name });
 }

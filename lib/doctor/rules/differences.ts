@@ -5,7 +5,9 @@ import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";
 import { durationText, listNames } from "../../base/human_text.ts";
 
-/** The reports of one diagnosis are written within seconds of each other. A greater difference means a wrong clock. */
+/**
+ * The reports in a diagnosis are written within seconds of each other, so a gap above this means that a clock is wrong.
+ */
 const CLOCK_MS_MAX = 60_000;
 
 export function wrongClocks(facts: ReportIndex): Finding[] {
@@ -74,7 +76,8 @@ export function otherTimings({ reports }: ReportIndex): Finding[] {
   const names: string[] = [];
   let hasMajority = true;
   for (const timing of TIMINGS) {
-    // Skip agents that already differ. They could form a false majority, because older agents report only the probe timeout.
+    // Skip agents that already differ. They could form a false majority, because older agents report only the probe
+    // timeout.
     const difference = differenceIn(timing, reports.filter(({ name }) => !names.includes(name)));
     if (difference === undefined) continue;
     names.push(...difference.members);

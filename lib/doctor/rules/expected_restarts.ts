@@ -29,7 +29,7 @@ export class ExpectedRestarts {
     );
   }
 
-  /** Failed tests of the links to these hosts would otherwise count against the network. */
+  /** Removes the tests of links to restarting hosts, so that their failures are not blamed on the network. */
   withoutTheirLinks(facts: Facts): Facts {
     if (this.#rollouts.size === 0) return facts;
     const without = (report: AgentReport) => ({
@@ -39,7 +39,10 @@ export class ExpectedRestarts {
     return { ...facts, self: without(facts.self), others: facts.others.map(without) };
   }
 
-  /** @param findings about links and absent members. */
+  /**
+   * Drops findings that concern only restarting hosts.
+   * @param findings the findings about links and absent members.
+   */
   unexplained(findings: readonly Finding[]): Finding[] {
     return findings.filter(({ members }) =>
       members.length === 0 || members.some((name) => !this.#rollouts.has(name))

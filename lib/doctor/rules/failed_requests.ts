@@ -11,7 +11,7 @@ import { overTcp } from "./link_results.ts";
 /** A report counts as failing after this many requests in a row have timed out. */
 export const TIMEOUTS_MIN = 3;
 
-/** True if the request had a connection, and no whole answer in time. */
+/** True if the request connected, but timed out before the whole answer arrived. */
 export function isStalled(error: string): boolean {
   return /^(?:read|i\/o).*timeout$/.test(error);
 }
@@ -20,7 +20,7 @@ export function isRefusal(error: string | undefined): boolean {
   return /refused/.test(error ?? "");
 }
 
-/** The tests by this agent of the members that it has reached over TCP, each with the errors of the last requests. */
+/** The members that this agent reached over TCP but whose report requests failed, each with its test and errors. */
 function failedRequests(facts: ReportIndex): { test: TestedLink; errors: readonly string[] }[] {
   const errorsOf = new Map(Object.entries(facts.facts.failedRequests ?? {}));
   return facts.unexplainedTests().filter((test) => test.from === facts.self.name && overTcp(test)).flatMap(
@@ -32,8 +32,8 @@ function failedRequests(facts: ReportIndex): { test: TestedLink; errors: readonl
 }
 
 /**
- * Finds the agents that have ended during the diagnosis. Some tests of such a member have passed and others have failed,
- * which later rules would take for broken links. A member that has left meanwhile is no fault.
+ * Finds agents that exited during the diagnosis. They have a mix of passed and failed tests, which later rules would
+ * mistake for broken links. A member that left the cluster in the meantime is not reported.
  */
 export function endedMeanwhile(facts: ReportIndex): Conclusion {
   const left = facts.self.members.filter(({ status }) => status === "left").map(({ name }) => name);
@@ -55,10 +55,10 @@ export function endedMeanwhile(facts: ReportIndex): Conclusion {
   return { findings, explains: { faultyMembers: [...left, ...membersOf(findings)] } };
 }
 
-/** Finds links that pass pings, but no reports. A report is the only message of a diagnosis that fills TCP packets. */
+/** Finds links where pings get through but reports don't. In a diagnosis, only reports use full-size TCP packets. */
 export function failingReports(facts: ReportIndex): Conclusion {
   const { self } = facts;
-  // Packet loss and a busy process also let requests time out.
+  // Packet loss or a busy process can also cause timeouts.
   const isSound = (test: TestedLink) =>
     !isFaulty(test) && !hasResent(test) && !answersLate(facts, test.to) &&
     linksWith(linksWith(facts.pingedLinks, test.from), test.to).every(({ lost }) => lost.length === 0);

@@ -9,8 +9,8 @@ import { durationText, listNames } from "../../base/human_text.ts";
 import { unexcusedChecks } from "./services.ts";
 
 /**
- * An older failure is over. Most writes are repeated every 30 s, so a lasting fault stays recent. Writes of tags and
- * keys are not repeated, but their command has shown the error.
+ * Failures older than this count as resolved. Most writes are retried every 30 s, so a persistent failure stays recent.
+ * Tag and key writes are not retried, but the user's command has already shown the error.
  */
 const RECENT_MS = 600_000;
 
@@ -45,7 +45,7 @@ export function failedWrites(facts: ReportIndex): Finding[] {
   });
 }
 
-/** Finds the full disks on which nothing has failed yet. */
+/** Finds full disks that have not caused a failure yet. */
 export function fullDisks(facts: ReportIndex): Finding[] {
   const isUntold = (report: AgentReport) =>
     !report.snapshot?.error && untoldWrites(report).length === 0 && !report.awaitedFiles &&
@@ -60,14 +60,14 @@ export function fullDisks(facts: ReportIndex): Finding[] {
   }));
 }
 
-/** True if the finding about a broken service names the full disk. */
+/** True if a finding about a broken service already mentions the full disk. */
 function isToldAsCause(facts: ReportIndex, report: AgentReport): boolean {
   if (!isDiskFull(report)) return false;
   return brokenRuns(facts, report).length > 0 ||
     unexcusedChecks(facts).some((failure) => failure.report === report && !hasNeverPassed(failure.check));
 }
 
-/** The snapshot has a finding of its own, which also stands for other files with the same error. */
+/** Omits writes that failed with the same error as the snapshot, because the snapshot's finding covers them. */
 function untoldWrites({ writtenAtMs, snapshot, failedWrites = [] }: AgentReport): FailedWrite[] {
   return failedWrites.filter(({ atMs, isUnused }) => isUnused || writtenAtMs - atMs <= RECENT_MS)
     .filter(({ error }) => snapshot?.error.endsWith(error) !== true);

@@ -11,15 +11,17 @@ import { killCommand, runningNames } from "./deployments.ts";
 
 const RECENT_MS = 600_000;
 const SLOW_HANDLER_MS = 5_000;
-/** Deployments take long by nature. This limit applies to a running one, while no event waits. */
+/**
+ * Deployments are expected to be slow, so a running deployment gets this higher limit as long as no events are waiting.
+ */
 const SLOW_DEPLOYMENT_MS = 600_000;
-/** Two times in a report can differ by this much for the same moment. */
+/** Two timestamps for the same moment can differ by this much in a report. */
 const SAME_RUN_MS = 1_000;
 const PREVENTION =
   "To prevent this, give the handler a `timeout`, or have it run slow tasks in the background.";
 const RECOVERED = "Its last run succeeded. This warning clears ten minutes after the failure.";
 
-/** Finds event handlers that fail or are slow, the slowest first. */
+/** Finds failing or slow event handlers, slowest first. */
 export function handlers(facts: ReportIndex): Finding[] {
   const all = facts.reports.flatMap((report) => report.handlers.map((handler) => ({ report, handler })));
   return all.sort((a, b) => slownessMs(b.report, b.handler) - slownessMs(a.report, a.handler))
@@ -35,7 +37,7 @@ export function troubledHandlers({ reports }: ReportIndex): HandlerReport[] {
   );
 }
 
-/** A failure is no problem any more once the handler has succeeded for the same event. */
+/** A failure is no longer a problem once the handler has succeeded for the same event. */
 export function recoveredHandlers({ reports }: ReportIndex): Remark[] {
   const remarks = reports.flatMap((report) =>
     report.handlers.filter((handler) => isRecent(report, handler.failedAtMs) && !openFailure(report, handler))
@@ -64,7 +66,7 @@ export function refusedRollouts(facts: ReportIndex): Remark[] {
   return sharedRemarks("rollout-refused", remarks);
 }
 
-/** Agents before version 1.6.0 tell only the program of a handler. */
+/** Agents older than 1.6.0 report only the handler's program, not the event. */
 function subjectOf({ command }: HandlerReport, event: string | undefined): string {
   return event ? `${HANDLER_PREFIX}\`${event}\`` : `The event handler \`${command}\``;
 }
@@ -73,7 +75,7 @@ function isRecent({ writtenAtMs }: AgentReport, atMs: number): boolean {
   return atMs > 0 && writtenAtMs - atMs <= RECENT_MS;
 }
 
-/** The last recent failure that no success has followed. For an agent that tells no events, that is any recent one. */
+/** The latest recent failure with no success since. If the agent doesn't report events, any recent failure counts. */
 function openFailure(
   report: AgentReport,
   { failedEvent, unresolved, error, failedAtMs }: HandlerReport,
@@ -86,7 +88,7 @@ function runningMsOf({ writtenAtMs }: AgentReport, { runningSinceMs }: HandlerRe
   return runningSinceMs === 0 ? 0 : writtenAtMs - runningSinceMs;
 }
 
-/** The duration of a handler's current or recent run, if that is too long; else 0. */
+/** The duration of a handler's current or recent run, or 0 if the run is not slow. */
 function slownessMs(report: AgentReport, handler: HandlerReport): number {
   const { endedAtMs, lastMs, waiting, isDeployment, wasDeployment } = handler;
   const runningMs = runningMsOf(report, handler);
@@ -99,7 +101,7 @@ function failureFindings(facts: ReportIndex, report: AgentReport, handler: Handl
   if (failure === undefined) return [];
   const { event, error } = failure;
   const { runs, failures, lastLine, failedEvent, failedAtMs, endedAtMs } = handler;
-  // The finding about a failed deployment has the same error.
+  // Don't repeat an error that a failed deployment's finding already shows.
   const isTold = brokenRuns(facts, report).some((run) =>
     event === "" ? handler.wasDeployment && run.failure.includes(error) : event === `user:${run.name}`
   );
@@ -141,9 +143,9 @@ function slownessFindings(facts: ReportIndex, report: AgentReport, handler: Hand
   }];
 }
 
-/** A new `timeout` applies only to later runs, so the advice first says how to end this one. */
+/** A new `timeout` applies only to later runs, so the advice first explains how to stop the current run. */
 function hangAdvice(report: AgentReport, { isDeployment }: HandlerReport): string {
-  // The run of a plain event is recorded too. It belongs to this handler if no other one runs.
+  // Runs of plain events are recorded too. Such a run must belong to this handler if no other handler is running.
   const isAlone = report.handlers.filter(({ runningSinceMs }) => runningSinceMs > 0).length === 1;
   const [name] = isDeployment || isAlone ? runningNames(report) : [];
   const end = name === undefined

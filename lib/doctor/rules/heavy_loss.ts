@@ -10,19 +10,19 @@ import { answersLate } from "./late_answers.ts";
 import { lossAdvice } from "./loss.ts";
 
 /**
- * Each test notes the largest packet that has passed. Loss counts as random only if the tests show at least this many
- * different sizes. With a firewall or a wrong MTU, the size is always the same.
+ * Each test records the largest packet that got through. Loss counts as random only if the tests show at least this
+ * many different sizes. With a firewall or a wrong MTU, the size is always the same.
  */
 const LIMITS_MIN = 2;
 
-/** Later rules ignore the hosts that this one finds, because the loss explains all their failed links. */
+/** Later rules ignore the hosts found here, because the loss explains all of their failed links. */
 export function heavyLoss(facts: ReportIndex): Conclusion {
   const links = facts.links((test) => !losesUdp(test) && !losesTcp(test));
-  // If most links lose packets, the cause is the network between all members.
+  // If most links lose packets, the cause is the network as a whole.
   if (links.filter(({ isOk }) => isOk).length < links.length / 2) return { findings: [] };
   const findings: Finding[] = [];
   for (const name of findCulprits(links).culprits.keys()) {
-    // A link to a host that was found before says nothing about this one.
+    // Links to hosts that are already blamed say nothing about this host.
     const tests = facts.after({ faultyMembers: membersOf(findings) }).unexplainedTests()
       .filter(({ from, to }) => from === name || to === name);
     if (isErratic(tests, name) && !answersLate(facts, name)) findings.push(finding(facts, name, tests));

@@ -82,7 +82,7 @@ function twoKeys(facts: ReportIndex, rival: string, links: readonly RefusedLink[
   };
 }
 
-/** Reports a sender that is not a member. It can be a new host of the cluster, or a host that does not belong to it. */
+/** Reports a sender that is not a member. It may be a new host trying to join, or an unrelated host. */
 function foreignSender(host: string, links: readonly RefusedLink[]): Finding {
   return {
     code: "key-wrong",
@@ -95,7 +95,7 @@ function foreignSender(host: string, links: readonly RefusedLink[]): Finding {
   };
 }
 
-/** Finds agents that still understand each other, but that the next step of a key rotation would separate. */
+/** Finds agents that can still communicate, but would be cut off by the next step of a key rotation. */
 export function differentKeyrings({ reports }: ReportIndex): Finding[] {
   const keyringText = ([primary, ...others]: readonly string[]) =>
     listNames([`${primary} (primary)`, ...others.sort()]);

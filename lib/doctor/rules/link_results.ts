@@ -9,10 +9,10 @@ import { durationText, listNames } from "../../base/human_text.ts";
 export const overUdp = ({ udpMs }: TestedLink): boolean => udpMs !== undefined;
 export const overTcp = ({ tcpMs }: TestedLink): boolean => tcpMs !== undefined;
 export const overAny = (test: TestedLink): boolean => overUdp(test) || overTcp(test);
-/** True if the other end has accepted the TCP connection, and has then closed it, or has sent something else than an ack. */
+/** True if the peer accepted the TCP connection, then closed it or sent something other than an ack. */
 export const isRejected = ({ tcpError }: Pick<TestedLink, "tcpError">): boolean =>
   /EOF$|reset by peer|broken pipe|^remote error|^Unexpected msgType|crypt/.test(tcpError);
-/** True if the host has accepted the TCP connection, and nothing has happened since. */
+/** True if the host accepted the TCP connection but never replied. */
 export const isUnanswered = (test: TestedLink): boolean =>
   /^(read|i\/o)/.test(test.tcpError) && !isRejected(test);
 
@@ -44,7 +44,7 @@ export function testEvidence(facts: ReportIndex, name: string, by?: string): str
     .slice(0, 3);
 }
 
-/** True if the ping over TCP has run into its time limit. */
+/** True if the TCP ping timed out. */
 export function hasTimedOut({ tcpError }: TestedLink): boolean {
   return tcpError.includes("i/o timeout");
 }

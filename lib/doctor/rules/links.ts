@@ -11,13 +11,13 @@ import { median } from "../../base/median.ts";
 import { listNames, portOf } from "../../base/human_text.ts";
 
 /**
- * A ping over TCP has 1.5 s for two round trips, because the connection needs one. If a round trip over UDP takes about
- * half of this time, a timeout over TCP does not prove that TCP is blocked.
+ * A TCP ping must complete two round trips, including the handshake, within 1.5 s. If a UDP round trip takes about half
+ * that long, a TCP timeout does not prove that TCP is blocked.
  */
 const TCP_ROUND_TRIP_MS_MAX = 700;
 /** A member that answers over UDP within this time has ample time to answer over TCP. */
 const PROMPT_MS = TCP_ROUND_TRIP_MS_MAX / 2;
-/** The round trips on links of the same length differ by less than this factor. */
+/** Round-trip times over the same distance differ by less than this factor. */
 const EVENNESS = 1.2;
 
 function noFiles(facts: ReportIndex, name: string): Finding {
@@ -33,7 +33,7 @@ function noFiles(facts: ReportIndex, name: string): Finding {
   };
 }
 
-/** Finds members that cannot send or receive over UDP. The other failed links are broken links. */
+/** Finds members that cannot send or receive over UDP. Marks the remaining failed links as broken. */
 export function blockedUdp(facts: ReportIndex): Conclusion {
   const unproven = silentByChance(facts);
   const isLimited = (name: string) => facts.explained.limitedMembers.has(name);
@@ -41,7 +41,7 @@ export function blockedUdp(facts: ReportIndex): Conclusion {
     .filter((test) => overUdp(test) || !unproven.has(test) && !isLimited(test.from) && !isLimited(test.to))
     .map((test) => ({ from: test.from, to: test.to, isOk: overUdp(test) }));
   const { culprits } = findCulprits(links);
-  // A host with a good link is not blocked. Then only its failed links are reported.
+  // A host with any working link is not blocked, so only its failed links are reported.
   const blocked = [...culprits].filter(([name]) =>
     !links.some(({ from, to, isOk }) => isOk && (from === name || to === name))
   );
@@ -55,12 +55,13 @@ export function blockedUdp(facts: ReportIndex): Conclusion {
 }
 
 /**
- * True if a host accepts no connections, and receives datagrams from only some members. Its firewall then passes a
- * datagram only if the host has just sent one to that member. {@linkcode blockedTcp} reports such a host.
+ * True if a host accepts no connections, and receives datagrams from only some members. This indicates a stateful
+ * firewall, which admits a datagram only if the host has just sent one to that member. {@linkcode blockedTcp} reports
+ * these hosts.
  */
 function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
   const tests = facts.unexplainedTests().filter(({ to }) => to === name);
-  // This list is empty if the request for the host's report has not arrived.
+  // Empty if the host never received the request for its report.
   const own = facts.tests.filter(({ from }) => from === name);
   return !facts.explained.lossyMembers.has(name) && tests.some(overUdp) && !tests.every(overUdp) &&
     tests.every((test) => !overTcp(test) && hasTimedOut(test)) &&
@@ -78,8 +79,8 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
     const received = receives.length === 0 ? "no pings" : `pings from ${listNames(receives)}`;
     evidence.push(`${name} received ${received}.`);
   }
-  // A single ping proves nothing, because it may have been on its way when the fault began. So the direction in which
-  // more pings have arrived counts as the one that works.
+  // A single ping proves nothing, because it may have been in flight when the problem began. Assume that the working
+  // direction is the one in which more pings arrived.
   const heard = receives?.length ?? 0;
   const [code, direction, text] = sends.length > 0 && sends.length >= heard
     ? ["udp-inbound-blocked", "inbound", `${host} receives no UDP packets on port ${port}.`] as const
@@ -100,13 +101,13 @@ function blockedHost(facts: ReportIndex, name: string, peers: readonly string[])
   };
 }
 
-/** Finds members that cannot open or accept connections. The other failed links are broken links. */
+/** Finds members that cannot open or accept connections. Marks the remaining failed links as broken. */
 export function blockedTcp(facts: ReportIndex): Conclusion {
   const slow = slowestAnswers(facts.tests);
-  // On the way to such a slow member, one lost packet is enough for a timeout. So a single failed link proves nothing.
+  // With a member this slow, one lost packet is enough to cause a timeout, so a single failed link proves nothing.
   const answersLate = (name: string) => (slow.get(name) ?? 0) >= PROMPT_MS;
-  // If the whole network is slow, agents give TCP more time. So slowness excuses a timeout only on a link that is slower
-  // than those on which connections succeed.
+  // If the whole network is slow, agents allow more time for TCP. Latency therefore excuses a timeout only if the link
+  // is slower than the links where connections succeed.
   const connectedMs = median(facts.tests.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
   const isTooSlow = ({ to, udpMs = slow.get(to) ?? 0 }: TestedLink) =>
     udpMs >= Math.max(TCP_ROUND_TRIP_MS_MAX, EVENNESS * connectedMs);
@@ -117,8 +118,8 @@ export function blockedTcp(facts: ReportIndex): Conclusion {
     isOk: isOk(test),
   }));
   const culprits = findOneWayCulprits(links);
-  // A host is not blocked in a direction in which one connection was made. That includes a connection that was accepted,
-  // but not answered.
+  // A single established connection proves that a host is not blocked in that direction. For the host that opened it,
+  // the connection counts even if it was never answered.
   const tests = facts.unexplainedTests();
   const accepting = new Set(tests.filter(overTcp).map(({ to }) => to));
   const opening = new Set(
@@ -143,10 +144,10 @@ export function blockedTcp(facts: ReportIndex): Conclusion {
   };
 }
 
-/** Chooses among the causes for which no connection to a member gets an answer. */
+/** Works out why none of the TCP connections to a member are answered. */
 function acceptsNoTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
   const tests = facts.tests.filter(({ to }) => to === name);
-  // If most agents get a prompt answer over UDP, the process runs.
+  // If most agents get a prompt answer over UDP, the process is running.
   const prompt = tests.filter(({ udpMs = Infinity }) => udpMs < PROMPT_MS);
   if (tests.every(isUnanswered) && prompt.length > tests.length / 2) return noFiles(facts, name);
   return tests.some(isUnanswered)
@@ -164,7 +165,7 @@ function slowestAnswers(tests: readonly TestedLink[]): ReadonlyMap<string, numbe
 function closedForTcp(facts: ReportIndex, name: string, canConnect: boolean): Finding {
   const host = facts.describe(name);
   const port = portOf(facts.addressOf(name));
-  // A firewall that passes only replies stays open for UDP as long as the host pings the others regularly. It then looks
+  // A firewall that admits only replies stays open for UDP as long as the host keeps pinging the others. It then looks
   // like a firewall that blocks only TCP.
   const cause = receivesOnlyReplies(facts, name)
     ? "its firewall allows only replies"

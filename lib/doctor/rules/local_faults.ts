@@ -36,7 +36,7 @@ const FAULTS: readonly LocalFault[] = [
   },
 ];
 
-/** The tests that failed because of these faults say nothing about the other member. So later rules ignore them. */
+/** A test that failed for a local reason says nothing about the peer, so later rules ignore it. */
 export function localFaults(facts: ReportIndex): Conclusion {
   const nowhere = membersWithoutRoute(facts);
   const hosts = FAULTS.flatMap((fault) => {

@@ -10,27 +10,30 @@ import { CHANCE_MIN, silentByChance } from "./silence.ts";
 import { limitFinding } from "./udp_limit.ts";
 
 /**
- * A member is reported if it has lost this fraction of its pings, and at least MEMBER_LOST_MIN of them. The aim is to find
- * a loss of 5 % in one direction. The limit is lower than that, because the number of lost pings varies by chance.
+ * A member is reported if it lost at least this fraction of its pings, and at least MEMBER_LOST_MIN pings. The goal is
+ * to detect 5% loss in one direction. The threshold is lower to allow for random variation.
  */
 const MEMBER_RATIO_MIN = 0.03;
 const MEMBER_LOST_MIN = 6;
-/** A member is reported only if it loses this many times more pings than the other members. */
+/** A member is reported only if its loss rate exceeds that of the other members by this factor. */
 const OTHERS_FACTOR = 2.5;
-/** The same limits for a single link. It has fewer pings, so the aim is to find a loss of 20 %. */
+/** The corresponding thresholds for a single link. A link has fewer pings, so the goal is to detect 20% loss. */
 const LINK_RATIO_MIN = 0.15;
 const LINK_LOST_MIN = 4;
 /**
- * The minutes before the last lost ping are divided into periods of this length. Lasting loss shows in at least
- * PERIODS_MIN of them, and a short interruption in fewer.
+ * The minutes before the last lost ping are divided into periods of this length. Persistent loss appears in at least
+ * PERIODS_MIN periods, while a brief outage appears in fewer.
  */
 const PERIOD_S = 30;
 const PERIODS_MIN = 3;
-/** More periods are needed if the TCP connections of this diagnosis lost nothing: there may have been several short faults. */
+/**
+ * More periods are required if this diagnosis saw no loss over TCP, because the lost pings may be due to several brief
+ * outages.
+ */
 const PERIODS_OF_FAST_MIN = 5;
-/** PERIODS_MIN is enough again if the lost pings form this many groups. A short fault causes only one group. */
+/** PERIODS_MIN is still enough if the lost pings form this many groups. A brief outage produces only one group. */
 const GROUPS_MIN = 6;
-/** A pause of this length makes a process lose pings. The last of them count as lost up to NOTICED_S after the pause. */
+/** A process that pauses for this long loses pings. They may be counted as lost up to NOTICED_S after the pause. */
 const PAUSE_MS_MIN = 500;
 const NOTICED_S = 5;
 /** If a member has paused more often than this within PINGS_MS, its lost pings say nothing about the network. */
@@ -38,7 +41,7 @@ const PAUSES_MAX = 3;
 const PINGS_MS = 180_000;
 /** Loss is reported only if the last lost ping is at most this old. */
 const RECENT_S = 60;
-/** If this fraction of the pings of a period is lost, the link was interrupted. That does not count as packet loss. */
+/** Losing this fraction of the pings in a period counts as a link outage, not as packet loss. */
 const INTERRUPTED_RATIO = 0.9;
 const INTERRUPTED_LOST_MIN = 5;
 
@@ -60,7 +63,7 @@ export function lostPackets(facts: ReportIndex): Conclusion {
       const periodsMin = losesNow(facts, link) ? PERIODS_MIN : PERIODS_OF_FAST_MIN;
       return isSteady([link], LINK_RATIO_MIN, LINK_LOST_MIN, periodsMin);
     });
-    // When a host has only just begun to lose packets, the loss is proven on its worst link first.
+    // When a host has just started losing packets, its worst link is the first to cross the threshold.
     const hosts = new Set(
       bad.flatMap(({ ends }) => ends.filter((name) => isLossy(name, rest, PERIODS_MIN))),
     );
@@ -76,7 +79,7 @@ export function lostPackets(facts: ReportIndex): Conclusion {
   return { findings, explains: { lossyMembers: [...slow, ...membersOf(findings)] } };
 }
 
-/** Returns the members that are an end of at least two TCP connections that have lost packets. */
+/** Returns the members involved in at least two TCP connections that lost packets. */
 function membersWithSlowConnections(facts: ReportIndex): string[] {
   const ends = Map.groupBy(
     facts.tests.filter(hasResent).flatMap(({ from, to }) => [from, to]),
@@ -86,8 +89,8 @@ function membersWithSlowConnections(facts: ReportIndex): string[] {
 }
 
 /**
- * True if several connections of this diagnosis have lost packets. The pings alone cannot tell several short faults from a
- * lasting one. Connections to busy hosts do not count, because they are slow without any loss.
+ * True if several TCP connections lost packets during this diagnosis. Pings alone cannot distinguish several brief
+ * outages from persistent loss. Connections to busy hosts don't count, because they are slow even without loss.
  */
 function haveLostNow(facts: ReportIndex): boolean {
   const slow = facts.tests.filter(hasResent);
@@ -95,7 +98,7 @@ function haveLostNow(facts: ReportIndex): boolean {
   return slow.filter(({ to }) => !busy.has(to)).length > 1;
 }
 
-/** For each pause of a member's process, returns the ages of the pings that the pause can have lost, in seconds. */
+/** For each pause of a member's process, returns the age range of the pings that it may have affected, in seconds. */
 function pausesOf(facts: ReportIndex, name: string): { fromS: number; toS: number }[] {
   const { standstills = [], writtenAtMs = 0 } = facts.reportOf(name) ?? {};
   return standstills.filter(({ atMs, lengthMs }) => lengthMs >= PAUSE_MS_MIN && writtenAtMs - atMs < PINGS_MS)
@@ -120,7 +123,7 @@ function busyHost(facts: ReportIndex, name: string, links: readonly PingedLink[]
   };
 }
 
-/** True if a test of this diagnosis has lost packets on the link. */
+/** True if a test lost packets on the link during this diagnosis. */
 function losesNow(facts: ReportIndex, { ends }: PingedLink): boolean {
   return facts.tests.some((test) =>
     ends.includes(test.from) && ends.includes(test.to) &&
@@ -128,15 +131,17 @@ function losesNow(facts: ReportIndex, { ends }: PingedLink): boolean {
   );
 }
 
-/** True if an answer of the member took longer than the probes wait. Its lost pings may then only have been late. */
+/**
+ * True if an answer from the member took longer than the probe timeout. Its lost pings may then have just been late.
+ */
 function isSlowNow(facts: ReportIndex, name: string): boolean {
   const timeoutMs = facts.probeTimeoutMs || Infinity;
   return facts.tests.some(({ to, udpMs = 0 }) => to === name && udpMs > timeoutMs);
 }
 
 /**
- * True if a host loses pings, but so many of its TCP connections have lost nothing that luck cannot explain it. If the
- * loss also hit TCP, a connection would show it as often as a ping, because both need a request and a reply.
+ * True if a host loses pings, but has too many loss-free TCP connections to be explained by chance. Loss that also
+ * affected TCP would hit a connection as often as a ping, because both need a request and a reply.
  */
 function isOnlyUdp(facts: ReportIndex, name: string, links: readonly PingedLink[]): boolean {
   const tests = facts.tests.filter(({ from, to }) => from === name || to === name);
@@ -144,14 +149,14 @@ function isOnlyUdp(facts: ReportIndex, name: string, links: readonly PingedLink[
     !tests.some(losesTcp);
 }
 
-/** True if so many pings were answered after the last lost one that the fault has certainly ended. */
+/** True if enough pings were answered after the last lost ping to be confident that the loss has stopped. */
 function isOver(links: readonly PingedLink[]): boolean {
   const lastS = leastAgeS(links.flatMap(({ lost }) => lost));
   const answered = links.flatMap((link) => link.answered).filter((ageS) => ageS < lastS);
   return (1 - lostRatio(links)) ** answered.length < CHANCE_MIN;
 }
 
-/** Finds the member that loses most pings. Then leaves out its links, and searches for the next one. */
+/** Repeatedly picks the lossy member with the highest loss rate, and removes its links. */
 function findLossyMembers(
   links: readonly PingedLink[],
   isSlow: (name: string) => boolean,
@@ -183,7 +188,8 @@ function isLossy(name: string, links: readonly PingedLink[], periodsMin: number)
 
 /**
  * True if both ends of a link lose hardly any pings on their other links. Otherwise, one end may be the cause, and this
- * link just happens to be its worst. An end without other links cannot be ruled out, unless the cluster has two members.
+ * link just happens to be its worst. An end without other links cannot be ruled out, unless the cluster has two
+ * members.
  */
 function isOnlyLossyLink(link: PingedLink, links: readonly PingedLink[]): boolean {
   return links.length === 1 || link.ends.every((name) => {
@@ -210,7 +216,7 @@ function namesOf(links: readonly PingedLink[]): string[] {
   return [...new Set(links.flatMap(({ ends }) => ends))];
 }
 
-/** Leaves out links on which no packets pass now, or only slowly, and the pings that a pause of a process has lost. */
+/** Omits links that are currently blocked or slow, and pings that were sent while a process was paused. */
 function passingLinks(facts: ReportIndex): PingedLink[] {
   const timeoutMs = facts.probeTimeoutMs || Infinity;
   const unproven = silentByChance(facts);
@@ -233,7 +239,7 @@ function passingLinks(facts: ReportIndex): PingedLink[] {
   });
 }
 
-/** True if these links have lost pings repeatedly, and still do. */
+/** True if these links have lost pings repeatedly, and are still losing them. */
 function isSteady(
   links: readonly PingedLink[],
   ratioMin: number,
@@ -247,7 +253,7 @@ function isSteady(
     (periods >= periodsMin || periods >= PERIODS_MIN && groupsOfLost(links) >= GROUPS_MIN);
 }
 
-/** Counts the groups of lost pings. An answered ping separates two groups. */
+/** Counts the groups of consecutive lost pings. */
 function groupsOfLost(links: readonly PingedLink[]): number {
   const answered = links.flatMap((link) => link.answered).sort((a, b) => a - b);
   let groups = 0;
@@ -265,7 +271,7 @@ function periodOf(ageS: number): number {
   return Math.floor(ageS / PERIOD_S);
 }
 
-/** Leaves out the pings of periods in which a link or one of its ends was interrupted. */
+/** Omits the pings from periods in which the link or one of its ends had an outage. */
 function withoutInterruptions(links: readonly PingedLink[]): PingedLink[] {
   const atMembers = new Map(
     namesOf(links).map((name) => [name, interruptedPeriods(linksWith(links, name))]),

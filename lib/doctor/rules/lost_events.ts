@@ -28,7 +28,7 @@ const WORDINGS: Readonly<Record<LossKind, Wording>> = {
   },
 };
 
-/** Returns one finding for each agent and kind. Events that have arrived late are no longer lost. */
+/** Returns one finding per agent and kind of loss. Events that arrived late don't count as lost. */
 export function lostEvents(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name, writtenAtMs, losses = [] }) =>
     LOSS_KINDS.flatMap((kind): Finding[] => {
@@ -49,7 +49,7 @@ export function lostEvents(facts: ReportIndex): Finding[] {
   );
 }
 
-/** Returns a note if all missed events of an agent have arrived afterwards. Nothing is lost, but the order was wrong. */
+/** Returns a note about agents that eventually received all the events they missed, but out of order. */
 export function lateEvents({ reports }: ReportIndex): string[] {
   const isLate = ({ senders }: LossReport) =>
     senders.some(({ late }) => late > 0) && senders.every(({ count }) => count === 0);

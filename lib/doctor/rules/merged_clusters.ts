@@ -4,15 +4,15 @@ import type { Finding } from "../finding.ts";
 import { durationText, listNames } from "../../base/human_text.ts";
 
 /**
- * If an agent ran for this long before this cluster learned of it, it was in another cluster. A new agent joins sooner,
- * because it tries every 30 s.
+ * An agent that ran for this long before this cluster learned of it was presumably in another cluster. A new agent
+ * joins sooner, because it retries every 30 s.
  */
 const ALONE_MS = 120_000;
-/** The members of the other cluster become known within this time. */
+/** In a merge, all members of the other cluster are discovered within this time of each other. */
 const TOGETHER_MS = 30_000;
 const RECENT_MS = 3_600_000;
 
-/** A member that ran long before this agent learned of it. */
+/** A member that had been running for a long time before this agent learned of it. */
 interface Newcomer {
   readonly name: string;
   readonly knownAgoMs: number;
@@ -41,14 +41,14 @@ export function mergedClusters(facts: ReportIndex): Finding[] {
       listNames(ours)
     }, and the other had ${listNames(theirs)}.`,
     evidence: joins.slice(0, 8),
-    // A merge by `retry_join` is reported too: a name that leads to another cluster is the same accident.
+    // Merges caused by `retry_join` are reported too: a DNS name that points to another cluster is the same mistake.
     advice: "If they belong together, do nothing: this warning clears an hour after the merge. " +
       "If this was an accident, give each cluster its own `label`, and restart its agents.",
     members: theirs,
   }];
 }
 
-/** True if the newcomers learned of each other only at the merge. Members of a cluster would have known each other before. */
+/** True if the newcomers first learned of each other during the merge, which means that they were not a cluster. */
 function wereAlone({ reports }: ReportIndex, theirs: readonly string[], mergedAgoMs: number): boolean {
   const knownAgoMs = reports.filter(({ name }) => theirs.includes(name)).flatMap((report) =>
     report.members.filter(({ name, statusAtMs }) =>

@@ -11,7 +11,7 @@ import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import { durationText } from "../../base/human_text.ts";
 
-/** Other members choose the names. */
+/** Limits the number of reported sets, because their names come from other members. */
 const SETS_MAX = 16;
 
 interface LostSet extends KeptSet {
@@ -92,7 +92,7 @@ function lostSets(facts: ReportIndex): LostSet[] {
   }).slice(0, SETS_MAX);
 }
 
-/** The live members on which the name has run. */
+/** The live members that have run this event. */
 function hostsOf({ facts }: ReportIndex, name: string): string[] {
   return facts.deployments?.find((each) => each.name === name)?.runs.flatMap(({ members }) => members) ?? [];
 }

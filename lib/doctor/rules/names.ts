@@ -6,7 +6,7 @@ import type { Finding } from "../finding.ts";
 import { durationText, hostOf } from "../../base/human_text.ts";
 
 const RECENT_MS = 600_000;
-/** A conflict that was last seen within this time still exists. Agents notice it again at each push/pull, at the latest. */
+/** A conflict seen within this time counts as ongoing. Agents detect it again at least once per push/pull. */
 const PRESENT_MS = 90_000;
 /** How long messages with a member's old address can still arrive after a restart with a new address. */
 const MOVE_MS = 60_000;
@@ -69,10 +69,10 @@ export function wrongAddresses(facts: ReportIndex): Conclusion {
 }
 
 /**
- * Returns the address from which the packets of a member come, if its advertised address is probably wrong.
+ * Returns the source address of a member's packets, if its advertised address is probably wrong.
  *
- * If the IP addresses differ, the advertised address is wrong. If only the ports differ, the cause can be address
- * translation. Then the advertised address counts as wrong only if its port refuses connections.
+ * If the IP addresses differ, the advertised address is wrong. If only the ports differ, the cause may be NAT, so the
+ * advertised address counts as wrong only if its port refuses connections.
  * @returns undefined if the advertised address may be right.
  */
 function sourceOf(facts: ReportIndex, name: string, address: string): string | undefined {
@@ -82,7 +82,7 @@ function sourceOf(facts: ReportIndex, name: string, address: string): string | u
     .find((seenFrom) => isPortUnused || hostOf(seenFrom) !== hostOf(address));
 }
 
-/** Reports that a new host has the address of a failed member. This is common in a cloud. */
+/** Reports that a new host has taken over a failed member's address, which is common in the cloud. */
 function reusedAddress(name: string, address: string, answeredBy: string): Finding {
   return {
     code: "address-taken",

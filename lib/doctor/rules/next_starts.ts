@@ -21,7 +21,7 @@ const VALIDATE =
 export function nextStarts(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name, nextStart, reloadFailedAtMs }) => {
     const fault = nextStart?.fault;
-    // The finding about the failed reload says the same.
+    // The `reload-failed` finding already covers this.
     if (fault === undefined || fault.kind === "configuration" && reloadFailedAtMs !== undefined) return [];
     return [{
       code: "start-would-fail",
@@ -34,7 +34,7 @@ export function nextStarts(facts: ReportIndex): Finding[] {
   });
 }
 
-/** A reload succeeds although it starts no server. So the operator believes that the server runs. */
+/** A reload succeeds without starting newly configured servers, so the operator may believe that they are running. */
 export function missingServers(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name, nextStart }) =>
     (nextStart?.missingServers ?? []).map((key): Finding => ({

@@ -52,7 +52,7 @@ export function uncheckedEncryption(reports: readonly AgentReport[]): string | u
   }: older versions do not report that.`;
 }
 
-/** Finds agents that give their key to every user of the host. That is the default, so it is only a remark. */
+/** Finds agents whose key any user on the host can read. That is the default, so it is only a remark. */
 export function readableKeys({ reports }: ReportIndex): Remark[] {
   const members = reports.filter(({ isKeyReadable }) => isKeyReadable).map(({ name }) => name).sort();
   if (members.length === 0) return [];

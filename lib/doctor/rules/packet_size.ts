@@ -11,7 +11,9 @@ import { durationText, listNames } from "../../base/human_text.ts";
 import { lateMembers } from "./late_answers.ts";
 import { PACKET_SIZE_MIN } from "../../base/packet_sizes.ts";
 
-/** Packets wait in a queue if their round trips take this much longer than three times those on the other links. */
+/**
+ * Packets are assumed to be queuing if the round-trip time exceeds three times the other links' median by this much.
+ */
 const QUEUED_MS = 10;
 
 /**
@@ -20,7 +22,7 @@ const QUEUED_MS = 10;
 export function droppedPackets(facts: ReportIndex): Conclusion {
   const answered = facts.steadyTests((test) => !losesUdp(test))
     .filter(({ udpMs }) => udpMs !== undefined);
-  // The pings to a busy process fill its socket. Then any of them can be lost.
+  // Pings can overflow a busy process's socket buffer, and are then lost regardless of their size.
   const busy = lateMembers(facts, answered.filter(losesUdp).map(({ to }) => to));
   const isClear = (name: string) => !busy.has(name) && !facts.explained.limitedMembers.has(name);
   const tests = answered.filter(({ from, to }) => isClear(from) && isClear(to));
@@ -37,7 +39,7 @@ export function droppedPackets(facts: ReportIndex): Conclusion {
     const short = tests.filter((test) => losesUdp(test) && (test.to === name || test.from === name));
     return finding(facts, name, where, short);
   });
-  // One direction can lose a packet by chance. So two members are reported only if both directions lose large packets.
+  // One direction can lose a packet by chance, so report a pair only if both directions lose large packets.
   const pairs = rest.filter(({ from, to }) =>
     from < to && rest.some((other) => other.from === to && other.to === from)
   );
@@ -64,7 +66,7 @@ function finding(facts: ReportIndex, name: string, where: string, short: readonl
       durationText(roundTripMs)
     }.`,
   ];
-  // One irregular result can be bad luck, unless packets also wait in a queue.
+  // One irregular result may be chance, unless there are also signs of queuing.
   if (irregularCount(short) > (isQueued ? 0 : Math.max(1, short.length / 4))) {
     return {
       code: "packet-loss",
@@ -92,8 +94,8 @@ function finding(facts: ReportIndex, name: string, where: string, short: readonl
 }
 
 /**
- * The MTU comes first, because `packet_size` ends the finding while the services on the path still hang. The agents do not
- * know the MTU of the interface. If it is right, the network drops the fragments.
+ * Suggests fixing the MTU first, because lowering `packet_size` clears the finding while other services on the path
+ * still hang. Agents don't know the interface's MTU. If it is already correct, the network is dropping fragments.
  */
 function sizeAdvice(name: string, passingBytes: number): string {
   const network =
@@ -104,8 +106,8 @@ function sizeAdvice(name: string, passingBytes: number): string {
 }
 
 /**
- * Counts the results that a wrong MTU does not explain. An MTU is a fixed limit: it is the same on all links of a host, or
- * at least in both directions of a link. A full queue drops whichever packet does not fit at that moment.
+ * Counts the results that a wrong MTU does not explain. An MTU is a fixed limit: it is the same on all of a host's
+ * links, or at least in both directions of a link. A full queue drops whichever packet does not fit at that moment.
  */
 function irregularCount(short: readonly TestedLink[]): number {
   const usual = median(short.map(({ udpBytes }) => udpBytes));

@@ -10,18 +10,17 @@ import {
 import type { ReportIndex } from "../report_index.ts";
 import { durationText } from "../../base/human_text.ts";
 
-/** The pauses of a process are reported if they add up to this time. Shorter ones are normal on a busy host. */
+/** A process's pauses are reported if they add up to at least this much. Less is normal on a busy host. */
 const TOTAL_MS_MIN = 3_000;
-/** After a pause, the host counts as busy for this time. */
+/** How long a host counts as busy after a pause. */
 const BUSY_MS = 180_000;
 
-/** Returns one finding for each agent, the one with the longest pause first. */
+/** Returns one finding per agent, longest pause first. */
 export function pauses(facts: ReportIndex): Conclusion {
   const paused = facts.reports.flatMap((report) => {
     const recent = reportedPauses(report);
     if (recent.length === 0) return [];
-    // If an agent paused while it pinged other members, the results of its pings are useless. So later rules ignore
-    // this agent.
+    // If an agent paused during its link tests, the results are useless, so later rules ignore the agent.
     const testedAtMs = Math.min(...report.checks.map(({ atMs }) => atMs));
     const isDuringTests = recent.some(({ atMs }) => atMs >= testedAtMs);
     return [{ name: report.name, isDuringTests, lengthsMs: recent.map(({ lengthMs }) => lengthMs) }];

@@ -27,7 +27,7 @@ export function snapshots(facts: ReportIndex): Finding[] {
   });
 }
 
-/** Finds agents whose last reload has failed. They work now, but their next start reads the same files. */
+/** Finds agents whose last reload failed. They still work, but will read the same config files when they restart. */
 export function reloads(facts: ReportIndex): Finding[] {
   return facts.reports.flatMap(({ name, writtenAtMs, reloadFailedAtMs }) => {
     if (reloadFailedAtMs === undefined) return [];

@@ -34,7 +34,7 @@ export function queues(facts: ReportIndex): Finding[] {
   });
 }
 
-/** Returns a note for each storm that has not filled a queue. It may be intended, but it can also be a runaway script. */
+/** Returns a note for each storm that has not filled a queue. It may be intentional, or it may be a runaway script. */
 export function quietStorms(facts: ReportIndex): string[] {
   return ["events", "queries"].flatMap((kind) => {
     const storm = stormOf(facts, kind);
@@ -44,7 +44,7 @@ export function quietStorms(facts: ReportIndex): string[] {
   });
 }
 
-/** Returns the reports in which this queue is long, the one with the longest queue first. */
+/** Returns the reports in which this queue is long, longest first. */
 function withLongQueue({ reports }: ReportIndex, kind: string): AgentReport[] {
   const lengthOf = ({ queues }: AgentReport) => queues[kind] ?? 0;
   return reports.filter((report) => lengthOf(report) >= QUEUE_LENGTH_MAX).sort((a, b) =>
@@ -52,7 +52,7 @@ function withLongQueue({ reports }: ReportIndex, kind: string): AgentReport[] {
   );
 }
 
-/** Returns the count of the agent that has received the most messages of this kind. */
+/** Returns the storm as reported by the agent that received the most messages of this kind. */
 function stormOf({ reports }: ReportIndex, kind: string): Storm | undefined {
   return reports.flatMap(({ storms = [] }) => storms).filter((storm) => storm.kind === kind)
     .sort((a, b) => b.count - a.count)[0];

@@ -53,7 +53,7 @@ const EXCLUSIONS = {
   },
 } as const;
 
-/** Agents that refuse the same members share a finding. It blames the smaller side, or both. */
+/** Agents that refuse the same members share a finding. It blames the smaller side, or both sides in a tie. */
 export function excludedMembers(facts: ReportIndex): Conclusion {
   const findings = (["network", "version"] as const).flatMap((reason) => {
     const links = refusedLinks(facts, reason).filter((link) => isWanted(facts, link));
@@ -89,7 +89,10 @@ function isWanted(facts: ReportIndex, { from, isStranger }: RefusedLink): boolea
   return !isStranger && facts.member(from)?.status !== "left";
 }
 
-/** Labels and `allowed_networks` are there to refuse strangers. But a stranger can be a new host. */
+/**
+ * Only a remark, because labels and `allowed_networks` are meant to refuse strangers. Still, a stranger may be a new
+ * host that is trying to join.
+ */
 export function refusedStrangers(facts: ReportIndex): Remark[] {
   const { faultyMembers } = facts.explained;
   const links = refusedLinks(facts, "label", "network").filter((link) =>
@@ -109,7 +112,8 @@ export function refusedStrangers(facts: ReportIndex): Remark[] {
 export function loopbackMembers(facts: ReportIndex): Conclusion {
   const refused = refusedLinks(facts, "loopback");
   const isLocal = (name: string) => isLoopbackAddress(facts.addressOf(name));
-  // HashiCorp's agents and older versions accept such a member, and the member itself refuses nothing.
+  // There may be no refusal to go by: HashiCorp's agents and older versions accept a member with a loopback address,
+  // and the member itself refuses nothing.
   const across = facts.tests.filter(({ from, to }) => isLocal(from) !== isLocal(to));
   const testsOf = Map.groupBy(across, ({ from, to }) => isLocal(from) ? from : to);
   const cutOff = [...testsOf].filter(([, tests]) =>
@@ -140,8 +144,8 @@ export function loopbackMembers(facts: ReportIndex): Conclusion {
 }
 
 /**
- * Agents on one host can mix both kinds of addresses, and a test between them also fails if one has ended. That is not the
- * cause if TCP works, or if the loopback address has led to another agent.
+ * Agents on the same host can mix loopback and other addresses, so a test between them may fail simply because one has
+ * exited. That is ruled out if TCP works, or if a different agent answered at the loopback address.
  */
 function showsOtherHost(facts: ReportIndex, test: TestedLink): boolean {
   return overTcp(test) || Object.hasOwn(facts.facts.answeredBy, test.to);

@@ -6,11 +6,14 @@ import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { listNames } from "../../base/human_text.ts";
 import { isRejected, overAny, overTcp, overUdp, testEvidence } from "./link_results.ts";
 
-/** A close is an answer. So later rules, which look for firewalls and stopped processes, ignore these tests. */
+/**
+ * Closing a connection is a form of reply, so later rules, which look for firewalls and stopped processes, ignore these
+ * tests.
+ */
 export function rejections(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
   const rejected = tests.filter(isRejected);
-  // An agent with too many connections closes some. That is a fault only if it accepts none.
+  // An agent with too many connections closes some of them. That is a problem only if it accepts none.
   const lasting = rejected.filter((test) =>
     !overUdp(test) || !tests.some((other) => other.to === test.to && overTcp(other))
   );

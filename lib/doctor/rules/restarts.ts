@@ -10,20 +10,20 @@ const RECENT_MS = 300_000;
 const RESTARTS_MIN = 3;
 /** A report lists at most this many restarts, so the true number can be higher. */
 const LISTED_MAX = 16;
-/** The maximum time from the start of an agent until others have noticed its return. */
+/** Maximum time between an agent starting and other members noticing its return. */
 const START_MS = 15_000;
 
-/** The restarts of one agent, as one source knows them: the agent itself, or another one. */
+/** An agent's restarts according to one source: the agent itself, or its peers. */
 interface Restarts {
   readonly count: number;
   readonly lastAgoMs: number;
   readonly evidence: string;
 }
 
-/** What an agent has seen of another one. */
+/** One agent's observations of another member. */
 interface Sighting {
   readonly by: string;
-  /** How long ago the member has returned, the newest first. */
+  /** How long ago each of the member's returns happened, newest first. */
   readonly returnedAgoMs: readonly number[];
 }
 
@@ -53,7 +53,7 @@ export function restarts(facts: ReportIndex): Conclusion {
       members: [name],
     }];
   });
-  // Links that fail now and then are explained by the restarts.
+  // The restarts explain any intermittent link failures.
   return blaming(findings);
 }
 
@@ -74,8 +74,8 @@ function ownCount(facts: ReportIndex, name: string): Restarts[] {
 }
 
 /**
- * Finds the members that have returned at least RESTARTS_MIN times in the last hour. Reads each report only once, because
- * it can have thousands of members.
+ * Finds the members that returned at least RESTARTS_MIN times in the last hour. Reads each report only once, because a
+ * report can list thousands of members.
  */
 function sightingsOf({ reports }: ReportIndex): ReadonlyMap<string, readonly Sighting[]> {
   const sightings = new Map<string, Sighting[]>();
@@ -92,8 +92,8 @@ function sightingsOf({ reports }: ReportIndex): ReadonlyMap<string, readonly Sig
 }
 
 /**
- * Counts the returns of a member that other agents have seen. A member also returns after a fault of its network. So
- * the returns count only if its process has started shortly before the last one, or does not run now.
+ * Counts how often other agents saw a member return. Members also return after network outages, so the returns count
+ * only if the process started around the time of the last one or later, or is not running now.
  */
 function countsOfOthers(facts: ReportIndex, name: string, sightings: readonly Sighting[]): Restarts[] {
   const own = facts.reportOf(name);

@@ -24,7 +24,7 @@ export function slowNetwork(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests().filter(({ from, to }) => !starved.has(from) && !starved.has(to));
   const slow = tests.filter(isSlow);
   const { culprits, rest } = findCulprits(tests.map((test) => ({ ...test, isOk: !isSlow(test) })));
-  // In a small cluster, most links can lead to one slow member.
+  // In a small cluster, a single slow member can account for most of the links.
   const isOneMember = culprits.size === 1 && rest.length === 0 && slow.length < tests.length;
   const isEverywhere = slow.length > tests.length / 2 && !isOneMember;
   const names = isEverywhere
@@ -53,7 +53,8 @@ export function slowNetwork(facts: ReportIndex): Conclusion {
 }
 
 /**
- * Advises a slower profile, unless busy hosts explain most of the long round trips. The profile would only hide that.
+ * Recommends a slower profile, unless busy hosts explain most of the long round trips. In that case, a slower profile
+ * would only mask the problem.
  * @param names the members at the ends of the links in `slow`.
  */
 function adviceForAll(

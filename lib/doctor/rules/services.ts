@@ -7,7 +7,7 @@ import { drainTexts, isFlapping, type ServiceCheck } from "../../report/service_
 import { type Part, partOf, type ServiceState, stateIn, textOf } from "../../report/service_state.ts";
 import { listNames } from "../../base/human_text.ts";
 
-/** A failed host can take many services with it. */
+/** Limits how many services are reported, because one failed host can take many down with it. */
 export const SERVICES_MAX = 16;
 
 export interface Failure {
@@ -20,7 +20,7 @@ export function unexcusedChecks(facts: ReportIndex): Failure[] {
   return failuresOf(facts, stateIn(facts.self).services);
 }
 
-/** Finds the checks that pass at this moment, but have failed again and again. */
+/** Finds checks that are passing right now, but have failed repeatedly. */
 export function flappingChecks({ reports }: ReportIndex): Failure[] {
   return reports.flatMap((report) =>
     (report.serviceChecks ?? []).filter(isFlapping).map((check) => ({ report, check }))
@@ -31,7 +31,7 @@ export function unreachableCopyText(service: string, member: string, address: st
   return `The service \`${service}\` on ${member} is published at ${address}, but connections to it fail.`;
 }
 
-/** A service that was only just set up cannot pass, so that is not a problem. */
+/** A service cannot pass before its first deployment, so this is only a remark. */
 export function undeployedServices(facts: ReportIndex): Remark[] {
   return stateIn(facts.self).services.flatMap((service): Remark[] => {
     const name = awaitedName(facts, service);
@@ -47,8 +47,8 @@ export function undeployedServices(facts: ReportIndex): Remark[] {
 }
 
 /**
- * The retained name whose first deployment a service waits for. Undefined unless all its hosts say so: one that was not
- * asked can have served.
+ * The name of the retained event whose first deployment a service is waiting for. Undefined unless all of the service's
+ * hosts confirm this, because a host that was not queried may have served already.
  */
 export function awaitedName(facts: ReportIndex, service: ServiceState): string | undefined {
   if (service.level !== "down") return undefined;
@@ -71,8 +71,8 @@ export function startingServices({ reports }: ReportIndex): Remark[] {
 }
 
 /**
- * A host that never returns from a reboot looks like one that was removed on purpose, so this is only a remark. Drains and
- * restarts have their own notes.
+ * A host that never returns from a reboot looks like one that was removed on purpose, so this is only a remark. Drains
+ * and restarts have their own notes.
  */
 export function reducedServices({ self }: ReportIndex): Remark[] {
   const states = new Map(stateIn(self).services.map((service) => [service.name, service]));
@@ -93,7 +93,10 @@ export function reducedServices({ self }: ReportIndex): Remark[] {
   }).slice(0, SERVICES_MAX);
 }
 
-/** By service, the members that left and whose copies are still missing. A new copy replaces the one that left first. */
+/**
+ * For each service, the members that left and whose copies were not replaced. A new copy counts as replacing the one
+ * that left earliest.
+ */
 function unreplacedHosts({ members }: AgentReport): Map<string, string[]> {
   const copies = members.flatMap((member) =>
     (member.copies ?? []).map(({ service }) => ({ service, member }))
@@ -108,8 +111,8 @@ function unreplacedHosts({ members }: AgentReport): Map<string, string[]> {
 }
 
 /**
- * Finds the services whose copies are all drained or have left. That can be maintenance, so it is not a finding. But unlike
- * a deployment or a start, it does not end by itself.
+ * Finds services whose copies are all drained or on hosts that left. This may be maintenance, so it is not a finding.
+ * It still gets a note because, unlike a deployment or startup, it won't end by itself.
  */
 export function unservedServices(facts: ReportIndex): string[] {
   const isAway = ({ condition }: Part) => condition === "drained" || condition === "left";
@@ -121,7 +124,7 @@ export function failingMembers({ parts }: ServiceState): string[] {
   return [...new Set(parts.filter(({ condition }) => condition === "failing").map(({ member }) => member))];
 }
 
-/** During a drain, and while a deployment is at work on it, a service is expected to be down. */
+/** Ignores services that are drained or being deployed, because they are expected to be down. */
 function failuresOf(facts: ReportIndex, services: readonly ServiceState[]): Failure[] {
   const isDeployed = (member: string, [service, value]: [string, string]) =>
     services.find(({ name }) => name === service)?.parts.some((part) =>
@@ -134,7 +137,7 @@ function failuresOf(facts: ReportIndex, services: readonly ServiceState[]): Fail
   );
 }
 
-/** A drain is on purpose, so it is a note and not a finding. */
+/** Drains are intentional, so they are notes rather than findings. */
 export function drains(facts: ReportIndex): { member: string; note: string }[] {
   return facts.reports.flatMap((report) => {
     const notes = drainTexts(report);

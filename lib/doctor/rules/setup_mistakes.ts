@@ -33,7 +33,7 @@ export function removedServices({ self, reports }: ReportIndex): Remark[] {
   return sharedRemarks("service-removed", remarks);
 }
 
-/** The host's own containers can be the intended members. */
+/** Only a remark, because the cluster may be meant for the host's own containers. */
 export function advertisedBridge({ self: { name, address, advertisedBridge } }: ReportIndex): Remark[] {
   if (advertisedBridge === undefined) return [];
   const text = `${name} is alone, and advertises ${address} on ${advertisedBridge}, a container bridge. ` +
@@ -51,7 +51,7 @@ export function configWarnings({ reports }: ReportIndex): Remark[] {
   return sharedRemarks("config-warning", remarks);
 }
 
-/** The value of a tag can be a number without being a port, and a firewall can forward a port that has no socket. */
+/** Only a remark: a numeric tag value may not be a port, and a firewall can forward a port that nothing listens on. */
 export function unboundCopies({ reports }: ReportIndex): Remark[] {
   const remarks = reports.flatMap(({ name: member, unboundCopies = [] }) =>
     unboundCopies.map(({ service, port }) => ({
@@ -64,7 +64,7 @@ export function unboundCopies({ reports }: ReportIndex): Remark[] {
   return sharedRemarks("port-unused", remarks);
 }
 
-/** A service without a passing copy is missing in DNS too. That is not a mistake, and has its own finding. */
+/** Ignores known services. A service with no passing copy is also missing from DNS, but has its own finding. */
 export function unknownNames({ self, reports }: ReportIndex): Remark[] {
   const asked = reports.flatMap(({ name: member, unknownNames = [] }) =>
     unknownNames.map((unknown) => ({ member, ...unknown }))

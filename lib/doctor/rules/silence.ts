@@ -4,20 +4,20 @@ import { leastAgeS, linksByMember, linksWith, type PingedLink } from "../pinged_
 import { lateMembers } from "./late_answers.ts";
 import { hasTimedOut, overUdp } from "./link_results.ts";
 
-/** Bad luck is accepted as the explanation of an observation only if it has at least this probability. */
+/** An observation is attributed to chance only if its probability is at least this high. */
 export const CHANCE_MIN = 0.0001;
 
 /**
- * A test sends at least this many pings of sizes that every network carries: three small ones, and three of 576 bytes.
- * For a test to get no answer by bad luck, all of them must be lost.
+ * Each test sends at least this many pings that are small enough for any network: three small ones, and three of 576
+ * bytes. A test goes unanswered by chance only if all of them are lost.
  */
 const PINGS_PER_TEST = 6;
-/** A lost ping of up to this age may be the start of a loss that has no finding yet. */
+/** A ping lost this recently may be the start of packet loss that has no finding yet. */
 const RECENT_S = 30;
 
 /**
- * Returns the tests that got no answer over UDP, but do not prove that the link is blocked. Either the process at one end
- * pauses now and then, or the link loses many packets.
+ * Returns the tests that got no answer over UDP but don't prove that the link is blocked, because the process at one
+ * end stalls intermittently or the link has heavy packet loss.
  */
 export function silentByChance(facts: ReportIndex): ReadonlySet<TestedLink> {
   const tests = facts.unexplainedTests();
@@ -29,10 +29,10 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<TestedLink> {
   const linksOf = (name: string) => links.get(name) ?? [];
   // If an agent gets no answer from anybody, its tests say nothing about the other members.
   const late = lateMembers(facts, silent.filter(({ from }) => hearing.has(from)).map(({ to }) => to));
-  // One pause of a busy process can outlast all tests, so that it answers none. So all tests together count as one ping.
+  // A single pause of a busy process can outlast all the tests, so together they count as only one lost ping.
   const busy = new Set([...late].filter((name) => answering.has(name) || isChance(linksOf(name), 1)));
   const isReached = (name: string) => hearing.has(name) || answering.has(name);
-  // An end that loses packets on its other links also loses them on this one.
+  // If either end loses packets on its other links, assume that it loses them on this link too.
   const isLossy = (from: string, to: string) => {
     const isBetween = ({ ends }: PingedLink) => ends.includes(from) && ends.includes(to);
     const others = [from, to].map((name) => linksOf(name).filter((link) => !isBetween(link)));
@@ -45,7 +45,7 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<TestedLink> {
   );
 }
 
-/** True if a connection has timed out on a link that passes some pings over UDP, but has just lost others. */
+/** True if a TCP connection timed out on a link where UDP works but pings were lost recently. */
 export function timedOutByChance(facts: ReportIndex, test: TestedLink): boolean {
   if (!overUdp(test) || !hasTimedOut(test)) return false;
   const between = linksWith(linksWith(facts.pingedLinks, test.from), test.to);
@@ -53,8 +53,8 @@ export function timedOutByChance(facts: ReportIndex, test: TestedLink): boolean 
 }
 
 /**
- * True if bad luck can explain why these links have been silent since their last answer. The probability comes from the
- * fraction of regular pings that they lost before that answer.
+ * True if chance can explain why these links have been silent since their last answer. The probability is based on the
+ * loss rate of the failure detector's pings before that answer.
  * @param count the number of lost pings to add for the unanswered tests.
  */
 function isChance(links: readonly PingedLink[], count: number): boolean {

@@ -8,8 +8,8 @@ import { durationText, listNames } from "../../base/human_text.ts";
 const RECENT_MS = 600_000;
 
 /**
- * Returns one finding for each agent, the one with the longest write first. A write that still waits is an error. One
- * that ended in the last ten minutes is a warning.
+ * Returns one finding per agent, worst write first. A write that is still pending is an error. A slow write that
+ * finished in the last ten minutes is a warning.
  */
 export function slowDisks(facts: ReportIndex): Finding[] {
   return facts.reports.map((report) => ({ report, writes: recentWrites(report) }))
@@ -31,7 +31,7 @@ function worstFirst(a: SlowWrite, b: SlowWrite): number {
   return Number(isWaiting(b)) - Number(isWaiting(a)) || b.lengthMs - a.lengthMs;
 }
 
-/** @param writes at least one, the worst first. */
+/** @param writes non-empty, worst first. */
 function finding(
   facts: ReportIndex,
   { name, writtenAtMs }: AgentReport,

@@ -8,7 +8,7 @@ import type { HostFault } from "../causes/host_faults.ts";
 import type { Remedy } from "../causes/remedy.ts";
 import type { ReportIndex } from "../report_index.ts";
 
-/** The main check of the process often fails too. Only the check that names the cause is kept. */
+/** When a port is taken, the process's main check often fails too. Keeps only the check that reports the cause. */
 export function withoutEffectsOfTakenPorts(checks: readonly ServiceCheck[]): ServiceCheck[] {
   const taken = checks.filter(isTaken);
   const sharesTag = (a: ServiceCheck, b: ServiceCheck) =>

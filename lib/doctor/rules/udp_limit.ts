@@ -8,14 +8,14 @@ import { answersLate } from "./late_answers.ts";
 
 /** A host is reported only if it has lost UDP packets on its links to at least this many members. */
 const PEERS_MIN = 3;
-/** All networks carry packets of this size. So a lost one was not too large. */
+/** Every network can carry packets of this size, so losing one cannot be an MTU problem. */
 const SMALL_BYTES = 576;
-/** Packets of that size must be lost on the links to at least this many members. */
+/** Small packets must have been lost on the links to at least this many members. */
 const SMALL_PEERS_MIN = 2;
 
 /**
- * A test sends its pings all at once, so a rate limit drops some of them, on different links each time. The host with the
- * limit is the one that all these links have in common.
+ * A test sends all its pings at once, so a rate limit drops some of them, on different links each time. The
+ * rate-limited host is the one that all these links have in common.
  */
 export function limitedUdp(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
@@ -27,12 +27,13 @@ export function limitedUdp(facts: ReportIndex): Conclusion {
     const short = own.filter(losesUdp);
     const peers = [...new Set(short.map(peerOf))];
     const fast = own.filter((test) => !hasResent(test)).length;
-    // A busy host delays some connections too. But if other links lose packets as well, the peers can be the cause.
+    // Tolerate some slow connections, because the host may be busy. Tolerate none if other links also lose packets,
+    // because the peers may then be the cause.
     const fastMin = short.length === shortCount ? own.length / 2 : own.length;
     const isTcpGood = own.every(({ tcpMs }) => tcpMs !== undefined) && fast >= fastMin;
-    // With a wrong MTU, the largest size that passes can differ between links too. But small packets always pass.
+    // A wrong MTU can also produce different size limits on different links, but it never drops small packets.
     const sizes = new Set(short.map(({ udpBytes }) => udpBytes));
-    // Small packets that are lost on only one link prove nothing, because the peer at its other end may be the cause.
+    // Losing small packets on just one link proves nothing, because the peer may be the cause.
     const smallPeers = new Set(short.filter(({ udpBytes }) => udpBytes < SMALL_BYTES).map(peerOf));
     const isBlocked = own.every(({ udpMs }) => udpMs === undefined);
     const isCommon = peers.every((peer) =>
@@ -47,7 +48,7 @@ export function limitedUdp(facts: ReportIndex): Conclusion {
     ) {
       return [];
     }
-    // A limit does not delay the packets that it passes.
+    // A rate limit doesn't delay the packets that it lets through.
     if (answersLate(facts, name)) return [];
     return [limitFinding(facts, name, [
       `${short.length} of ${own.length} tests between ${name} and other members lost UDP packets, including small ones.`,
@@ -59,8 +60,8 @@ export function limitedUdp(facts: ReportIndex): Conclusion {
 }
 
 /**
- * True if no fixed firewall rule explains which tests got no answer: some go from the host, some go to it, and one is on a
- * link that worked in the opposite direction. This happens if a single test uses up the rate limit.
+ * True if no static firewall rule explains the unanswered tests: some are outbound, some are inbound, and at least one
+ * is on a link that worked in the opposite direction. This happens when a single test exhausts the rate limit.
  */
 function isErratic(name: string, tests: readonly TestedLink[]): boolean {
   const silent = tests.filter(({ udpMs }) => udpMs === undefined);

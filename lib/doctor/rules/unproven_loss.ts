@@ -8,15 +8,15 @@ import { listNames } from "../../base/human_text.ts";
 
 /** Only pings up to this age count. */
 const RECENT_S = 60;
-/** Healthy networks lose a ping now and then. So a note needs this many lost pings, and this fraction of all pings. */
+/** Even healthy networks lose the odd ping, so a note requires a minimum number and fraction of lost pings. */
 const LOST_MIN = 3;
 const RATIO_MIN = 0.02;
-/** A member is named if it is an end of at least this fraction of the lost pings. */
+/** A member is named if it is involved in at least this fraction of the lost pings. */
 const SHARE_MIN = 0.75;
 
 /**
- * @param explained the members that a finding about links or pauses names. Their links are left out.
- * @returns one note, or none.
+ * @param explained the members already named in a finding about links or pauses. Their links are ignored.
+ * @returns at most one note.
  */
 export function unprovenLoss(facts: ReportIndex, explained: ReadonlySet<string>): string[] {
   const lossOf = (links: readonly PingedLink[]) => {
@@ -54,7 +54,7 @@ function testedLinks({ reports }: ReportIndex): PingedLink[] {
   })));
 }
 
-/** Finds the link or the member that has most of the lost pings. @returns words for this place, and its links. */
+/** Finds the link or member that accounts for most of the lost pings. Returns a description of it, and its links. */
 function placeOfLoss(
   facts: ReportIndex,
   links: readonly PingedLink[],

@@ -10,7 +10,7 @@ import { isUnanswered, overAny, stuckProcess, testEvidence } from "./link_result
 /** In a network partition, the members on the other side are declared failed within this time of each other. */
 const TOGETHER_MS = 30_000;
 
-/** Finds members that answered no ping of any agent. The agents send pings over UDP and over TCP. */
+/** Finds members that answered no ping from any agent, over either UDP or TCP. */
 export function unreachable(facts: ReportIndex): Conclusion {
   const { self } = facts;
   const tests = facts.unexplainedTests();
@@ -18,7 +18,7 @@ export function unreachable(facts: ReportIndex): Conclusion {
   const silent = targets.filter((name) => !tests.some((test) => test.to === name && overAny(test)));
   const ended = silent.filter((name) => tests.some((test) => test.to === name && isRefused(test)));
   const reached = targets.filter((name) => !silent.includes(name) && name !== self.name);
-  // If this host reaches nobody, the fault is probably its own. So no other member is blamed.
+  // If this host cannot reach anyone, the problem is probably local, so don't blame other members.
   const known = reached.length === 0
     ? []
     : silent.filter((name) => !ended.includes(name) && hasOwnCause(facts, name));
@@ -27,8 +27,7 @@ export function unreachable(facts: ReportIndex): Conclusion {
     ...ended.map((name) => endedProcess(facts, name)),
     ...known.map((name) => lostHost(facts, name)),
   ];
-  // True if this host receives packets, but its own packets do not arrive. Later rules of UDP and TCP report this
-  // problem.
+  // This host receives packets, but its own packets don't arrive. The later UDP and TCP rules report that.
   const isMute = lost.length > 1 && reached.length === 0 && facts.heardFrom(self.name)!.length > 0;
   if (lost.length === 0 || isMute) return blaming(findings);
   if (reached.length === 0 && ended.length === 0 && lost.length > 1) {
@@ -40,7 +39,7 @@ export function unreachable(facts: ReportIndex): Conclusion {
   return blaming([...findings, ...lost.map((name) => lostHost(facts, name))]);
 }
 
-/** True if the host has accepted connections, or if its own pings arrive. Then the network to it is not cut. */
+/** True if the host accepted connections or its own pings arrive, which rules out a network partition. */
 function hasOwnCause(facts: ReportIndex, name: string): boolean {
   return facts.hearersOf(name).length > 0 ||
     facts.tests.some((test) => test.to === name && isUnanswered(test));
@@ -166,7 +165,7 @@ function statusEvidence(facts: ReportIndex, name: string): string[] {
   return [`The status of ${name} changed to ${member.status} ${ago} ago.`];
 }
 
-/** Reports the members that an agent lists as failed. It is for a diagnosis that cannot test why they have failed. */
+/** Reports the members that an agent lists as failed. Used when the diagnosis cannot run tests to find the cause. */
 export function failedMembers({ members }: AgentReport): Finding[] {
   return members.filter(({ status }) => status === "failed").map(({ name, address }) => ({
     code: "member-failed",
