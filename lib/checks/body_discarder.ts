@@ -9,8 +9,8 @@ import type { ClientStream } from "../platform/platform.ts";
 const BYTES_MAX = 4 * 1024 * 1024;
 const TOTAL_MS = 5_000;
 /**
- * The longest wait for more bytes. Some servers wait for the client to close the connection, and serve nobody else until
- * then. They must be free again before the next run, which comes after one second during a rollout.
+ * Maximum time to wait for more bytes. Some servers cannot serve anyone else until the client closes the connection.
+ * They must be free again before the next run, which is only one second later during a rollout.
  */
 const SILENCE_MS = 750;
 const SILENCE_SHARE = 0.75;
@@ -33,8 +33,8 @@ export class BodyDiscarder {
   }
 
   /**
-   * Closes the stream at its end, or at a limit. Never rejects.
-   * @param start the part of the response that was already read, as {@linkcode responseText} returns it.
+   * Reads until the stream ends or a size or time limit is reached, then closes it. Never rejects.
+   * @param start the part of the response that was already read, decoded by {@linkcode responseText}.
    */
   async discard(stream: ClientStream, start: string): Promise<void> {
     this.close();
@@ -44,7 +44,7 @@ export class BodyDiscarder {
     let tail = start.slice(-LAST_CHUNK.length);
     let expected = announcedBytes(head);
     for (let total = start.length; total <= BYTES_MAX;) {
-      // A body can also contain the bytes of the last chunk, but mistaking them only shortens one wait.
+      // The body may happen to contain the last-chunk marker, but a false match only shortens one wait.
       const isComplete = total >= (expected ?? Infinity) || expected === Infinity && tail === LAST_CHUNK;
       const waitMs = isComplete ? CLOSE_MS : Infinity;
       const leftMs = Math.max(0, endMs - this.#clock.nowMs());
@@ -68,7 +68,7 @@ export class BodyDiscarder {
   }
 }
 
-/** Decodes each byte as one character, so that the length of the text is a number of bytes. */
+/** Decodes each byte as one character, so that the string length equals the byte count. */
 export function responseText(bytes: Uint8Array): string {
   return new TextDecoder("latin1").decode(bytes);
 }

@@ -8,21 +8,21 @@ import type { CheckState } from "./check_state.ts";
 import { Explainer } from "./explainer.ts";
 import type { ProbePlatform } from "./probes.ts";
 
-/** A process has this time from its start to pass its check. */
+/** How long a newly started process has to pass its check. */
 const START_MS = 60_000;
 const END_STATES: readonly Explanation["process"][] = ["exited", "killed", "out-of-memory"];
-/** An orderly restart shows the process as stopped from the moment that it is told to stop. */
+/** During an orderly restart, the process is reported as stopped as soon as it is told to stop. */
 const STOP_STATES: readonly Explanation["process"][] = ["stopped", "disabled"];
 
 export class Check {
   readonly runner: CheckRunner;
   readonly explainer: Explainer;
-  /** True while the check fails only because its process has not finished its start. */
+  /** True while the check is failing only because its process is still starting up. */
   isStarting = false;
   readonly #clock: Clock;
   readonly #onChange: (before: CheckStatus) => void;
   readonly #onStartingChange: () => void;
-  /** When a run has last passed, by the monotonic clock. */
+  /** The monotonic time of the last passing run. */
   #passedMs = -Infinity;
   #hasLastRunPassed = false;
 
@@ -49,7 +49,7 @@ export class Check {
     this.explainer.clear();
   }
 
-  /** @param isExcused true if the check may fail now. */
+  /** @param isExcused true if the check is currently allowed to fail. */
   report(isExcused: boolean): ServiceCheck {
     const { name, kind, tags } = this.spec;
     const { status, reason, delayMs, runs, failures } = this.state;
@@ -80,7 +80,7 @@ export class Check {
     this.#announce(before);
   }
 
-  /** A failure is established if the process has crashed, or runs and has no start to excuse it. */
+  /** Marks the failure as established if the process crashed, or is running and no longer starting up. */
   #onExplanation(): void {
     const { state } = this;
     const process = this.explainer.newest?.process;
@@ -101,14 +101,14 @@ export class Check {
     const earliestMs = this.#clock.nowMs() - START_MS;
     if (state.status !== "failing" || state.delayMs > 0 || state.sinceMs < earliestMs) return false;
     if (spec.explain === "" || spec.mayFail || state.isEstablished) return false;
-    // A start ends only with the status, which can need a second result.
+    // Startup lasts until the status changes, which may take a second passing run.
     if (this.#hasLastRunPassed) return this.isStarting;
-    // After a boot or a reload, the first explanation decides. It comes within 5 s.
+    // After a boot or reload, assume that the process is starting until the first explanation arrives (within 5 s).
     if (newest === undefined) return this.#passedMs === -Infinity;
     return processStartedMs !== undefined && processStartedMs > Math.max(earliestMs, this.#passedMs);
   }
 
-  /** After a run that has passed, the state of the process still holds only if it tells how an earlier one has ended. */
+  /** After a passing run, the process state is stale. Keep it only if it says how an earlier process exited. */
   #explanation(): Explanation | undefined {
     const { newest } = this.explainer;
     if (newest === undefined || !this.#hasLastRunPassed || END_STATES.includes(newest.process)) return newest;

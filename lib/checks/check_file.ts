@@ -14,31 +14,36 @@ import type { DiskWatch } from "../support/disk_watch.ts";
 import { stateFileAdvice } from "../support/storage_advice.ts";
 
 const REPORTED = { serviceChecks: listOf(SERVICE_CHECK), drainedAtMs: NUMBER, drains: listOf(DRAIN) };
-/** `savedAt` has the wall clock and the time since the boot. Version 1.2.0 does not write it. */
+/** `savedAt` holds the wall-clock time and the host's uptime. Version 1.2.0 does not write it. */
 const SAVED = objectOf({ ...REPORTED, savedAt: listOf(NUMBER) }, ["drainedAtMs", "drains", "savedAt"]);
 /** The part of an agent's report that is about checks. */
 export type ChecksReport = Omit<Of<typeof SAVED>, "savedAt"> & { readonly isHeld?: boolean };
 
-/** The file is written this often, so that its age tells how long an agent was away after a crash. */
+/** The file is rewritten at this interval, so that after a crash its age shows how long the agent was down. */
 const HEARTBEAT_MS = 60_000;
-/** Older results say nothing about a service. */
+/** Saved results older than this are too stale to use. */
 const AGE_MAX_MS = 90_000;
-/** Both clocks have advanced equally unless the host has booted. The time since the boot is known in whole seconds. */
+/**
+ * Wall-clock time and uptime advance together unless the host rebooted. The comparison needs a tolerance, because
+ * uptime is only known in whole seconds.
+ */
 const CLOCKS_DIFFER_MS = 5_000;
 
 export type CheckFilePlatform = Pick<Platform, "clock" | "uptimeMs">;
 
 export class CheckFile {
-  /** What the file had when it was opened. It has the results only if nothing but the agent has restarted since. */
+  /**
+   * The file's contents when it was opened. Check results are included only after a quick restart of the agent alone.
+   */
   saved: ChecksReport = { serviceChecks: [] };
-  /** The services that the file had when it was opened, however old it was. */
+  /** The services listed in the file when it was opened, regardless of the file's age. */
   savedServices: readonly string[] = [];
   readonly #platform: CheckFilePlatform;
   readonly #heartbeat = new Timer(() => this.save());
   #hasLeft = false;
   readonly #logger: Logger;
   #file: StateFile | undefined = undefined;
-  /** Why the file could not be opened, or why the last write has failed. */
+  /** Why the file could not be opened, or why the last write failed. */
   #fault: Error | undefined = undefined;
 
   constructor(platform: CheckFilePlatform, logger: Logger) {
@@ -46,7 +51,10 @@ export class CheckFile {
     this.#logger = logger;
   }
 
-  /** A failure is logged, and does not prevent the start. @param report returns what to write. */
+  /**
+   * Failures are logged, and don't prevent the agent from starting.
+   * @param report returns the data to save.
+   */
   async open(path: string, disk: Pick<DiskWatch, "open">, report: () => ChecksReport) {
     const storage = await disk.open(path, { mode: 0o600 }).catch((error) => this.#onWritten(error));
     if (storage === undefined) return;
@@ -71,7 +79,10 @@ export class CheckFile {
     });
   }
 
-  /** Replaces the file. After a failure, it is tried again. @param done receives the error of the first attempt. */
+  /**
+   * Rewrites the file, and retries on failure.
+   * @param done receives the first attempt's error, if any.
+   */
   save(done?: (error?: Error) => void): void {
     if (this.#file === undefined) return done?.(this.#fault);
     this.#platform.clock.arm(this.#heartbeat, HEARTBEAT_MS);
@@ -80,7 +91,7 @@ export class CheckFile {
     if (done !== undefined) this.#file.sync(done);
   }
 
-  /** @param hasLeft true after a leave. The host is about to stop then, or to be changed. */
+  /** @param hasLeft true if the agent left the cluster, which means that the host is about to be stopped or changed. */
   close(hasLeft: boolean): void {
     this.#hasLeft = hasLeft;
     if (this.#heartbeat.armed) this.save();

@@ -5,31 +5,31 @@ import { BodyDiscarder } from "./body_discarder.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import { probe, type ProbePlatform } from "./probes.ts";
 
-/** The longest interval while a rollout observes the service. */
+/** Maximum check interval while a rollout is observing the service. */
 const SHORT_INTERVAL_MS = 1_000;
 
 /**
- * Each run has a result after its timeout at the latest. At most one probe runs at a time: if a probe cannot be ended, for
- * example because it waits for a lost disk, the next runs wait for it, and fail by their timeouts.
+ * Every run produces a result within its timeout. At most one probe runs at a time. If a probe cannot be killed, for
+ * example because it is blocked on a dead disk, later runs wait for it and time out.
  */
 export class CheckRunner {
   readonly #spec: CheckSpec;
   readonly #platform: ProbePlatform;
   readonly #onResult: (failure: string) => void;
   readonly #bodies: BodyDiscarder;
-  /** Ends the present run, or begins the next one. */
+  /** Times out the current run, or starts the next run. */
   readonly #timer = new Timer(() => {
     if (this.#run === undefined) this.#begin();
     else this.#end(`no result within ${formatGoDuration(this.#spec.timeoutMs)}`);
   });
-  /** The run that has no result yet. */
+  /** The run in progress. */
   #run: AbortController | undefined = undefined;
   #beganMs = 0;
   #shortIntervalUntilMs = -Infinity;
   #isProbing = false;
   #nextResult: PromiseWithResolvers<void> | undefined = undefined;
 
-  /** @param onResult receives the reason of a failure, or "". */
+  /** @param onResult receives the failure reason, or "" if the run passed. */
   constructor(spec: CheckSpec, platform: ProbePlatform, onResult: (failure: string) => void) {
     this.#spec = spec;
     this.#platform = platform;
@@ -37,14 +37,14 @@ export class CheckRunner {
     this.#bodies = new BodyDiscarder(platform.clock, spec.intervalMs);
   }
 
-  /** Begins a new run in place of the present one. Resolves after its result, or at {@linkcode stop}. */
+  /** Aborts any current run and starts a new one. Resolves when it has a result, or on {@linkcode stop}. */
   runNow(): Promise<void> {
     this.#begin();
     this.#nextResult ??= Promise.withResolvers();
     return this.#nextResult.promise;
   }
 
-  /** Shortens the interval for this time. */
+  /** Shortens the check interval for the next `forMs`. */
   shortenInterval(forMs: number): void {
     this.#shortIntervalUntilMs = this.#platform.clock.nowMs() + forMs;
     if (this.#run === undefined) this.#schedule();

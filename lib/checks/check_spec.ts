@@ -21,7 +21,7 @@ export interface CheckSpec {
   readonly name: string;
   readonly tags: Tags;
   readonly kind: typeof KINDS[number];
-  /** The URL, the address or the command. It can contain secrets, so no message quotes it. */
+  /** The URL, address or command. It may contain secrets, so never quote it in a message. */
   readonly target: string;
   /** The command whose output says why the check fails; "" if there is none. */
   readonly explain: string;
@@ -33,7 +33,7 @@ export interface CheckSpec {
   /** The values can be secrets. */
   readonly headers: Readonly<Record<string, string>>;
   readonly skipsVerify: boolean;
-  /** The next three are "" if they are not set. */
+  /** This field and the next two are "" if unset. */
   readonly serverName: string;
   readonly caFile: string;
   /** The content of `caFile`. */

@@ -1,58 +1,64 @@
 /** Tracks a health check's results and decides whether the check counts as passing or failing. */
 import { type CheckStatus, STEADY_MS } from "../report/service_checks.ts";
 
-/** A check flaps if it has begun to fail this often in {@linkcode FLAP_MEMORY_MS}. */
+/** A check is flapping if it went from passing to failing this many times within {@linkcode FLAP_MEMORY_MS}. */
 const FLAP_THRESHOLD = 3;
 const FLAP_MEMORY_MS = 600_000;
-/** A check that flaps must pass for this time. Each further failure doubles the time, up to 160 s. */
+/** How long a flapping check must keep passing to recover. Each additional failure doubles this, up to 160 s. */
 const FIRST_DELAY_MS = 5_000;
 const FAILURE_STARTS_MAX = FLAP_THRESHOLD + 5;
 
-/** All times are those of the monotonic clock. */
+/** All times are monotonic. */
 export class CheckState {
   status: CheckStatus;
   /** When the status last changed. */
   sinceMs: number;
-  /** The reason of the last failed run; "" while the status is not `failing`. */
+  /** The most recent failure reason, or "" if the status is not `failing`. */
   reason: string;
-  /** True if the present failure is known not to come from an orderly restart. A later start does not excuse it. */
+  /**
+   * True once an orderly restart is ruled out as the cause of the current failure. Restarting the process later does
+   * not excuse the failure.
+   */
   isEstablished = false;
-  /** The numbers of all runs and of the failed runs. */
+  /** The total number of runs, and the number that failed. */
   runs = 0;
   failures = 0;
-  /** How many results in a row contradict the status, and the time of the first one. */
+  /** The number of consecutive results that contradict the status, and when that streak began. */
   #streak = 0;
   #streakMs = 0;
-  /** When the check began to fail, the newest first. At most FAILURE_STARTS_MAX entries. */
+  /** When each recent failure began, newest first. At most FAILURE_STARTS_MAX entries. */
   #failureStartsMs: number[] = [];
   #isFirst = true;
 
-  /** The arguments say what counts until the first result. */
+  /** The arguments set the initial state, which applies until the first result. */
   constructor(status: CheckStatus, sinceMs: number, reason = "") {
     this.status = status;
     this.sinceMs = sinceMs;
     this.reason = reason;
   }
 
-  /** How long a failing check must pass before its tags return; 0 unless it flaps. */
+  /** How long a failing check must keep passing before its tags are restored. 0 unless the check is flapping. */
   get delayMs(): number {
     const excess = this.#failureStartsMs.length - FLAP_THRESHOLD;
     return this.status !== "failing" || excess < 0 ? 0 : FIRST_DELAY_MS * 2 ** excess;
   }
 
-  /** How often the check has begun to fail, if it flaps; otherwise 0. */
+  /** The number of recent transitions to failing, or 0 if the check is not flapping. */
   flapsAt(nowMs: number): number {
     const { length } = this.#failureStartsMs;
     return length >= FLAP_THRESHOLD && nowMs - this.sinceMs < STEADY_MS ? length : 0;
   }
 
-  /** Forgets the flapping, and lets the next result count at once. */
+  /** Clears the flapping history, and makes the next result take effect immediately. */
   reset(): void {
     this.#isFirst = true;
     this.#failureStartsMs = [];
   }
 
-  /** @param failure "" if the run has passed. @returns true if the status has changed. */
+  /**
+   * @param failure "" if the run passed.
+   * @returns true if the status changed.
+   */
   onResult(failure: string, threshold: number, nowMs: number): boolean {
     const status = failure === "" ? "passing" : "failing";
     const isFirst = this.#isFirst;

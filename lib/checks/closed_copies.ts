@@ -11,12 +11,12 @@ import type { Platform } from "../platform/platform.ts";
 import type { CheckSpec } from "./check_spec.ts";
 import { connectionFault, endpointOf } from "./probes.ts";
 
-/** A host refuses its own connections at once. A diagnosis leaves 0.8 s for this trial. */
+/** A local connection is refused immediately. The doctor allows 0.8 s for the whole test. */
 const CONNECT_MS = 350;
 
 /**
- * Connects to the published address of each passing copy whose check connects to the same port at another address.
- * @param advertised behind address translation, it says nothing that the host itself cannot reach this address.
+ * Tries the published address of each passing copy whose check uses the same port on a different address.
+ * @param advertised tested only if it is a local address. Behind NAT, a host's failure to reach it proves nothing.
  */
 export async function findClosedCopies(
   { specs, copies }: { readonly specs: readonly CheckSpec[]; readonly copies: readonly ServiceCopy[] },
@@ -37,7 +37,7 @@ export async function findClosedCopies(
       .find(({ port }) => portsOf(value).includes(port));
     if (checked === undefined || isAdvertised(checked.host)) return [];
     const faultAt = (host: string) => connectionFault({ host, port: checked.port }, CONNECT_MS, platform);
-    // The second connection tells such a service from one that has ended since the last run of its check.
+    // Also connect to the check's address, to rule out a service that exited after its last check.
     const isClosed = (await faultAt(advertised.host)).includes("refused") &&
       await faultAt(checked.host) === "";
     return isClosed ? [{ service, address: joinHostPort(advertised.host, checked.port) }] : [];

@@ -5,10 +5,13 @@ import { encodeMeta, encodeTags, readCopies } from "../serf/members/tags.ts";
 import { ConfigError } from "../support/config_error.ts";
 import type { CheckSpec, Tags } from "./check_spec.ts";
 
-/** If several checks have the tag of a copy, the first of their states in this list counts. DNS can fall back on a failing copy. */
+/**
+ * If several checks share a copy's tag, the state that comes first in this list wins. Note that DNS can fall back to a
+ * failing copy.
+ */
 const PRECEDENCE: readonly CopyState[] = ["drained", "standby", "unknown", "failing", "passing"];
 
-/** @param stateOf what one check says about one of its tags. */
+/** @param stateOf returns the state of one tag according to one check. */
 export function copiesOf(
   specs: readonly CheckSpec[],
   stateOf: (index: number, service: string, value: string) => CopyState,
@@ -29,15 +32,16 @@ export function copiesOf(
   );
 }
 
-/** The tags that the checks give if all pass. */
+/** The tags that are published when every check passes. */
 export function allTagsOf(specs: readonly CheckSpec[]): Tags {
   return tagsOf(copiesOf(specs, () => "passing"));
 }
 
 /**
- * Makes sure that all checks can pass at the same time: the values of one tag are ports, and all tags fit.
- * @param own the tags of the agent that depend on no check.
- * @throws {ConfigError} that names the tag, or says how long the tags are.
+ * Verifies that all checks can pass at the same time: a tag may have several values only if they are ports, and the
+ * tags must fit within the size limit.
+ * @param own the agent's tags that don't depend on a check.
+ * @throws {ConfigError} with the name of the offending tag, or the total size of the tags.
  */
 export function validateTags(specs: readonly CheckSpec[], own: Tags, protocol: number): void {
   const first = new Map<string, string>();
@@ -64,7 +68,7 @@ export function validateTags(specs: readonly CheckSpec[], own: Tags, protocol: n
   );
 }
 
-/** False if the states of the copies do not fit behind the tags, while all checks pass or while all fail. */
+/** True if the copy states fit in the metadata after the tags, both when all checks pass and when all fail. */
 export function statesFitInMeta(specs: readonly CheckSpec[], own: Tags, protocol: number): boolean {
   return (["passing", "failing"] as const).every((state) => {
     const copies = copiesOf(specs, () => state);

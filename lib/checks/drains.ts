@@ -10,7 +10,7 @@ import { ALL, covers, type Hold } from "./targets.ts";
 export class Drains {
   holds: readonly Hold[] = [];
   readonly #clock: Clock;
-  /** When each drain began, by the monotonic clock. Only services and copies that were configured then can be targets. */
+  /** The monotonic start time of each drain. Only services and copies configured at that time can be targets. */
   readonly #sinceMs = new Map<string, number>();
 
   constructor(clock: Clock, { drainedAtMs, drains = [] }: Partial<ChecksReport>) {
@@ -26,7 +26,7 @@ export class Drains {
     return [...this.#sinceMs.keys()];
   }
 
-  /** The hold that decides the state of this copy. A drain comes before a failure. */
+  /** The hold that determines this copy's state. A draining hold takes precedence over a failing hold. */
   holdOf(service: string, value: string): Hold | undefined {
     const holds = this.holds.filter(({ targets, except = [] }) =>
       !except.includes(service) && targets.some((target) => covers(target, service, value))
@@ -39,14 +39,14 @@ export class Drains {
     return this.#sinceMs.keys().some((target) => covers(target, service, value));
   }
 
-  /** The drains that `serf drain -off` ends: that of the target, and those within it. */
+  /** The drains that `serf drain -off` ends for this target: its own drain, and any narrower drains within it. */
   within(target: string): string[] {
     return this.targets.filter((other) =>
       target === ALL || other === target || other.startsWith(`${target}=`)
     );
   }
 
-  /** @returns false if this drain exists already. */
+  /** @returns false if the target is already drained. */
   begin(target: string): boolean {
     if (this.#sinceMs.has(target)) return false;
     this.#sinceMs.set(target, this.#clock.nowMs());

@@ -13,9 +13,9 @@ import { readableOutput } from "../support/last_line.ts";
 import { OutputTail } from "../support/output_tail.ts";
 
 const TIMEOUT_MS = 5_000;
-/** The shortest time from the start of one run to the start of the next. A check can fail five times a second. */
+/** Minimum interval between runs, from start to start. A check can fail five times a second. */
 const THROTTLE_MS = 3_000;
-/** The time between two runs while a failure is new, and later. */
+/** The interval between runs while a failure is new, and once it is older than NEW_FAILURE_MS. */
 const EARLY_INTERVAL_MS = 10_000;
 const LATE_INTERVAL_MS = 60_000;
 const NEW_FAILURE_MS = 120_000;
@@ -25,33 +25,33 @@ const LINE_LENGTH_MAX = 300;
 
 type ExplainerPlatform = Pick<Platform, "clock" | "runScript">;
 
-/** At most one command runs at a time, even if it cannot be ended. A request that comes too early waits for its turn. */
+/** At most one command runs at a time, even if it cannot be killed. Requests that come too soon are delayed. */
 export class Explainer {
   /** The result of the last run. */
   newest: Explanation | undefined = undefined;
-  /** When the process was started, by the monotonic clock. Undefined unless the last run has said that it runs. */
+  /** The monotonic start time of the service's process. Defined only if the last run reported it as running. */
   processStartedMs: number | undefined = undefined;
   readonly #command: string;
   readonly #onResult: () => void;
   readonly #platform: ExplainerPlatform;
   readonly #due = new Timer(() => this.#beginIfDue());
   readonly #timeout = new Timer(() => this.#end(`timed out after ${formatGoDuration(TIMEOUT_MS)}`));
-  /** The run that has no result yet. */
+  /** The run in progress. */
   #run: { readonly abort: AbortController; readonly output: OutputTail } | undefined = undefined;
   #beganMs = -Infinity;
   #hasProcess = false;
   #isRequested = false;
-  /** Undefined while the explanation needs no renewal. */
+  /** Undefined while the explanation doesn't need refreshing. */
   #failingSinceMs: number | undefined = undefined;
 
-  /** @param command "" if the check has none. Nothing runs then. */
+  /** @param command "" if the check has no `explain` command, in which case nothing runs. */
   constructor(command: string, platform: ExplainerPlatform, onResult: () => void) {
     this.#onResult = onResult;
     this.#command = command;
     this.#platform = platform;
   }
 
-  /** Explains the failure that has begun at this time of the monotonic clock, and renews the explanation. */
+  /** Explains the failure that began at the given monotonic time, and refreshes the explanation periodically. */
   follow(failingSinceMs: number): void {
     this.#failingSinceMs = failingSinceMs;
     const isExplained = this.#beganMs >= failingSinceMs && (this.newest ?? this.#run) !== undefined;
@@ -59,18 +59,18 @@ export class Explainer {
     else this.request();
   }
 
-  /** Ends the renewals, and keeps the result. */
+  /** Stops refreshing, but keeps the last result. */
   pause(): void {
     this.#failingSinceMs = undefined;
   }
 
-  /** Asks for a run that begins now or later. */
+  /** Requests a new run as soon as possible. A run that is already in progress does not count. */
   request(): void {
     this.#isRequested = this.#command !== "";
     this.#beginIfDue();
   }
 
-  /** Ends the command, and forgets the result and the request. */
+  /** Kills the command, and discards the result and any pending request. */
   clear(): void {
     this.#platform.clock.disarm(this.#due);
     this.#platform.clock.disarm(this.#timeout);
@@ -91,7 +91,7 @@ export class Explainer {
     else void this.#runCommand();
   }
 
-  /** The time from the start of the last run to that of the next one; undefined if none is wanted. */
+  /** The interval between the last run and the next, from start to start. Undefined if no run is needed. */
   #intervalMs(): number | undefined {
     if (this.#isRequested) return THROTTLE_MS;
     if (this.#failingSinceMs === undefined || this.#command === "") return undefined;
@@ -111,7 +111,7 @@ export class Explainer {
     const failure = await this.#platform.runScript(this.#command, options)
       .then(({ failure }) => failure, errorText);
     this.#hasProcess = false;
-    // `systemctl status` exits with 3 for a dead service, so a failure matters only without output.
+    // `systemctl status` exits with 3 for a dead service, so report a failure only if there was no output.
     const noOutputText = failure === undefined ? "printed nothing" : `failed: ${failure}`;
     if (run === this.#run) this.#end(linesOf(run.output).length === 0 ? noOutputText : "");
     this.#beginIfDue();
@@ -137,7 +137,10 @@ export class Explainer {
   }
 }
 
-/** Keeps indentation. Doesn't hide the command's arguments, because they name the service, which also appears in its log. */
+/**
+ * Preserves indentation. Doesn't redact the command's arguments, because they contain the service name, which also
+ * appears in its log.
+ */
 function linesOf(output: OutputTail): string[] {
   const bytes = output.bytes();
   const lines = readableOutput(bytes, []).toWellFormed().split("\n")

@@ -24,10 +24,10 @@ export class HostServices {
   #state: "new" | "running" | "stopped" = "new";
   #holds: readonly Hold[] = [];
   #activity = NO_ACTIVITY;
-  /** The gossip of the last change of the holds or the activity. */
+  /** Resolves when the latest change to the holds or the activity has been gossiped. */
   #sent = Promise.resolve();
 
-  /** @param snapshotPath "" if nothing may be saved beside the snapshot. */
+  /** @param snapshotPath "" to disable saving state next to the snapshot. */
   constructor(context: ServicesContext, snapshotPath: string) {
     this.#context = context;
     this.#snapshotPath = snapshotPath;
@@ -56,7 +56,7 @@ export class HostServices {
     return this.#checks?.deploymentTags ?? new Map();
   }
 
-  /** Loads the checks, and gives them their last results. Only the first call does that. */
+  /** Loads the checks and restores their saved results. Later calls return the same promise. */
   open(specs: readonly CheckSpec[]): Promise<ServiceChecks> {
     this.#opened ??= this.#open(specs);
     return this.#opened;
@@ -97,7 +97,7 @@ export class HostServices {
     return this.#sent;
   }
 
-  /** The services of which these targets include a copy. */
+  /** The names of the services that have a copy covered by these targets. */
   namesOf(targets: readonly string[]): string[] {
     const tags = this.#checks?.specs.flatMap((spec) => [...spec.tags]) ?? [];
     return [
@@ -107,7 +107,7 @@ export class HostServices {
     ];
   }
 
-  /** The services that are in DNS now, and would not be during a drain of these targets. */
+  /** The services that would disappear from DNS if these targets were drained. */
   tagsLostBy(targets: readonly string[]): string[] {
     const kept = tagsOf(
       this.copies.filter(({ service, value }) => !targets.some((each) => covers(each, service, value))),
@@ -115,7 +115,7 @@ export class HostServices {
     return this.serving.filter((service) => !kept.has(service));
   }
 
-  /** Why one of these targets fails; "" if none does. */
+  /** Why one of these targets is failing, or "" if none is. */
   failureOf(targets: readonly string[]): string {
     return this.#checks?.failureOf(targets) ?? "";
   }
@@ -135,7 +135,7 @@ export class HostServices {
     return this.#checks?.rerunChecks(targets) ?? Promise.resolve([]);
   }
 
-  /** Runs the checks of these targets often for this time, so that a failure shows within it. */
+  /** Checks these targets more frequently for the next `forMs`, so that a failure is detected within that period. */
   observe(targets: readonly string[], forMs: number): void {
     this.#checks?.observe(targets, forMs);
   }

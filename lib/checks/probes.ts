@@ -11,14 +11,14 @@ import type { CheckSpec } from "./check_spec.ts";
 
 export type ProbePlatform = Pick<Platform, "clock" | "dialStream" | "startTls" | "runScript">;
 
-/** The end of a command's output that is kept, for its last line. */
+/** How much of the end of a command's output to keep. Only the last line is needed. */
 const OUTPUT_BYTES_MAX = 2_048;
-/** The limit for all that a server sends before its final status. */
+/** Maximum number of bytes that a server may send before its final status. */
 const ANSWER_BYTES_MAX = 65_536;
-/** An error about a certificate can list all names in it. */
+/** A certificate error can be long, because it may list every name in the certificate. */
 const REASON_LENGTH_MAX = 200;
 
-/** Django, Rails and RFC 9110 refuse a request for an unknown domain with these. */
+/** The statuses that Django, Rails and RFC 9110 use to reject a request for an unknown domain. */
 const WRONG_HOST_STATUSES = [400, 403, 421];
 /** Changing this text changes the `cause` label of `serf_check_failure_info`. */
 const HOST_ADVICE = "If it needs its domain in the header Host, repeat 'serf app add' with -host=DOMAIN";
@@ -28,9 +28,9 @@ const INTERIM = /^(?:HTTP\/1\.[01] 1(?!01)\d\d\b[^\n]*\n(?:[^\r\n][^\n]*\n)*\r?\
 const STATUS = /^HTTP\/1\.[01] (\d{3})[ \r\n]/;
 
 /**
- * @param canceled closes the connection, or ends the processes of the command.
+ * @param canceled closes the connection, or kills the command's processes.
  * @param bodies takes over the connection of an HTTP check once the status has arrived.
- * @returns why the check has failed, without a secret of its target; "" if it has passed. Never rejects.
+ * @returns the failure reason, without any secrets from the check's target, or "" if the check passed. Never rejects.
  */
 export function probe(
   spec: CheckSpec,
@@ -58,7 +58,7 @@ export function endpointOf({ kind, target }: Pick<CheckSpec, "kind" | "target">)
   return { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || (protocol === "https:" ? 443 : 80)) };
 }
 
-/** Opens a connection, and closes it at once. @returns why that has failed; "" if it has not. */
+/** Opens a connection and closes it immediately. Returns the error text, or "" on success. */
 export async function connectionFault(
   { host, port }: Endpoint,
   timeoutMs: number,
@@ -86,7 +86,7 @@ const PROBES: Readonly<Record<CheckSpec["kind"], typeof probe>> = {
     return failure === undefined ? "" : explainFailure(failure, output.bytes(), target);
   },
 
-  // `fetch` does not fit. It obeys HTTP_PROXY, refuses some ports, and cannot accept every certificate.
+  // We can't use `fetch`: it honors HTTP_PROXY, blocks some ports, and cannot skip certificate verification.
   async http(spec, platform, canceled, bodies) {
     const { target, timeoutMs, headers, skipsVerify, serverName, authorities } = spec;
     const url = new URL(target);
@@ -126,7 +126,7 @@ function requestFor(
   { host, pathname, search, username, password }: URL,
   own: CheckSpec["headers"],
 ): Uint8Array {
-  // A URL has only ASCII. btoa() takes one character for each byte.
+  // A URL contains only ASCII. Decode each escape to a single character, because btoa() expects one per byte.
   const user = `${username}:${password}`
     .replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
   const usual = {

@@ -24,16 +24,19 @@ export interface ChecksContext {
   readonly platform: ProbePlatform & CheckFilePlatform;
   readonly disk: Pick<DiskWatch, "open">;
   readonly logger: Logger;
-  /** Gossips {@linkcode ServiceChecks.copies} and their tags. Resolves when they are sent. */
+  /** Gossips {@linkcode ServiceChecks.copies} and their tags. Resolves once they have been sent. */
   publish(): Promise<void>;
-  /** Writes a change into the history. @param name of the check, or the target of the drain. */
+  /**
+   * Records a change in the history.
+   * @param name the name of the check or service, or the drain's target.
+   */
   record(change: CheckChange, name: string, reason: string): void;
 }
 
 export interface CheckResult {
   readonly name: string;
   readonly services: readonly string[];
-  /** "" if the check has passed. */
+  /** "" if the check passed. */
   readonly failure: string;
   readonly threshold: number;
 }
@@ -43,17 +46,17 @@ export class ServiceChecks {
   readonly #file: CheckFile | undefined;
   readonly #drains: Drains;
   #checks: readonly Check[] = [];
-  /** The tags of the agent at the last reload. A check without a result does not take them away. */
+  /** The agent's tags at the last reload. They stay published while their check has no result yet. */
   #tagsAtReload: Tags = new Map();
-  /** For each call that ends drains and waits for new results: the targets that were drained again meanwhile. */
+  /** One list for each undrain that is waiting for fresh results, with the targets drained again in the meantime. */
   readonly #pendingUndrains = new Set<string[]>();
-  /** The targets at which deployments are at work, and when the first of them began. */
+  /** The targets that are being deployed, and when the first of those deployments began. */
   #deploying = { targets: [] as readonly string[], sinceMs: 0 };
   #isRunning = false;
 
   /**
-   * Restores the drains, and the last results of `specs`. Runs no check before {@linkcode start}.
-   * @param snapshotPath "" if nothing is saved.
+   * Restores the drains and the saved results for `specs`. No check runs until {@linkcode start} is called.
+   * @param snapshotPath "" to disable saving.
    */
   static async open(context: ChecksContext, snapshotPath: string, specs: readonly CheckSpec[]) {
     const { clock } = context.platform;
@@ -104,8 +107,8 @@ export class ServiceChecks {
   }
 
   /**
-   * The tags that count for deployments. A failing or held host must get its repair, so only the drain of an operator and
-   * a check with `may_fail` take a tag away.
+   * The tags that deployments use to select this host. A failing or held host must still be able to receive a fix, so a
+   * tag is omitted only if an operator drained it or its `may_fail` check is not passing.
    */
   get deploymentTags(): Tags {
     return tagsOf(copiesOf(this.specs, (index, service, value) => {
@@ -143,7 +146,7 @@ export class ServiceChecks {
     this.#file?.close(hasLeft);
   }
 
-  /** @throws {Error} if a check has one of the tags. */
+  /** @throws {Error} if any of these tags belongs to a check. */
   rejectCheckTags(keys: readonly string[]): void {
     for (const { name, tags } of this.specs) {
       const key = keys.find((each) => tags.has(each));
@@ -160,9 +163,9 @@ export class ServiceChecks {
   }
 
   /**
-   * Takes the checks of a reload. An unchanged check is not disturbed. Any other runs at once, and until its first result,
-   * its tags stay as they are. The caller publishes the tags.
-   * @param present all tags that the agent has now.
+   * Applies the checks from a config reload. Unchanged checks are left alone. A new or changed check runs immediately,
+   * and its tags stay as they are until its first result. The caller must publish the tags.
+   * @param present all of the agent's current tags.
    */
   replace(specs: readonly CheckSpec[], present: Tags): void {
     const old = this.#checks;
@@ -183,10 +186,10 @@ export class ServiceChecks {
   }
 
   /**
-   * Begins or ends drains. Resolves when the tags are sent and the drains are saved.
-   * @param targets services and copies; none for all.
-   * @returns what the user should know.
-   * @throws {Error} that says whether the agent is drained.
+   * Starts or ends drains. Resolves once the tags have been sent and the drains saved.
+   * @param targets services and copies. An empty list means all services.
+   * @returns warnings for the user.
+   * @throws {Error} with a message that says whether the agent is drained.
    */
   async drain(isOn: boolean, targets: readonly string[] = []): Promise<string[]> {
     const unknown = targets.find((target) =>
@@ -224,7 +227,7 @@ export class ServiceChecks {
     ];
   }
 
-  /** Why a check of these services fails and is not allowed to, or why a hold lets them fail; "" otherwise. */
+  /** Why a required check for these services is failing, or why a hold marks them as failing. Otherwise "". */
   failureOf(targets: readonly string[]): string {
     const checks = this.#checks.filter(({ spec }) => this.#isRequiredFor(spec, targets));
     const [failing] = this.#failing(targets);
@@ -233,12 +236,12 @@ export class ServiceChecks {
     return holds.find((hold) => hold?.failure)?.failure ?? "";
   }
 
-  /** Runs the commands `explain` of the failing checks of these services again. */
+  /** Reruns the `explain` command of each failing check for these services. */
   explain(targets: readonly string[]): void {
     if (this.#isRunning) { for (const { explainer } of this.#failing(targets)) explainer.request(); }
   }
 
-  /** The newest output of `explain` for the first failing check of these services that has any; no lines otherwise. */
+  /** The latest `explain` output from the first failing check for these services that has any. Otherwise empty. */
   explanationOf(targets: readonly string[]): readonly string[] {
     return this.#failing(targets).find(({ explainer }) => explainer.newest)?.explainer.newest?.lines ?? [];
   }
@@ -253,13 +256,13 @@ export class ServiceChecks {
     const savedBefore = JSON.stringify(this.#savedReport());
     this.#drains.holds = holds;
     if (!this.#isRunning) return;
-    // The history has left out these failures so far.
+    // Record the failures that were kept out of the history during the hold.
     for (
       const { spec, state } of held.filter(({ spec }) => !this.#isFailureAllowed(spec) && !this.#isHeld(spec))
     ) {
       if (state.status === "failing") this.#context.record("check-failed", spec.name, state.reason);
     }
-    // A deployment without a drain changes nothing in the file, and each replacement syncs the disk twice.
+    // Avoid needless writes, which cost two disk syncs each. A deployment without a drain doesn't change the file.
     if (JSON.stringify(this.#savedReport()) !== savedBefore) this.#file?.save();
   }
 
@@ -267,7 +270,10 @@ export class ServiceChecks {
     if (this.#isRunning) { for (const { runner } of this.#checksOf(targets)) runner.shortenInterval(forMs); }
   }
 
-  /** Runs the checks of these services at once, and lets their results count. @returns the results of the required checks. */
+  /**
+   * Runs the checks for these services now, and applies the results regardless of `threshold`.
+   * @returns the results of the required checks.
+   */
   async rerunChecks(targets: readonly string[]): Promise<CheckResult[]> {
     const results = await Promise.all(
       this.#checksOf(targets).map(async ({ spec, state, runner }) => {
@@ -293,7 +299,7 @@ export class ServiceChecks {
     return { serviceChecks, ...this.#drains.report(), ...isHeld && { isHeld } };
   }
 
-  /** A held service must not be in DNS after a restart, even for a moment. So its check is saved without a result. */
+  /** Omits the check results of held services, so that a restart cannot put them into DNS even briefly. */
   #savedReport(): ChecksReport {
     const report = this.report();
     const isUnheld = ({ tags }: ServiceCheck) =>
@@ -322,7 +328,10 @@ export class ServiceChecks {
       );
   }
 
-  /** A check that was failing before a deployment began does not fail because of it. */
+  /**
+   * True if a deployment is the reason why this copy is drained or failing. A check that was already failing before the
+   * deployment began does not count.
+   */
   #isDeploying({ service, value, state }: ServiceCopy): boolean {
     if (state === "drained") return !this.#drains.covers(service, value);
     const { targets, sinceMs } = this.#deploying;
@@ -335,7 +344,7 @@ export class ServiceChecks {
     return [...tags].some((tag) => this.#drains.holdOf(...tag)?.failure === "");
   }
 
-  /** The checks of the copies that a target of each list includes. */
+  /** The checks for the copies that are covered by every one of the target lists. */
   #checksOf(...lists: (readonly string[])[]): Check[] {
     return this.#checks.filter(({ spec }) =>
       [...spec.tags].some((tag) => lists.every((targets) => targets.some((target) => covers(target, ...tag))))
@@ -353,7 +362,7 @@ export class ServiceChecks {
     }
   }
 
-  /** A service is often restarted during a drain. So only a new result shows whether it is ready. */
+  /** Reruns the checks first. Services are often restarted while drained, so only a fresh result shows readiness. */
   async #endDrains(targets: readonly string[]): Promise<void> {
     const redrained: string[] = [];
     this.#pendingUndrains.add(redrained);
@@ -372,7 +381,7 @@ export class ServiceChecks {
   #create(spec: CheckSpec, state: CheckState): Check {
     const onStartingChange = () => {
       this.#context.publish().catch(() => {});
-      // The next agent must know whether the failure was excused.
+      // After a restart, the agent needs to know whether the failure was excused.
       this.#file?.save();
     };
     const onChange = (before: CheckState["status"]) => this.#onChange(spec, state, before);

@@ -8,17 +8,17 @@ export const ALL = "";
 /** A deployment keeps these targets out of DNS. */
 export interface Hold {
   readonly targets: readonly string[];
-  /** The services that it leaves out, although a target includes them. */
+  /** Services that are exempt from the hold, even if a target covers them. */
   readonly except?: readonly string[];
-  /** Why they count as failing; "" if they count as drained. */
+  /** Why the targets count as failing, or "" if they count as drained. */
   readonly failure: string;
 }
 
-/** What the deployments on this host mean for its services, beside the holds. */
+/** How the deployments on this host affect its services, apart from holds. */
 export interface DeploymentActivity {
-  /** The targets whose checks a rollout or a catch-up that has begun will wait for. */
+  /** The targets whose checks a running rollout or catch-up will wait for. */
   readonly deploying: readonly string[];
-  /** The retained names whose last run has failed. */
+  /** The names of the retained events whose last run failed. */
   readonly failed: readonly string[];
 }
 
