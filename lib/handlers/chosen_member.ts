@@ -16,7 +16,7 @@ import { hasTags } from "./event_handler.ts";
 export interface Candidate extends Pick<ListedMember, "name" | "tags" | "status"> {
   /** The Lamport time of the member's last join or leave; 0 if it is unknown. */
   readonly statusTime: LamportTime;
-  /** When the member last left or failed, in milliseconds of the monotonic clock; 0 for never. */
+  /** The monotonic time when the member last left or failed, in milliseconds. 0 if it never has. */
   readonly goneMs: number;
 }
 
@@ -31,9 +31,9 @@ export interface ClusterView {
 /**
  * Returns the part of an event that the local node must handle.
  *
- * One member event can be about several members, such as three failed members. On another node, the same three failures
- * can be in two events, because each node groups the failures itself. So a node is chosen for each failed member
- * separately.
+ * A member event can cover several members, such as three that failed. Each node coalesces events independently, so
+ * another node may see the same three failures as two events. A node is therefore chosen separately for each member in
+ * the event.
  *
  * @param tags only members with these tags are candidates.
  * @returns undefined if other members handle the whole event.
@@ -60,13 +60,13 @@ export function localShare(
 }
 
 /**
- * True if `self` must handle the join of `joined`. One of the candidates that are older than `joined` handles the join.
- * A new member also receives join events for all older members. The new member must not handle these joins again.
+ * True if `self` must handle the join of `joined`. A join is handled by one of the candidates older than `joined`. This
+ * is because a new member receives join events for all existing members, and must not handle those joins again.
  *
  * If no other candidate is older, there are two cases:
- * - `joined` was the first candidate. It has handled its own join at its start.
- * - `joined` is not a candidate, or it returns after a failure and receives no event about its own return. Then the
- *   oldest of the other candidates handles the join.
+ * - `joined` was the first candidate, and handles its own join at startup.
+ * - `joined` is not a candidate, or is returning after a failure and gets no event for its own return. The oldest of
+ *   the other candidates then handles the join.
  */
 function handlesJoin(
   joined: Candidate,
@@ -85,7 +85,7 @@ function handlesJoin(
   return isOldest && isChosen(self, rest, event, ({ statusTime }) => statusTime === self.statusTime);
 }
 
-/** True if no other member for which `isEligible` returns true has a lower hash than `self`. */
+/** True if `self` has a lower hash than every other eligible member. */
 function isChosen(
   self: Candidate,
   others: readonly Candidate[],

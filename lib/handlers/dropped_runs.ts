@@ -25,7 +25,7 @@ export interface DroppedRun {
   readonly cause: keyof typeof CAUSES;
 }
 
-/** The dropped runs of one script that the log does not mention yet. */
+/** One script's dropped runs that have not been logged yet. */
 interface UnloggedDrops extends Pick<DroppedRun, "command" | "cause"> {
   count: number;
   /** At most NAMED_MAX + 1 entries. */
@@ -48,7 +48,7 @@ export class DroppedRuns {
     this.#metrics = metrics;
   }
 
-  /** Counts one run. Call {@linkcode flushLog} or {@linkcode flushLogThrottled} after the last one. */
+  /** Counts one dropped run. Call {@linkcode flushLog} or {@linkcode flushLogThrottled} after adding a batch. */
   add(command: string, sender: string, cause: DroppedRun["cause"]): void {
     this.#metrics.counter("agent.handlers.dropped", 1);
     const key = `${cause} ${command}`;
@@ -59,7 +59,7 @@ export class DroppedRuns {
     this.onDropped({ sender, command, count: 1, cause });
   }
 
-  /** Logs the runs that were added. Leaves no timer. */
+  /** Logs all pending drops, and cancels the throttle timer. */
   flushLog(): void {
     this.#clock.disarm(this.#throttle);
     for (const unlogged of this.#unlogged.values()) this.#logger.log(LogLevel.warn, lineOf(unlogged));

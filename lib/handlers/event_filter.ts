@@ -29,8 +29,8 @@ export interface EventFilter {
 
 /**
  * Parses a list of filters, such as `member-join,user:deploy`.
- * @param text without spaces around the commas. "" is the same as `*`.
- * @returns undefined if one filter is unknown.
+ * @param text must not have spaces around the commas. "" is the same as `*`.
+ * @returns undefined if any filter is unknown.
  */
 export function parseEventFilters(text: string): EventFilter[] | undefined {
   const filters = (text === "" ? "*" : text).split(",").map(parseEventFilter);

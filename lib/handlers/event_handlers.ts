@@ -18,12 +18,12 @@ import type { ScriptWatcher } from "./script_runner.ts";
 import { ScriptStats } from "./script_stats.ts";
 
 /**
- * The maximum memory of the runs that wait, for all scripts together. Above it, the longest queue loses its oldest run.
- * The file of positions can have 2.7 times the size of its events, and must stay below STORAGE_BYTES_MAX.
+ * Memory limit for queued runs, across all scripts. When it is exceeded, the longest queue drops its oldest run. The
+ * `<snapshot path>.events` file can be 2.7 times the size of its events, and must stay below STORAGE_BYTES_MAX.
  */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The maximum number of log lines about runs of scripts: in a short time, and per second on average. */
+/** Rate limit for log lines about script runs. */
 const RUN_LINES_BURST = 1_000;
 const RUN_LINES_PER_SECOND = 10;
 
@@ -39,7 +39,7 @@ export type HandlerEventLog = Pick<EventReports, "journal" | "senderOf">;
 
 export type AdmittedRun = Pick<ScriptRun, "handler" | "watcher">;
 
-/** Gives the runs of user events their watchers, which can delay or skip them. */
+/** Attaches watchers to the runs for a user event. A watcher can delay or skip its run. */
 export interface RunAdmitter {
   /** @param isRestored true for a run that was admitted before a restart. */
   admit(
@@ -58,9 +58,8 @@ const ADMIT_ALL: RunAdmitter = {
 const NO_EVENT_LOG: HandlerEventLog = { journal: undefined, senderOf: () => "" };
 
 /**
- * Runs the scripts in the background. One script handles one event after another, oldest first. With the option
- * `parallel`, it can handle several events at the same time. Different scripts can run at the same time, except for
- * their serial runs: see {@linkcode isSerial}.
+ * Runs handler scripts in the background. Each script handles one event at a time, oldest first, unless its `parallel`
+ * option allows more. Different scripts run concurrently, except for serial runs (see {@linkcode isSerial}).
  */
 export class EventHandlers {
   readonly dropped: DroppedRuns;
@@ -73,18 +72,18 @@ export class EventHandlers {
   readonly #metrics: MetricsSink;
   /** Undefined without a snapshot. */
   readonly #saved: SavedEvents | undefined;
-  // The saved events that wait to be coalesced. The coalescer bounds their number.
+  // Saved events that are waiting to be coalesced. The coalescer limits how many there can be.
   readonly #buffered = new Map<UserEvent, SavedEvent>();
   // One entry for each handler in the configuration.
   #handlers: readonly EventHandler[];
-  /** The names of their scripts. */
+  /** Maps each configured script to its display name. */
   #names: ReadonlyMap<string, string>;
   #description: Readonly<Record<string, string>> | undefined;
-  // One entry for each script with runs that have not ended.
+  // One entry for each script that has queued or active runs.
   readonly #queues = new Map<string, ScriptQueue>();
   // One entry for each configured script that has run at least once.
   readonly #scriptStats = new Map<string, ScriptStats>();
-  // The runs that have not ended. At most `parallel` runs for each script.
+  // The runs in progress. At most `parallel` per script.
   readonly #runs = new Set<Promise<void>>();
   #nextSequence = 0;
   #isSerialRunning = false;
@@ -113,7 +112,7 @@ export class EventHandlers {
     this.dropped = new DroppedRuns(platform.clock, logger, metrics);
   }
 
-  /** Called when a handler has failed. @param command its name, as in {@linkcode names}. */
+  /** Called when a handler fails. `command` is the script's name, as returned by {@linkcode names}. */
   onFailure: (command: string, failure: string) => void = () => {};
 
   get configured(): readonly EventHandler[] {
@@ -125,7 +124,7 @@ export class EventHandlers {
     return this.#saved?.notes;
   }
 
-  /** The handlers with a filter for a user event with this name, each once. */
+  /** The handlers whose filters match a user event with this name, without duplicates. */
   accepting(name: string): EventHandler[] {
     return [
       ...new Set(
@@ -144,9 +143,9 @@ export class EventHandlers {
   }
 
   /**
-   * Restores the runs that were queued when the agent stopped. Call this method once, before the first event. They start
-   * at {@linkcode resume}.
-   * @returns the events that waited to be coalesced.
+   * Restores the runs that were queued when the agent stopped. They don't start until {@linkcode resume} is called.
+   * Call this method once, before the first event.
+   * @returns the events that were waiting to be coalesced.
    */
   restore(): UserEvent[] {
     const buffered: UserEvent[] = [];
@@ -175,7 +174,7 @@ export class EventHandlers {
     return buffered;
   }
 
-  /** Starts the restored runs. Call this method when the agent answers RPC requests, which handlers often send. */
+  /** Starts the restored runs. Call this once the agent is serving RPC requests, because handlers often send them. */
   resume(): void {
     for (const queue of this.#queues.values()) {
       if (!queue.isPaused) continue;
@@ -223,26 +222,25 @@ export class EventHandlers {
     }
   }
 
-  /** Queues a run that does not outlast this process. */
+  /** Queues a run without saving it, so the run does not survive a restart. */
   add(run: ScriptRun): void {
     if (this.#isClosed) this.#drop(run, "ended");
     else this.#enqueue(run);
   }
 
-  /** Runs the command `only_if` of a handler at once, outside its queue. */
+  /** Runs a handler's `only_if` command immediately, bypassing its queue. */
   testCondition(run: ScriptRun, watcher: ScriptWatcher): ReturnType<typeof testCondition> {
     return testCondition(this.#context, run, watcher);
   }
 
-  /** Asks the watchers of the waiting runs again. */
+  /** Tries again to start the queued runs, in case their watchers now admit them. */
   startAll(): void {
     for (const queue of this.#queues.values()) this.#startWaiting(queue);
   }
 
   /**
-   * Replaces all handlers. Running scripts continue. Events that wait for a removed script are dropped. For other
-   * waiting events, the script runs with the new options. If the handler's filters have changed, it runs with the old
-   * options.
+   * Replaces all handlers. Running scripts continue. Events queued for a removed script are dropped. Other queued
+   * events use the handler's new options, or its old options if its filters changed.
    */
   replace(handlers: readonly EventHandler[]): void {
     this.#handlers = handlers;
@@ -262,7 +260,7 @@ export class EventHandlers {
     this.#admitter.onReplaced();
   }
 
-  /** Returns the names of all configured scripts, as {@linkcode reports} has them. */
+  /** Returns the names of all configured scripts, as they appear in {@linkcode reports}. */
   names(): string[] {
     return [...this.#names.values()];
   }
@@ -283,12 +281,12 @@ export class EventHandlers {
     return this.#description;
   }
 
-  /** Starts no more scripts. Running scripts continue, and user events are still queued. Idempotent. */
+  /** Stops launching scripts. Running scripts continue, and user events are still queued. Idempotent. */
   close(): void {
     this.#isClosed = true;
     for (const queue of this.#queues.values()) {
       queue.undoStarts();
-      // The senders of queries must not keep waiting for this agent.
+      // Drop everything except user events, so that query senders don't keep waiting for this agent.
       for (const run of queue.takeAll()) {
         if (run.event.type === "user") queue.add(run);
         else this.#drop(run, "ended");
@@ -296,7 +294,7 @@ export class EventHandlers {
     }
   }
 
-  /** Also drops the runs that are not saved, and ignores the results of running scripts. Idempotent. */
+  /** Like {@linkcode close}, but also drops unsaved runs and ignores the results of running scripts. Idempotent. */
   stop(): void {
     this.close();
     this.#isStopped = true;
@@ -311,7 +309,7 @@ export class EventHandlers {
     return this.#runs.size;
   }
 
-  /** Resolves when all running scripts have ended. Does not wait for scripts that start after the call. */
+  /** Resolves when all running scripts have exited. Does not wait for scripts that start after the call. */
   async ended(): Promise<void> {
     await Promise.all(this.#runs);
   }
@@ -384,7 +382,7 @@ export class EventHandlers {
       else {
         queue.starting.push(start);
         start.undo = this.#saved.recordStart(run.saved, queue.name, () => {
-          // The disk can refuse a later write before it answers an earlier one. The runs keep their order.
+          // A later write can fail before an earlier one completes. Launch the earlier runs too, to keep the order.
           const ready = queue.starting.splice(0, queue.starting.indexOf(start) + 1);
           for (const each of ready) this.#launch(each.run, queue);
         });

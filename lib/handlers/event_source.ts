@@ -8,11 +8,11 @@ export interface Senders {
   member(name: string): unknown;
 }
 
-/** @returns the name of the member; undefined for the event of an older agent, or of a member that is not listed. */
+/** @returns the sender's name, or undefined if the event came from an older agent or an unknown member. */
 export function sourceOf(serf: Senders, event: UserEvent | QueryEvent): string | undefined {
   if (event.type === "query") return event.sourceNode || undefined;
   if (event.id === undefined) return undefined;
-  // If the id of the log fits several members, the text has all their names.
+  // If the log ID matches several members, `senderOf` returns all of their names, and the lookup below fails.
   const name = serf.events.senderOf(event.id.log);
   return serf.member(name) === undefined ? undefined : name;
 }

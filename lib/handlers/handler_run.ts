@@ -118,7 +118,7 @@ function endOf({ failure, output, isRefused }: CommandOutcome, command: string):
   };
 }
 
-/** Runs only the condition. `failure` is "" if it has given an answer. */
+/** Runs only the `only_if` command. `failure` is "" if the command gave an answer, whether yes or no. */
 export async function testCondition(
   context: RunContext,
   run: ScriptRun,

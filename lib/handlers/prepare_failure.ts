@@ -9,7 +9,7 @@ const PREFIX = "it could not prepare this version: ";
 export const UNVERIFIED_TEXT =
   "it is treated as not signed, because the handlers changed during the run. Roll it out again";
 
-/** @param failure such as `exit status 1: syntax error`. The exit status stays only if the command has printed nothing. */
+/** @param failure such as `exit status 1: syntax error`. The exit status is kept only if there was no output. */
 export function prepareFailure(failure: string): string {
   return PREFIX + failure.replace(/^exit status \d+: /, "");
 }

@@ -14,13 +14,13 @@ import {
   type SavedEvent,
 } from "./saved_records.ts";
 
-/** The maximum time for which a run waits until its start is on the disk. */
+/** Maximum time that a run waits for its start to be recorded on disk. */
 const START_MS = 5_000;
-/** The maximum burst and rate of log lines about starts that are not on the disk. */
+/** Rate limit for warnings about starts that could not be recorded. */
 const LINES_BURST = 3;
 const LINES_PER_SECOND = 0.1;
 
-/** JSON objects that are saved together with the waiting events. */
+/** JSON objects that are saved alongside the queued events. */
 export interface SavedNotes {
   readonly restored: readonly unknown[];
   /** @param allNotes returns the notes that replace all earlier ones when the file is rewritten. */
@@ -33,7 +33,7 @@ export class SavedEvents {
   readonly #journal: EventJournal;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  // The queues of the scripts and the coalescer bound their size.
+  // Bounded by the limits of the script queues and the coalescer.
   readonly #waiting: Set<SavedEvent>;
   #lastKey: number;
 
@@ -58,19 +58,19 @@ export class SavedEvents {
     );
   }
 
-  /** The events that wait. */
+  /** The events that are still queued. */
   all(): SavedEvent[] {
     return [...this.#waiting];
   }
 
-  /** The events that waited in a file that does not belong to the snapshot. */
+  /** The queued events from a file that was discarded because it doesn't match the snapshot. */
   discarded(): SavedEvent[] {
     return decodeRecords(this.#journal.discarded).waiting;
   }
 
   /**
-   * Call this method during the delivery of the event, so that the record reaches the disk with the event's position.
-   * @param command the name of the script `text`.
+   * Call this while the event is being delivered, so that the record is written together with the event's log position.
+   * @param command the display name of the script `text`.
    */
   add(event: UserEvent, sender: string, text: string, command: string, isBuffered = false): SavedEvent {
     const script = { hash: hashScript(text), command };
@@ -85,10 +85,10 @@ export class SavedEvents {
   }
 
   /**
-   * Removes an event because its run begins. The run may be the one that reboots the host, so it must not be repeated.
+   * Removes an event before its run starts. The run might reboot the host, and must not be repeated afterwards.
    * @param saved undefined for a run that has only a note to save.
-   * @param start called when the removal is on the disk, has failed, or has taken too long.
-   * @returns a function that lets the event wait again, for use before `start` is called.
+   * @param start called when the removal has been written to disk, has failed or has timed out.
+   * @returns a function that cancels the start and saves the event again. Use it only before `start` is called.
    */
   recordStart(saved: SavedEvent | undefined, command: string, start: () => void): () => void {
     let isSettled = false;

@@ -9,7 +9,7 @@ import type { UserEvent } from "../serf/events.ts";
 import { decodeText, encodeText } from "../wire/text.ts";
 import { setNewest } from "../base/newest_entries.ts";
 
-/** The script that an event waits for. The file lacks its arguments, which can contain secrets. */
+/** The script that an event is queued for. Its arguments are not saved, because they may contain secrets. */
 export interface SavedScript {
   /** See {@linkcode hashScript}. */
   readonly hash: string;
@@ -24,11 +24,11 @@ export interface SavedEvent {
   /** Empty if it is unknown. */
   readonly sender: string;
   readonly script: SavedScript;
-  /** True while the event waits to be coalesced. `script` is then the first one with a matching filter. */
+  /** True while the event is waiting to be coalesced. `script` is then the first script with a matching filter. */
   readonly isBuffered: boolean;
 }
 
-/** Each event needs the hash of its script, so the last ones are kept. */
+/** Recent hashes are cached, because every saved event needs its script's hash. */
 const HASHES_MAX = 256;
 const hashes = new Map<string, string>();
 
@@ -38,7 +38,7 @@ export function hashScript(script: string): string {
   return hash;
 }
 
-/** The record that an event waits. */
+/** Encodes the record for a queued event. */
 export function encodeWaiting({ key, event, sender, script, isBuffered }: SavedEvent): unknown {
   const { lTime, name, payload, coalesce, id } = event;
   return {
@@ -48,19 +48,21 @@ export function encodeWaiting({ key, event, sender, script, isBuffered }: SavedE
     sender,
     id: id && [id.log, id.number, id.stamp],
     lTime: `${lTime}`,
-    // In JSON, a character of a name could take six bytes.
+    // Use base64, because JSON escaping can take six bytes per character.
     name: toBase64(encodeText(name)),
     payload: payload && toBase64(payload),
     coalesce,
   };
 }
 
-/** The record that an event no longer waits. */
+/** Encodes the record that marks an event as no longer queued. */
 export function encodeDone({ key }: SavedEvent): unknown {
   return { done: key };
 }
 
-/** A record that belongs to no event. With the key 0, which no event has, version 1.2.0 passes over it. */
+/**
+ * Encodes a record that is not tied to an event. It uses key 0, which no event has, so that version 1.2.0 ignores it.
+ */
 export function encodeNote(note: unknown): unknown {
   return { done: 0, note };
 }
@@ -69,7 +71,7 @@ export function decodeNotes(records: readonly unknown[]): unknown[] {
   return records.flatMap((record) => Object(record).note ?? []);
 }
 
-/** Returns the events that still wait after all records, oldest first, and the number of malformed records. */
+/** Replays the records. Returns the events that are still queued, oldest first, and the number of malformed records. */
 export function decodeRecords(records: readonly unknown[]): { waiting: SavedEvent[]; malformed: number } {
   const waiting = new Map<number, SavedEvent>();
   let malformed = 0;

@@ -14,9 +14,9 @@ export interface TaggedNode {
 const NEWLINE = 0x0a;
 
 /**
- * The variables that are added to the agent's environment for a script: `SERF_EVENT`, `SERF_SELF_NAME`,
- * `SERF_SELF_ROLE`, and one `SERF_TAG_<NAME>` per tag. `SERF_SELF_ROLE` is the value of the tag `role`, or empty if the
- * node does not have this tag. For a user event or a query, two more variables contain its name and its Lamport time.
+ * The environment variables that a script gets on top of the agent's: `SERF_EVENT`, `SERF_SELF_NAME`, `SERF_SELF_ROLE`,
+ * and one `SERF_TAG_<NAME>` per tag. `SERF_SELF_ROLE` is the value of the `role` tag, or empty if there is none. For a
+ * user event or query, two more variables hold its name and Lamport time.
  */
 export function scriptEnvironment(event: SerfEvent, self: TaggedNode): Record<string, string> {
   const env: Record<string, string> = {
@@ -41,9 +41,8 @@ function variableName(key: string): string {
 }
 
 /**
- * The standard input of a script. For a member event, it is one line per member: `NAME TAB IP TAB ROLE TAB TAGS LF`.
- * For a user event or a query, it is the payload. If the payload does not end with a line end, one is added. An empty
- * payload stays empty.
+ * A script's standard input. For a member event, this is one line per member: `NAME TAB IP TAB ROLE TAB TAGS LF`. For a
+ * user event or query, it is the payload, with a trailing newline added if missing. An empty payload stays empty.
  */
 export function scriptInput(event: SerfEvent): Uint8Array {
   if (event.type === "user" || event.type === "query") return withNewline(event.payload ?? NO_BYTES);
@@ -56,7 +55,7 @@ function memberLine(member: ListedMember): string {
   return `${cleaned(member.name)}\t${ipText(member.ip)}\t${cleaned(role)}\t${cleaned(tags)}\n`;
 }
 
-/** Writes tabs and line ends as `\t` and `\n`, because they separate fields and lines. Nothing else is escaped. */
+/** Escapes tabs and newlines as `\t` and `\n`, because they separate fields and lines. Nothing else is escaped. */
 function cleaned(text: string): string {
   return text.replaceAll("\t", "\\t").replaceAll("\n", "\\n");
 }

@@ -3,18 +3,18 @@
 /** Matches the first word of a script if it is the name or the path of a program. `TOKEN=x ./run.sh` does not match. */
 const PROGRAM = /^[\p{L}\p{N}_.+/\\:-]+(?=\s|$)/u;
 
-/** The name or the path of the program that a script begins with. Undefined if it begins in another way. */
+/** The program name or path at the start of a script. Undefined if the script starts with anything else. */
 export function programOf(script: string): string | undefined {
   return PROGRAM.exec(script)?.[0];
 }
 
-/** The name of one script. Other scripts can have the same. */
+/** A script's display name, which is not necessarily unique. */
 export function commandOf(script: string): string {
   return programOf(script) ?? "shell command";
 }
 
 /**
- * Returns a name for each script: its program, such as `deploy.sh`. Further scripts with the same program get the names
+ * Names each script after its program, such as `deploy.sh`. Additional scripts with the same program are named
  * `deploy.sh #2`, `deploy.sh #3` and so on.
  */
 export function nameScripts(scripts: Iterable<string>): ReadonlyMap<string, string> {

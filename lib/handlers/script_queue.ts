@@ -3,20 +3,20 @@ import type { SerfEvent } from "../serf/events.ts";
 import type { EventHandler } from "./event_handler.ts";
 import type { SavedEvent } from "./saved_records.ts";
 
-/** About the memory of a waiting event without its name and payload, and of each member in a member event. */
+/** Approximate memory use of a queued event (excluding its name and payload), and of each member in a member event. */
 const RUN_BYTES = 512;
 const MEMBER_BYTES = 256;
-/** The most that UTF-8 needs for one UTF-16 unit. */
+/** Maximum number of UTF-8 bytes per UTF-16 code unit. */
 const CHAR_BYTES = 3;
 
 export interface RunEnd {
-  /** With the last line of the output, such as `exit status 3: no room`; "" for success. */
+  /** The error and the last line of output, such as `exit status 3: no room`. "" on success. */
   readonly failure: string;
   /** The last lines of the output. */
   lines(): string[];
-  /** True if the handler has `restarts`, has succeeded, and has not said that no restart is needed. */
+  /** True if the handler sets `restarts`, succeeded, and did not ask to skip the restart. */
   readonly isRestarting?: boolean;
-  /** True if the run has ended before the script of the handler. */
+  /** True if the run ended before the handler's script started. */
   readonly hasNotBegun?: boolean;
   /** True if the version has no signature that this host accepts. */
   readonly isSignatureRejected?: boolean;
@@ -31,18 +31,18 @@ export interface HandlerFiles {
   verifiedWith?: string;
 }
 
-/** Follows one run. */
+/** Observes and controls one run. */
 export interface RunWatcher {
-  /** Ends the script. */
+  /** Aborting this signal kills the script. */
   readonly signal: AbortSignal;
   /**
-   * Asked when the run is the next one. After `wait`, the whole queue waits for `EventHandlers.startAll`. What it saves as
-   * a note is on the disk before the script runs.
+   * Called when the run reaches the front of its queue. Returning `wait` blocks the whole queue until
+   * `EventHandlers.startAll` is called. Any note saved here is written to disk before the script runs.
    */
   admit(): Admission;
-  /** Further variables for the script. Asked after `admit` has said `start`. */
+  /** Extra environment variables for the script. Called after `admit` returns `start`. */
   env(): Readonly<Record<string, string>>;
-  /** Asked after `admit` has said `start`. Undefined if the handler takes no files. */
+  /** Called after `admit` returns `start`. Returns undefined if the handler takes no files. */
   files?(): HandlerFiles | undefined;
   /** Called with the process ID of each command of the run. */
   onStart?(pid: number): void;
@@ -57,29 +57,29 @@ export interface ScriptRun {
   /** Not readonly, because a reload can replace the handler. */
   handler: EventHandler;
   readonly event: SerfEvent;
-  /** Counts the runs for member events, of all scripts: by delivery, and then by configuration. Missing for other runs. */
+  /** Orders member event runs across all scripts, by delivery order and then config order. Unset for other runs. */
   readonly sequence?: number;
   /** Only user events are saved, and only with a snapshot. */
   readonly saved?: SavedEvent | undefined;
   readonly watcher?: RunWatcher | undefined;
-  /** Tags that the script gets in addition to the present ones. */
+  /** Tags that the script sees in addition to the node's current tags. */
   readonly tags?: ReadonlyMap<string, string>;
-  /** True for a roll-out or a catch-up, which may take minutes. */
+  /** True for a rollout or a catch-up, which may take minutes. */
   readonly isDeployment?: boolean;
   /** True to only verify the signature and run `prepare`, as a deployment does before its drain. */
   readonly isPreparation?: boolean;
 }
 
 export class ScriptQueue {
-  /** The name of the script in reports. It outlasts the removal of the handler, as the last runs do. */
+  /** The script's name in reports. Stored here because runs can continue after their handler is removed. */
   name: string;
   /** The number of running processes. */
   running = 0;
-  /** The runs that wait until their start is on the disk, oldest first. At most `parallel` entries. */
+  /** Runs that are waiting for their start to be recorded on disk, oldest first. At most `parallel` entries. */
   readonly starting: { readonly run: ScriptRun; undo: () => void }[] = [];
-  /** True while the runs from before a restart wait for the agent's services. */
+  /** True while runs restored after a restart are waiting for the agent to serve RPC requests. */
   isPaused = false;
-  // The owner bounds the bytes of all queues together.
+  // `EventHandlers` limits the total size of all queues.
   readonly #waiting: ScriptRun[] = [];
   #bytes = 0;
 
@@ -92,7 +92,7 @@ export class ScriptQueue {
     return this.#waiting;
   }
 
-  /** About the memory of the waiting runs. */
+  /** Approximate memory use of the queued runs. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -110,7 +110,7 @@ export class ScriptQueue {
     this.#bytes += bytesOf(run.event);
   }
 
-  /** Removes the oldest waiting run. There must be one. */
+  /** Removes the oldest queued run. The queue must not be empty. */
   take(): ScriptRun {
     const run = this.#waiting.shift()!;
     this.#bytes -= bytesOf(run.event);
@@ -122,7 +122,7 @@ export class ScriptQueue {
     return this.#waiting.splice(0);
   }
 
-  /** Lets the starting runs wait again. */
+  /** Moves the `starting` runs back to the front of the queue. */
   undoStarts(): void {
     for (const { run, undo } of this.starting.splice(0).reverse()) {
       undo();
@@ -133,14 +133,18 @@ export class ScriptQueue {
 }
 
 /**
- * True for the run of a text handler for a member event. Only one such run is active at a time, as in HashiCorp's agent,
- * because set-ups rely on that: their scripts for joins and for leaves edit the same file without a lock.
+ * True if the run is for a member event, and its handler was configured as a string. These runs execute one at a time,
+ * as in HashiCorp's agent. Existing setups rely on this: their join and leave scripts edit the same file without a
+ * lock.
  */
 export function isSerial({ handler, sequence }: ScriptRun): boolean {
   return handler.isText === true && sequence !== undefined;
 }
 
-/** Finds the queue with the oldest serial run that can start. So a script that is busy with other events delays no other. */
+/**
+ * Finds the queue with the oldest serial run that can start. Skips scripts that are busy with other events, so that
+ * they don't delay the rest.
+ */
 export function nextSerialQueue(queues: Iterable<ScriptQueue>): ScriptQueue | undefined {
   const ready = [...queues].filter((queue) => queue.canStart && isSerial(queue.waiting[0]!));
   return ready.sort((a, b) => a.waiting[0]!.sequence! - b.waiting[0]!.sequence!)[0];

@@ -20,15 +20,15 @@ import type { RunWatcher } from "./script_queue.ts";
  * is higher.
  */
 const OUTPUT_BYTES_MAX = 8_192;
-/** After this time, a warning about the slow script is logged. The script continues. */
+/** A script that runs longer than this triggers a warning, but keeps running. */
 const SLOW_MS = 1_000;
 
 export type ScriptPlatform = Pick<Platform, "clock" | "runScript">;
 
 export interface Script extends Pick<EventHandler, "script" | "timeoutMs" | "restarts"> {
-  /** True for the command `only_if`, whose output is not a response to a query. */
+  /** True for an `only_if` command, whose output is never sent as a query response. */
   readonly isCondition?: boolean;
-  /** True for the command `prepare`, whose output is not a response either. */
+  /** True for a `prepare` command, whose output is never sent as a query response. */
   readonly isPreparation?: boolean;
 }
 
@@ -38,24 +38,27 @@ type Log = (level: LogLevel, text: string, lines?: string) => void;
 
 /** The result of {@linkcode runScriptFor}. */
 export interface ScriptOutcome {
-  /** The reason of a failure, such as `exit status 3`; "" for success. */
+  /** The failure reason, such as `exit status 3`, or "" on success. */
   readonly failure: string;
-  /** True if a handler with `restarts` or a condition has ended with {@linkcode NOT_NEEDED_CODE}, which is not a failure. */
+  /**
+   * True if an `only_if` command or a handler with `restarts` exited with {@linkcode NOT_NEEDED_CODE}. This is not a
+   * failure.
+   */
   readonly hasDeclined?: boolean;
-  /** The last line that the script printed before it failed; "" if it printed nothing, or has succeeded. */
+  /** The last line that a failed script printed. "" if it printed nothing or succeeded. */
   readonly lastLine: string;
-  /** The end of what it has printed so far, also on standard error. */
+  /** The tail of the script's output so far, including standard error. */
   readonly output: OutputTail;
   /**
-   * Resolves when the output was logged and, for a query, sent. If background processes of the script still write, this
-   * is later than the end of the script.
+   * Resolves once the output has been logged and, for a query, sent. This can be after the script exits, if its
+   * background processes are still writing.
    */
   readonly answered: Promise<void>;
 }
 
 /**
- * The maximum time in which the agent reads the output of background processes after the end of a script. For a query,
- * it also ends {@linkcode ANSWER_MARGIN_MS} before the deadline.
+ * Maximum time to keep reading output from background processes after a script exits. For a query, reading also stops
+ * {@linkcode ANSWER_MARGIN_MS} before the deadline.
  */
 const LATE_OUTPUT_MS = 10_000;
 /** The time allowed for a response to reach the query's sender. */
@@ -64,12 +67,11 @@ const ANSWER_MARGIN_MS = 250;
 const QUIET_MS = 1_000;
 
 /**
- * Runs the script of a handler for `event`. If the event is a query and the script succeeds, its output is the
- * response.
+ * Runs a handler's script for `event`. If the event is a query and the script succeeds, its output is the response.
  *
- * @param isStopped returns true after the agent has stopped. The result of the script is then neither logged nor sent.
- * @param watcher can end the script with its signal. The reason is then logged.
- * @returns the result, when the script has ended. The promise never rejects, because errors are logged.
+ * @param isStopped returns true once the agent has stopped. The script's result is then neither logged nor sent.
+ * @param watcher can kill the script by aborting its signal. The abort reason is logged.
+ * @returns the result, once the script has exited. Never rejects: errors are logged instead.
  */
 export async function runScriptFor(
   event: SerfEvent,
@@ -154,20 +156,20 @@ export async function runScriptFor(
   };
 }
 
-/** Tells the sender of a query why it gets no response. @param failure "" if the script has succeeded. */
+/** Tells a query's sender why there is no response. `failure` is "" if the script succeeded. */
 function reportNoResponse(event: SerfEvent, failure: string): void {
   if (event.type !== "query") return;
   if (failure !== "") event.reportUnsent?.(`${RequestFault.failed}: ${failure}`);
   else if (event.isRequest) event.reportUnsent?.(RequestFault.declined);
 }
 
-/** The warning about a background process that has lost its output. See `cutOff` in lib/platform/platform.ts. */
+/** The warning for a background process whose output was closed. See `cutOff` in lib/platform/platform.ts. */
 export function closedOutputText(script: string): string {
   const name = nameScripts([script]).get(script);
   return `agent: Closed the output of a background process started by '${name}', because too many background processes have their output open. Redirect their output`;
 }
 
-/** Waits until the output has ended, or is complete for another reason. */
+/** Waits until the output is closed or goes quiet, or the time limit is reached. */
 function untilComplete(
   outputEnd: Promise<void>,
   output: OutputTail,

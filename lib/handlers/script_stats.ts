@@ -5,16 +5,16 @@ import { wallMsAt } from "../base/wall_time.ts";
 import type { HandlerReport } from "../report/report.ts";
 import type { SerfEvent } from "../serf/events.ts";
 
-/** The failures of this many events are remembered. Other members choose their names. */
+/** Maximum number of events whose failures are tracked. A limit is needed because other members choose the names. */
 const EVENTS_MAX = 16;
 const EVENT_LENGTH_MAX = 128;
 
-/** When a script was started, in milliseconds of the monotonic clock. */
+/** The start of a script run. `atMs` is monotonic. */
 export interface ScriptStart {
   readonly atMs: number;
-  /** True for a roll-out or a catch-up. */
+  /** True for a rollout or a catch-up. */
   readonly isDeployment: boolean;
-  /** As in a filter, such as `user:deploy`. */
+  /** In filter syntax, such as `user:deploy`. */
   readonly event: string;
 }
 
@@ -22,9 +22,9 @@ export class ScriptStats {
   readonly #clock: Clock;
   #runs = 0;
   #failures = 0;
-  // The start of each running process, oldest first. The option `parallel` of the handler limits their number.
+  // One entry per running process, oldest first. Bounded by the handler's `parallel` option.
   readonly #running = new Set<ScriptStart>();
-  /** When the last run and the last failed run ended, in milliseconds of the monotonic clock. */
+  /** The monotonic end times of the last run and the last failed run, in milliseconds. */
   #endedMs: number | undefined = undefined;
   #failedMs: number | undefined = undefined;
   #lastMs = 0;
@@ -34,7 +34,7 @@ export class ScriptStats {
   #wasDeployment = false;
   #lastEvent = "";
   #failedEvent = "";
-  /** The events whose last run has failed, the oldest failure first. */
+  /** The events whose last run failed, oldest failure first. */
   readonly #unresolved = new Map<string, { event: string; error: string; atMs: number }>();
 
   constructor(clock: Clock) {
@@ -76,7 +76,7 @@ export class ScriptStats {
 
   /**
    * @param command the name of the script without arguments.
-   * @param waiting the number of events that wait for the script.
+   * @param waiting the number of events queued for the script.
    */
   report(command: string, waiting: number): HandlerReport {
     const [oldest] = this.#running;
@@ -101,7 +101,7 @@ export class ScriptStats {
     };
   }
 
-  /** Converts a time of the clock to milliseconds since the Unix epoch. Undefined means never, and becomes 0. */
+  /** Converts a monotonic time to milliseconds since the Unix epoch. Undefined means never, and becomes 0. */
   #wallMsAt(ms: number | undefined): number {
     return ms === undefined ? 0 : wallMsAt(this.#clock, ms);
   }

@@ -50,7 +50,7 @@ export function readSignersFile(path: string, files: Pick<Files, "readText">): S
   throw new SignatureError(warning ?? `the signers file ${path} lists no keys. ${FORMAT_ADVICE}`);
 }
 
-/** @param text what stands between the names and the key. `ssh-keygen` reads all of it as options. */
+/** @param text everything between the names and the key. `ssh-keygen` parses all of it as options. */
 function findOptionsProblem(names: string, text: string): string | undefined {
   const options = text.replace(/"(?:\\"|[^"])*"/g, '""').split(",").filter((option) => option !== "");
   const wrong = options.find((option) => !OPTION.test(option));

@@ -51,7 +51,8 @@ export async function findSigner(check: SignatureCheck): Promise<string> {
         : `${cause}, and ${signers.warning}`,
     );
   }
-  // Only `find-principals` knows the names in a certificate. But it stops at the first line that has the key.
+  // Only `find-principals` can list a certificate's names. However, it stops at the first line with the key, so also
+  // try the listed principals.
   const found = await sshKeygen(FIND, check);
   const named = found.failure === undefined ? found.output.split("\n").filter((line) => line !== "") : [];
   let detail = "";
@@ -69,7 +70,7 @@ export async function findSigner(check: SignatureCheck): Promise<string> {
   );
 }
 
-/** Blames the line endings only if the signature is intact without them. The file is refused either way. */
+/** Blames CRLF line endings only if the signature is valid with LF endings. The file is rejected either way. */
 async function explainConversion(check: SignatureCheck): Promise<string | undefined> {
   const manifest = check.manifest.filter((byte) => byte !== CARRIAGE_RETURN);
   if (manifest.length === check.manifest.length) return undefined;

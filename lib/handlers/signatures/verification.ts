@@ -17,7 +17,7 @@ import {
 import { readSignersFile } from "./signers_file.ts";
 import { findSigner } from "./ssh_keygen.ts";
 
-/** Hashing one chunk takes about a millisecond on a slow CPU. The agent handles probes while it reads the next chunk. */
+/** Hashing one chunk takes about a millisecond on a slow CPU. The agent handles probes between chunks. */
 const CHUNK_BYTES = 256 * 1024;
 const FILE_MODE = 0o600;
 
