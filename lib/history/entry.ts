@@ -2,9 +2,9 @@
 import { LOSS_KINDS } from "../report/loss_report.ts";
 import { CHECK_CHANGES } from "../report/service_checks.ts";
 
-/** These kinds say what happened to a member, as this agent saw it. */
+/** Entry kinds for things that happened to a member, as seen by this agent. */
 export const MEMBER_KINDS = ["joined", "returned", "moved", "failed", "left", "removed", "conflict"] as const;
-/** These kinds say what happened to the agent itself. */
+/** Entry kinds for things that happened to the agent itself. */
 const OWN_KINDS = [
   "started",
   "stopped",
@@ -29,33 +29,33 @@ export interface Entry {
   readonly atMs: number;
   readonly kind: EntryKind;
   /**
-   * The name of the member, the user event or the check, the command of the handler without its arguments, the code of the
-   * problem, or the sender of lost events. It is "" if the entry is about the agent itself.
+   * The subject: the name of a member, user event or check, a handler's command without arguments, a finding code, or
+   * the sender of lost events. "" if the entry is about the agent itself.
    */
   readonly about: string;
-  /** A further fact, such as the new address of a member that moved. It is often "". */
+  /** Extra information, such as the new address of a member that moved. Often "". */
   readonly detail: string;
-  /** Why the agent took a member for failed or left, for people. Missing if the member announced its leave. */
+  /** Why the agent marked a member as failed or left, as readable text. Omitted if the member announced its leave. */
   readonly reason?: string;
-  /** How often it happened from `atMs` to `lastMs`. Entries that are not counted have neither field. */
+  /** The number of occurrences from `atMs` to `lastMs`. Uncounted entries have neither `count` nor `lastMs`. */
   readonly count?: number;
   readonly lastMs?: number;
-  /** The length of the longest of the counted pauses. */
+  /** The duration of the longest pause that this entry counts. */
   readonly longestMs?: number;
 }
 
 /** The detail of an entry that counts user events without their names. */
 export const OTHER_NAMES = "other names";
 
-/** The detail of an entry that counts missed events that have arrived afterwards. */
+/** The `detail` of an entry that counts missed events that arrived later. */
 export const ARRIVED_LATE = "arrived late";
 
 const OWN: ReadonlySet<string> = new Set(OWN_KINDS);
 const KINDS: ReadonlySet<string> = new Set(ENTRY_KINDS);
 
-/** The maximum length of the two texts of an entry, in characters. Other members choose some of these texts. */
+/** Maximum length of each text field in an entry, in characters. Some of the text comes from other members. */
 const TEXT_MAX = 256;
-/** No entry covers more than ten years. The limit keeps the times that other agents send within the range of dates. */
+/** An entry spans at most ten years. This keeps times received from other agents within the valid date range. */
 const SPAN_MS_MAX = 3_650 * 86_400_000;
 
 export function createEntry(atMs: number, kind: EntryKind, about: string, detail = "", reason = ""): Entry {
@@ -68,24 +68,24 @@ export function createEntry(atMs: number, kind: EntryKind, about: string, detail
   };
 }
 
-/** True for what happened to the agent itself, and not to a member that it sees. */
+/** True if this kind of entry is about the agent itself, rather than a member that it observes. */
 export function isOwn(kind: EntryKind): boolean {
   return OWN.has(kind);
 }
 
-/** True for the kinds that say that a member is alive. The kind depends on what the agent knew of the member before. */
+/** True for the kinds that report a member as alive. Which one is used depends on what the agent knew before. */
 export function isAlive(kind: EntryKind): boolean {
   return kind === "joined" || kind === "returned" || kind === "moved";
 }
 
-/** Returns the time at which it happened last. */
+/** Returns the time of the entry's last occurrence. */
 export function lastMsOf({ atMs, lastMs }: Pick<Entry, "atMs" | "lastMs">): number {
   return lastMs ?? atMs;
 }
 
 /**
- * Returns the array in which an entry is stored and sent. Its fifth element is the count or the reason. Earlier versions
- * ignore what they do not know there, but would take a reason in `detail` for an address.
+ * Encodes an entry as an array, for storage and transmission. The fifth element is either the count or the reason.
+ * Older versions ignore an unexpected value there, whereas they would mistake a reason in `detail` for an address.
  */
 export function toArray(entry: Entry): readonly (number | string)[] {
   const { atMs, kind, about, detail, reason, count, longestMs } = entry;
@@ -95,7 +95,7 @@ export function toArray(entry: Entry): readonly (number | string)[] {
   return longestMs === undefined ? counted : [...counted, longestMs];
 }
 
-/** @returns undefined if `value` is not an entry, or if only a later version knows its kind. */
+/** @returns undefined if `value` is not an entry, or has an unknown kind from a newer version. */
 export function fromArray(value: unknown): Entry | undefined {
   if (!Array.isArray(value)) return undefined;
   const [atMs, kind, about, detail = "", count, spanMs, longestMs] = value as unknown[];

@@ -11,9 +11,9 @@ export function isEvent({ kind }: Pick<Entry, "kind">): boolean {
 }
 
 /**
- * Reduces the entries for user events to `max`, if there are more. The newest half of `max` remains unchanged. Older
- * entries are added up by name and hour. If these are still too many, the oldest of them are added up without names.
- * @param entries the oldest first.
+ * Reduces the user event entries to at most `max`. The newest `max / 2` are kept as they are. Older entries are merged
+ * by name and hour. If there are still too many, the oldest are merged into one entry without a name.
+ * @param entries oldest first.
  * @param max at least 2.
  */
 export function limitEvents(entries: readonly Entry[], max: number): readonly Entry[] {
@@ -24,7 +24,7 @@ export function limitEvents(entries: readonly Entry[], max: number): readonly En
   const hourOf = ({ atMs, about, detail }: Entry) => `${Math.floor(atMs / HOUR_MS)} ${detail} ${about}`;
   const hours = [...Map.groupBy(old, hourOf).values()];
   const unnamed = new Set(hours.splice(0, hours.length > half ? hours.length - half + 1 : 0).flat());
-  // Each sum takes the place of its first entry, so that the order remains.
+  // Each merged entry takes the place of its first source entry, to preserve the order.
   const sums = new Map(hours.map((same) => [same[0]!, sumOf(same)]));
   if (unnamed.size > 0) sums.set(old[0]!, { ...sumOf([...unnamed]), about: "", detail: OTHER_NAMES });
   const replaced = new Set(old);

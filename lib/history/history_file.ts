@@ -11,15 +11,17 @@ import { fittingCount } from "../base/fitting_count.ts";
 
 export const FORMAT_LINE = "serf-history 1\n";
 
-/** The error for a file with other content. It does not quote the file, which can be secret. */
+/** The error for a file that is not a history file. It doesn't quote the contents, which may be secret. */
 export const NO_HISTORY = "the file has no history that this version can read";
 
 export interface HistoryFile {
   /** The name of the node that wrote the file, if the file has it. */
   readonly node: string | undefined;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly entries: readonly Entry[];
-  /** False if the last line is incomplete, as after a crash. A line that is appended would continue it. */
+  /**
+   * False if the last line is incomplete, for example after a crash. An appended entry would become part of that line.
+   */
   readonly isWhole: boolean;
 }
 
@@ -37,9 +39,12 @@ export function encodeHistoryFile(node: string, entries: readonly Entry[], bytes
   return encoder.encode(`${FORMAT_LINE}${JSON.stringify({ node })}\n${lines.slice(first).join("")}`);
 }
 
-/** Skips damaged lines, and lines of later versions. @throws {Error} if the file is not a history. */
+/**
+ * Skips damaged lines, and lines that only newer versions understand.
+ * @throws {Error} if the file is not a history file.
+ */
 export function decodeHistoryFile(bytes: Uint8Array): HistoryFile {
-  // After a power failure, a file can have zeros where text was written.
+  // After a power failure, the file may contain zero bytes in place of text.
   const text = new TextDecoder().decode(bytes).replaceAll("\0", "");
   if (FORMAT_LINE.startsWith(text)) return { node: undefined, entries: [], isWhole: false };
   if (!text.startsWith(FORMAT_LINE)) throw new Error(NO_HISTORY);

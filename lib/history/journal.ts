@@ -9,17 +9,19 @@ import { decodeHistoryFile, encodeEntry, encodeHistoryFile, NO_HISTORY } from ".
 
 /** The number of entries that are kept. Each needs about 60 bytes in the file, and 200 in memory. */
 const ENTRIES_MAX = 10_000;
-/** User events can have this many of them. */
+/** How many of the entries can be user events. */
 const EVENTS_MAX = 1_500;
-/** The number of entries that are added before the two limits are applied again. */
+/** The two limits above are enforced each time this many entries have been added. */
 const TRIM_ENTRIES = 500;
-/** The size at which the file is written anew, in bytes. It then has the newest entries that fit into half of this. */
+/** When the file reaches this size, it is rewritten with the newest entries that fit in half the size. */
 const FILE_BYTES_MAX = 2_000_000;
-/** A larger file is not read. It cannot be a history, and could fill the memory. */
+/** Larger files are not read. They cannot be history files, and could exhaust memory. */
 const READ_BYTES_MAX = 4 * FILE_BYTES_MAX;
-/** New entries are collected for this time before they are written. If the process is killed, they are lost. */
+/** How long new entries are buffered before being written. They are lost if the process is killed. */
 const FLUSH_MS = 1_000;
-/** Counts that have grown are written after this time. If the process is killed, the file has the lower counts. */
+/**
+ * How long updated counts are buffered before being written. If the process is killed, the file keeps the old counts.
+ */
 const RECOUNT_MS = 10_000;
 
 /** The file of a journal, and the name of the node that writes it. */
@@ -34,15 +36,16 @@ export class Journal {
   /** The oldest entry comes first. */
   #entries: Entry[] = [];
   #addedSinceTrim = 0;
-  /** The entries whose counts the file does not have yet. These are at most the open entries of a Tally. */
+  /** Entries whose latest counts have not been written yet. Bounded by the number of open entries in a Tally. */
   readonly #changed = new Set<Entry>();
   readonly #recount = new Timer(() => this.#writeChanged());
   #isClosed = false;
 
   /**
-   * Reads the entries of earlier runs.
+   * Loads the entries from the agent's previous runs.
    * @param file undefined to keep the history in memory only.
-   * @throws {Error} if the file is not a history, or if another agent can still be using it. The file is not changed.
+   * @throws {Error} if the file is not a history file, or another agent may still be using it. The file is left
+   *   untouched.
    */
   constructor(clock: Clock, logger: Logger, file?: JournalFile) {
     this.#clock = clock;
@@ -69,8 +72,8 @@ export class Journal {
   }
 
   /**
-   * Returns the entries that touch a period, the oldest first. Both limits are milliseconds since the Unix epoch, and
-   * belong to the period.
+   * Returns the entries that overlap a period, oldest first. Both bounds are inclusive, in milliseconds since the Unix
+   * epoch.
    */
   between(fromMs: number, toMs: number): Entry[] {
     return this.#entries.filter((entry) => lastMsOf(entry) >= fromMs && entry.atMs <= toMs);
@@ -81,12 +84,12 @@ export class Journal {
     return this.#entries.reduce((least, { atMs }) => Math.min(least, atMs), Infinity);
   }
 
-  /** Adds an entry with the present time. */
+  /** Adds an entry with the current time. */
   add(kind: EntryKind, about: string, detail = "", reason = ""): void {
     this.insert(createEntry(this.#clock.wallMs(), kind, about, detail, reason));
   }
 
-  /** Adds an entry. If its count grows later, the caller calls {@linkcode onChanged}. */
+  /** Adds an entry. If its count increases later, the caller must call {@linkcode onChanged}. */
   insert(entry: Entry): void {
     this.#entries.push(entry);
     if (++this.#addedSinceTrim >= TRIM_ENTRIES) this.#trim(this.#entries);
@@ -99,12 +102,12 @@ export class Journal {
     if (!this.#recount.armed) this.#clock.arm(this.#recount, RECOUNT_MS);
   }
 
-  /** Begins to write the new entries now, so that a crash does not lose them. */
+  /** Starts writing the buffered entries now, so that a crash does not lose them. */
   flush(): void {
     this.#file?.flush();
   }
 
-  /** Begins to write the last entries, and to close the file. */
+  /** Writes the remaining entries and closes the file, without waiting for either to finish. */
   close(): void {
     this.#isClosed = true;
     this.#clock.disarm(this.#recount);
@@ -123,16 +126,16 @@ export class Journal {
   }
 }
 
-/** True if the last agent that wrote these entries has started, and has not stopped in an orderly way. */
+/** True if the last agent to write these entries recorded its start, but no clean shutdown. */
 export function isUnfinished(entries: readonly Entry[]): boolean {
   return entries.findLast(({ kind }) => kind === "started" || kind === "stopped")?.kind === "started";
 }
 
 /**
- * Handles the file of a node with another name. If that agent has stopped, it was probably renamed, as happens when a
- * container is created again. What it saw of the cluster is still true.
+ * Takes over a file written under a different node name. If that agent has stopped, it was probably renamed, as happens
+ * when a container is recreated. Its observations of the cluster are still valid.
  * @returns the entries to keep.
- * @throws {Error} if the other agent can still be running.
+ * @throws {Error} if the other agent may still be running.
  */
 function takeOver(other: string, entries: readonly Entry[], file: JournalFile, logger: Logger): Entry[] {
   const name = JSON.stringify(other.slice(0, 128));

@@ -8,16 +8,19 @@ import { type Report, reportsOf, SPREAD_MS, watchOf, type Witness } from "./repo
 import { type Happenings, type Incident, isCertain } from "./schema.ts";
 import { findSplits } from "./splits.ts";
 
-/** The reports of different witnesses about one incident, the oldest first. */
+/** Different witnesses' reports of the same incident, oldest first. */
 type Group = [Report, ...Report[]];
 
-/** Witnesses that knew a member differently well report its arrival with different kinds. The last kind says the most. */
+/**
+ * A witness reports an arrival as one of these kinds, depending on what it already knew about the member. Ordered from
+ * least to most informative.
+ */
 const ARRIVALS: readonly EntryKind[] = ["joined", "returned", "moved"];
 
 /** Most members that can reach each other hear of a failure within this time. */
 const FAILURE_SPREAD_MS = 5_000;
 
-/** @returns the incidents and the splits, each in the order of their times. */
+/** @returns the incidents and the splits, each in chronological order. */
 export function mergeHistories(witnesses: readonly Witness[]): Required<Happenings> {
   const byWitness = witnesses.map(reportsOf);
   const { splits, explained } = findSplits(byWitness);
@@ -30,7 +33,7 @@ export function mergeHistories(witnesses: readonly Witness[]): Required<Happenin
     const atMs = timeOf(group);
     const seenBy = group.map(({ by }) => by);
     const { by: _by, isFresh: _isFresh, firstList: _firstList, ...entry } = mostTelling(group);
-    // Each watch must be asked for each time, because it expects the times in their order.
+    // Call `couldSee` for every witness and incident, because it expects the times in chronological order.
     const able = watches.filter(({ name, couldSee }) =>
       couldSee(atMs) && name !== entry.about || seenBy.includes(name)
     );
@@ -52,8 +55,8 @@ function isLocal(report: Pick<Report, "kind">): boolean {
 }
 
 /**
- * Returns the user events of the witness that has counted the most. The counts of different witnesses cannot be
- * combined, because one event can reach them in different minutes.
+ * Returns the user events from the witness that counted the most. Counts from different witnesses cannot be combined,
+ * because the same event may reach them in different minutes.
  */
 function bestEvents(witnesses: readonly (readonly Report[])[]): readonly Report[] {
   const sum = (events: readonly Report[]) => events.reduce((sum, { count = 1 }) => sum + count, 0);
@@ -66,10 +69,12 @@ function bestEvents(witnesses: readonly (readonly Report[])[]): readonly Report[
   return candidates.sort((a, b) => b.sure - a.sure || a.starts - b.starts || b.all - a.all)[0]?.events ?? [];
 }
 
-/** @returns the groups in the order in which they began. A member can fail and return within one millisecond. */
+/** Returns the groups in creation order, which matters because a member can fail and return in the same millisecond. */
 function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): Group[] {
   const groups: Group[] = [];
-  /** The index of the newest group of each topic, and of the group with each witness's last report about a member. */
+  /**
+   * Group indexes: the newest group for each topic, and the group holding each witness's last report about a member.
+   */
   const newest = new Map<string, number>();
   const previous = new Map<string, number>();
   for (const report of reports) {
@@ -82,7 +87,7 @@ function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): G
     const view = JSON.stringify([by, about, kind === "conflict"]);
     let index = newest.get(topic) ?? -1;
     const isOutdated = (newest.get(`false ${isAlive(kind) ? "left" : "alive"} ${about}`) ?? -1) > index;
-    // What a witness reports later cannot belong to an incident before its previous report.
+    // Preserve each witness's order: a report can only join a group that is newer than that of its previous report.
     if (index > (previous.get(view) ?? -1) && fits(report, groups[index]!, isOutdated)) {
       groups[index]!.push(report);
     } else {
@@ -96,8 +101,8 @@ function groupsOf(reports: readonly Report[], explained: ReadonlySet<Report>): G
 }
 
 /**
- * True if a report is about the same incident as those of the group.
- * @param isOutdated true if the member has left since it arrived, or has arrived since it left.
+ * True if a report describes the same incident as the group.
+ * @param isOutdated true if the member has left since the group's arrival, or has arrived since the group's leave.
  */
 function fits(report: Report, group: Group, isOutdated: boolean): boolean {
   const { atMs, kind, detail, firstList } = report;
@@ -110,14 +115,17 @@ function fits(report: Report, group: Group, isOutdated: boolean): boolean {
   return canBeLate || atMs - group[0].atMs <= SPREAD_MS;
 }
 
-/** The report whose kind says the most, such as `moved` rather than `joined`. */
+/** The report with the most informative kind, such as `moved` rather than `joined`. */
 function mostTelling(group: Group): Report {
   return group.toSorted((a, b) => ARRIVALS.indexOf(b.kind) - ARRIVALS.indexOf(a.kind))[0]!;
 }
 
-/** Returns when the first witness saw it happen. A witness that had just started can report it much later. */
+/**
+ * Returns when the incident was first seen. Prefers witnesses that had not just started, because a newly started
+ * witness may report an incident long after it happened.
+ */
 function timeOf(group: Group): number {
-  // A witness that was cut off can have reported a failure long before the member really failed.
+  // A witness that was cut off may have reported a failure long before the member actually failed.
   const earliestMs = group[0].kind === "failed"
     ? group[group.length >> 1]!.atMs - FAILURE_SPREAD_MS
     : -Infinity;
@@ -126,8 +134,8 @@ function timeOf(group: Group): number {
 }
 
 /**
- * Returns a function that is false for an incident that agents have only learned of because they started. It must be
- * called with the incidents in their order.
+ * Returns a predicate that is false for old news: incidents that agents recorded only because they had just started.
+ * Call it with the incidents in chronological order.
  */
 function newsTest(
   witnesses: readonly Witness[],
@@ -138,7 +146,8 @@ function newsTest(
   /** The last incident of each member, and its last address. */
   const lasts = new Map<string, Incident>();
   const addresses = new Map<string, string>();
-  // If a first list has a member that sent no history, the cluster can be older than all that the witnesses remember.
+  // If an initial member list includes a member that sent no history, the cluster may predate everything that the
+  // witnesses remember.
   const isFounding = ({ about, atMs }: Incident, group: Group) =>
     starts.get(about)?.some((start) => Math.abs(start.atMs - atMs) <= SPREAD_MS) === true &&
     group.every(({ firstList }) => firstList!.every((name) => names.has(name)));
@@ -146,7 +155,7 @@ function newsTest(
     const { kind, about, detail } = incident;
     if (kind === "conflict") return true;
     if (kind === "moved" && addresses.get(about) === detail) return false;
-    // An agent that has restarted without its history takes each member that it meets late for a new one.
+    // An agent that restarted without its history mistakes any member that it discovers late for a new member.
     const last = lasts.get(about);
     if (kind === "joined" && last !== undefined && (isAlive(last.kind) || last.isFromSplit)) return false;
     const isNews = group.every(({ firstList }) => firstList !== undefined)

@@ -1,15 +1,15 @@
 /** Derives a stable ID for a `serf doctor` finding, so that the same problem can be recognized in a later diagnosis. */
 import type { Finding } from "../doctor/finding.ts";
 
-/** A number that stands alone, with its unit. The digits in a name or an address do not match. */
+/** Matches a standalone number and its unit, but not digits in a name or address. */
 const FIGURE = /(?<=^|\s)(?:\d+(?:\.\d+)?(?: (?:ms|s|min|h|days|times))?|once|twice)(?=[,.:]?(?:\s|$))/g;
 
-/** A list that shows only some of its names, after its number was replaced. */
+/** Matches a truncated list of names, after its count has been replaced with `#`. */
 const SHORTENED_LIST = /(?:\S+, ){4}\S+ and # others/g;
 
-/** Returns the code and the words of a finding without what differs in each diagnosis: figures, and the order of names. */
+/** Builds an ID from a finding's code and words, ignoring what varies between diagnoses: numbers and name order. */
 export function problemId(code: string, text: string): string {
-  // An entry keeps only 256 characters, and the length of the figures decides which words these are.
+  // Use only a prefix. Entries are truncated to 256 characters, so their last words vary with the numbers' length.
   const words = text.replace(FIGURE, "#").replace(SHORTENED_LIST, "#").slice(0, 200).split(
     /[\s,:.]\s|\s|\.$/,
   );

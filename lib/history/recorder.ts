@@ -6,23 +6,23 @@ import { type Entry, isAlive } from "./entry.ts";
 import type { Journal } from "./journal.ts";
 
 interface Known {
-  /** It is "" if the entry with the address has been dropped from the history. */
+  /** "" if the entry that contained the address has been dropped from the history. */
   readonly address: string;
   readonly state: "alive" | "failed" | "left";
 }
 
 export class MemberRecorder {
   readonly #journal: Pick<Journal, "add">;
-  /** The last state that the history has for each member. A member is deleted when it leaves the member list. */
+  /** Each member's last recorded state. A member is deleted when it is removed from the member list. */
   readonly #known = new Map<string, Known>();
 
-  /** @param past the entries of earlier runs, the oldest first. */
+  /** @param past the entries from the agent's previous runs, oldest first. */
   constructor(journal: Pick<Journal, "add">, past: readonly Entry[]) {
     this.#journal = journal;
     for (const entry of past) this.#replay(entry);
   }
 
-  /** A member has joined, has returned, or has changed its address. */
+  /** Called when a member joins, returns or changes its address. */
   onAlive(name: string, address: string): void {
     const known = this.#known.get(name);
     this.#known.set(name, { address, state: "alive" });

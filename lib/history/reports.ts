@@ -7,28 +7,28 @@ import { type Entry, isAlive } from "./entry.ts";
 /** An agent that has sent its history. */
 export interface Witness {
   readonly name: string;
-  /** The entries of the requested period, the oldest first. */
+  /** The entries for the requested period, oldest first. */
   readonly entries: readonly Entry[];
   /** The time from which the entries are complete. */
   readonly beginMs: number;
-  /** True if there were older entries in the period, but too many for one answer. */
+  /** True if older entries in the period were omitted to fit in one response. */
   readonly isCut: boolean;
-  /** How far its clock is ahead of the clock of the agent that merges. */
+  /** How far the witness's clock is ahead of the merging agent's clock. */
   readonly clockAheadMs: number;
 }
 
-/** An entry of a witness, with the times of the agent that merges. */
+/** A witness's entry, with its times converted to the merging agent's clock. */
 export interface Report extends Entry {
   readonly by: string;
-  /** True if the agent had just started. What it reports can have happened while it did not run. */
+  /** True if the agent had just started, so the incident may have happened while it was down. */
   readonly isFresh: boolean;
-  /** If the report is a part of the first member list that the agent received: all names in this list. */
+  /** If the report came from the first member list that the agent received, all the names in that list. */
   readonly firstList: readonly string[] | undefined;
 }
 
-/** All members hear of a change within this time, even if the network was cut just before. */
+/** All members learn of a change within this time, even right after a network partition. */
 export const SPREAD_MS = 30_000;
-/** For this time after its start, an agent can still learn of changes that the others have known for long. */
+/** For this long after starting, an agent may still be learning of changes that are old news to the others. */
 export const LEARNING_MS = 60_000;
 /** An agent that joins a cluster receives the member list within this time. */
 const FIRST_LIST_MS = 5_000;
@@ -50,8 +50,8 @@ export function reportsOf({ name, entries, clockAheadMs }: Witness): Report[] {
 }
 
 /**
- * Finds the entries "joined" that only say that the agent itself has joined. These are its first entries about members
- * after a start. They can come much later than the start, if the agent was alone for a while.
+ * Finds the `joined` entries that only reflect the agent's own join. These are its first member entries after a start.
+ * They can come long after the start, if the agent was alone for a while.
  */
 function firstListsOf(entries: readonly Entry[]): Map<Entry, readonly string[]> {
   const runs: { readonly startMs: number; readonly first: Entry[] }[] = [];
@@ -64,7 +64,7 @@ function firstListsOf(entries: readonly Entry[]): Map<Entry, readonly string[]> 
   for (const { startMs, first } of runs) {
     const joins = first.filter(({ kind }) => kind === "joined");
     const names = joins.map(({ about }) => about);
-    // If a single member appears after a long time, this member has joined the agent, and not the other way round.
+    // If a single member appears after a long time, that member joined this agent, not the other way around.
     if (joins.length === 1 && joins[0]!.atMs - startMs > LEARNING_MS) continue;
     for (const join of joins) lists.set(join, names);
   }
@@ -72,8 +72,8 @@ function firstListsOf(entries: readonly Entry[]): Map<Entry, readonly string[]> 
 }
 
 /**
- * Returns a function that tells whether a witness was running at a time, and remembers this time. The function must be
- * called with the times in their order. If an agent has crashed, it is only known to have run until its last entry.
+ * Returns a predicate that is true if the witness was running at a given time, and its history covers that time. Call
+ * it with times in ascending order. A crashed agent is only known to have been running until its last entry.
  */
 export function watchOf({ entries, beginMs, clockAheadMs }: Witness): (atMs: number) => boolean {
   const absences = entries.flatMap(({ kind, atMs }, i) =>

@@ -29,7 +29,7 @@ const INCIDENT = objectOf({
   isFromSplit: described(FLAG, "True if the member only seemed to fail or return, because of a split."),
 }, ["reason", "count", "lastMs", "longestMs", "isFromSplit"]);
 
-/** The kinds whose detail cannot quote a handler, a check or the configuration. Guests see no other details. */
+/** The kinds whose `detail` never quotes a handler, a check or the configuration. Guests see only these details. */
 const PLAIN_KINDS: readonly string[] = [
   ...MEMBER_KINDS,
   ...LOSS_KINDS,
@@ -92,9 +92,9 @@ export type ClusterHistory = Of<typeof CLUSTER_HISTORY>;
 export type Happenings = Pick<ClusterHistory, "incidents" | "splits">;
 
 /**
- * True if enough of the agents that could see an incident report it. An agent that is cut off takes all others for failed,
- * so a failure or a return needs a majority. Other incidents need only half, because they are reported only after a
- * message about them.
+ * True if enough of the agents that could have seen an incident reported it. An isolated agent marks all others as
+ * failed, so a failure or return needs a majority. Other incidents need only half, because agents record them only
+ * after receiving a message.
  */
 export function isCertain({ kind, seenBy, witnesses }: Incident): boolean {
   const isDoubtful = kind === "failed" || kind === "returned";

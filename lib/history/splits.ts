@@ -6,20 +6,20 @@ import { isAlive, lastMsOf } from "./entry.ts";
 import { type Report, SPREAD_MS } from "./reports.ts";
 import type { Split } from "./schema.ts";
 
-/** A time in which the agent `by` took the member `about` for failed. */
+/** A period during which the agent `by` considered the member `about` failed. */
 interface Loss {
   readonly by: string;
   readonly about: string;
   readonly fromMs: number;
   /** Infinity if the member has not returned. */
   toMs: number;
-  /** True if the loss has ended without a return, for example because the agent `by` has stopped. */
+  /** True if the loss ended without the member returning, for example because the agent `by` stopped. */
   isBrokenOff: boolean;
-  /** The report of the failure, and that of the return. */
+  /** The reports of the failure and of the return. */
   readonly reports: Report[];
 }
 
-/** Two losses of opposite directions, and the time that they have in common. */
+/** Two losses in opposite directions, and the period in which they overlap. */
 interface MutualLoss {
   readonly losses: readonly [Loss, Loss];
   readonly fromMs: number;
@@ -30,23 +30,23 @@ interface Evidence {
   readonly losses: readonly Loss[];
   /** The losses that are not mutual. */
   readonly unpaired: readonly Loss[];
-  /** The losses of witnesses that ran all the time, which only the network can have caused. */
+  /** Losses in which the lost member is a witness that kept running, so only the network can be the cause. */
   readonly cuts: readonly Loss[];
   readonly witnesses: ReadonlySet<string>;
 }
 
-/** The first and the typical member of a side notice a split within this time of each other. */
+/** On each side, the first member notices a split at most this long before the median member. */
 const DETECTION_MS = 10_000;
-/** After the repair of a network, all members find each other within this time. */
+/** After a partition heals, all members find each other within this time. */
 const HEALING_MS = 60_000;
 /** A running member refutes old gossip about its failure within this time. */
 const ECHO_MS = 10_000;
-/** A shorter overlap of two losses can come from the error in the measured difference of two clocks. */
+/** If two losses overlap by less than this, the overlap may just be an error in the measured clock skew. */
 const OVERLAP_MS_MIN = 500;
 
 /**
- * @param witnesses the reports of each witness, the oldest first.
- * @returns the splits, and the reports of failures and returns that are only their effects.
+ * @param witnesses each witness's reports, oldest first.
+ * @returns the splits, and the failure and return reports that they explain.
  */
 export function findSplits(
   witnesses: readonly (readonly Report[])[],
@@ -74,7 +74,7 @@ export function findSplits(
   };
 }
 
-/** Returns the split to which some mutual losses belong, and all losses that are its effects. */
+/** Returns the split that these mutual losses belong to, and all the losses that it caused. */
 function examine(
   pairs: readonly MutualLoss[],
   { losses, unpaired, cuts, witnesses }: Evidence,
@@ -97,7 +97,7 @@ function examine(
     const [from, to] = bordersOf(loss);
     return from !== undefined && to !== undefined && from !== to;
   });
-  // When the sides meet again, old gossip of one side can make the other side take its own members for failed.
+  // When the sides reconnect, stale gossip from one side can make the other side mark its own members as failed.
   const echoes = losses.filter(({ about, fromMs, toMs }) =>
     sideOf.has(about) && fromMs >= lastApartMs && fromMs <= endMs + SPREAD_MS && toMs - fromMs <= ECHO_MS
   );
@@ -137,7 +137,10 @@ function mutualLosses(losses: readonly Loss[]): MutualLoss[] {
   );
 }
 
-/** Groups the pairs by split. Splits can overlap, so their ends tell them apart. In each group, the first end is first. */
+/**
+ * Groups the pairs by split. Splits can overlap, so they are told apart by when they ended. Each group is sorted by end
+ * time.
+ */
 function healedTogether(mutual: readonly MutualLoss[]): MutualLoss[][] {
   const groups: MutualLoss[][] = [];
   for (const pair of mutual.toSorted((a, b) => a.toMs === b.toMs ? 0 : a.toMs - b.toMs)) {
@@ -150,8 +153,9 @@ function healedTogether(mutual: readonly MutualLoss[]): MutualLoss[][] {
 }
 
 /**
- * Puts each member of `core` on the first side with which it had contact. Members with many losses come first.
- * @param cuts further losses of the same time that show who had no contact.
+ * Assigns each member in `core` to the first side that it had contact with, starting with the members that have the
+ * most losses.
+ * @param cuts additional losses from the same period, which show who was out of contact.
  */
 function sidesOf(core: readonly Loss[], cuts: readonly Loss[]): Set<string>[] {
   const apart = new Set([...core, ...cuts].map(({ by, about }) => JSON.stringify([by, about].sort())));
@@ -167,8 +171,9 @@ function sidesOf(core: readonly Loss[], cuts: readonly Loss[]): Set<string>[] {
 }
 
 /**
- * Adds each further member that lost contact with all sides but one. A witness is placed by its own reports, because it
- * can have been lost for a reason of its own, such as a pause. Other members are placed by the reports about them.
+ * Adds each remaining member that lost contact with all sides but one. A witness is placed using its own reports,
+ * because others may have lost it for an unrelated reason, such as a pause. Other members are placed using the reports
+ * about them.
  */
 function addOthers(
   sides: readonly Set<string>[],
@@ -179,7 +184,7 @@ function addOthers(
     const possible = sides.filter((_, i) => !lost.some((other) => known[i]!.has(other)));
     if (possible.length === 1 && !sides.some((side) => side.has(name))) possible[0]!.add(name);
   };
-  // Witnesses of one side can have lost each other in a restart, so only the members that are placed already count.
+  // Witnesses on the same side may have lost each other during a restart, so count only members already placed.
   const first = sides.map((side) => new Set(side));
   for (const [name, own] of Map.groupBy(losses, ({ by }) => by)) {
     place(
@@ -195,8 +200,8 @@ function addOthers(
 }
 
 /**
- * Describes the time in which all sides were apart. If there are more than two, they can have parted at different times.
- * @param borders the losses between each two sides.
+ * Describes the period in which all sides were separated. Three or more sides may have split at different times.
+ * @param borders the losses between each pair of sides.
  */
 function splitOf(sides: readonly Set<string>[], borders: ReadonlyMap<string, readonly Loss[]>): Split {
   const times = [...borders.values()].map((losses) => ({
@@ -220,7 +225,7 @@ function firstOf(timesMs: readonly number[]): number {
   return timesMs.reduce((first, ms) => ms >= medianMs - DETECTION_MS ? Math.min(first, ms) : first, medianMs);
 }
 
-/** Returns the middle value, or the lower one of the two in the middle. The values can be Infinity. */
+/** Returns the median, or the lower of the two middle values. Values may be Infinity. */
 function medianOf(values: readonly number[]): number {
   return Float64Array.from(values).sort()[(values.length - 1) >> 1]!;
 }

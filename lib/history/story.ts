@@ -18,7 +18,7 @@ import {
 } from "./sentences/sentence.ts";
 import { tellSplits } from "./sentences/splits.ts";
 
-/** @returns the sentences in the order of their times. Incidents of a kind that only a later version knows have none. */
+/** @returns the sentences in chronological order. Unknown incident kinds from newer versions are skipped. */
 export function tellHistory(history: ClusterHistory, timeText: TimeText): Sentence[] {
   const { incidents, splits = [] } = history;
   const real = incidents.filter(({ isFromSplit }) => isFromSplit !== true);
@@ -60,7 +60,9 @@ function tellExpected(incidents: readonly Incident[]): Sentence {
   return sentenceOf(incidents, text, false);
 }
 
-/** Adds the reason to a sentence about a single failure or leave. Several can have different reasons. */
+/**
+ * Adds the reason only if the sentence covers a single failure or leave, because several may have different reasons.
+ */
 function withReason(sentence: Sentence): Sentence {
   const [end, ...more] = sentence.incidents.filter(({ kind }) => kind === "failed" || kind === "left");
   return end?.reason === undefined || more.length > 0 ? sentence : { ...sentence, reason: end.reason };

@@ -8,15 +8,15 @@ import type { Journal } from "./journal.ts";
 
 type CountedEntry = Entry & { count: number; lastMs: number; longestMs?: number };
 
-/** An entry counts for at most this time. So a question about one night gets few counts from outside of that night. */
+/** Maximum period that one entry covers, so that a query for one night includes few occurrences from outside it. */
 const SPAN_MS = 3_600_000;
-/** After a break of this length, a repeat belongs to another incident. */
+/** After a gap this long, a repeat counts as a new incident. */
 export const BREAK_MS = 600_000;
-/** The number of different things that are counted at the same time. */
+/** Maximum number of entries that can be accumulating counts at once. */
 const OPEN_MAX = 128;
 
 const MINUTE_MS = 60_000;
-/** The number of names of user events that have their own entry in one minute. All further names share one entry. */
+/** Maximum number of user event names per minute that get their own entry. The remaining names share one entry. */
 const NAMES_MAX = 16;
 /** The maximum length of the name of a user event in the history, in characters. */
 const NAME_CHARS_MAX = 64;
@@ -24,9 +24,9 @@ const NAME_CHARS_MAX = 64;
 export class Tally {
   readonly #clock: Clock;
   readonly #journal: Journal;
-  /** The entries that still count, by key. There are at most OPEN_MAX. */
+  /** The entries that are still accumulating counts, by key. At most OPEN_MAX. */
   readonly #open = new Map<string, CountedEntry>();
-  /** The entries for the user events of the minute {@linkcode #minute}, by name. There are at most NAMES_MAX + 1. */
+  /** The user event entries for the current {@linkcode #minute}, by name. At most NAMES_MAX + 1. */
   readonly #events = new Map<string | undefined, CountedEntry>();
   #minute = NaN;
 
@@ -37,9 +37,9 @@ export class Tally {
 
   /**
    * Counts one occurrence.
-   * @param variant occurrences of one kind and subject share an entry if this text is equal. The entry keeps the first
-   *   detail.
-   * @param lengthMs the length of a pause.
+   * @param variant occurrences share an entry if they have the same kind, subject and variant. The entry keeps the
+   *   first `detail`.
+   * @param lengthMs the duration of a pause.
    */
   count(kind: EntryKind, about: string, detail: string, variant = detail, lengthMs?: number): void {
     const nowMs = Math.round(this.#clock.wallMs());
@@ -54,7 +54,9 @@ export class Tally {
     this.#raise(this.#entryFor(nowMs, kind, about, detail, detail), nowMs, amount);
   }
 
-  /** Counts a user event by its name and minute. This runs for each event, so a repeat creates no entry and no text. */
+  /**
+   * Counts a user event by name and minute. This runs for every event, so repeats avoid creating entries or strings.
+   */
   countEvent(name: string): void {
     const nowMs = Math.round(this.#clock.wallMs());
     const minute = Math.floor(nowMs / MINUTE_MS);
@@ -70,7 +72,7 @@ export class Tally {
     this.#raise(entry, nowMs);
   }
 
-  /** Returns the entry that still counts such occurrences, or else a new one. */
+  /** Returns the open entry for this kind, subject and variant, or creates a new one. */
   #entryFor(nowMs: number, kind: EntryKind, about: string, detail: string, variant: string): CountedEntry {
     const key = JSON.stringify([kind, about, variant]);
     const open = this.#open.get(key);

@@ -13,7 +13,7 @@ import {
   togetherOf,
 } from "./sentence.ts";
 
-/** @param names the members or agents to which it happened. */
+/** @param names the affected members or agents. */
 type Wording = (names: readonly string[], detail: string) => string;
 
 const WORDINGS: Readonly<Partial<Record<EntryKind, Wording>>> = {
@@ -39,7 +39,7 @@ export function tellChanges(incidents: readonly Incident[], timeText: TimeText):
   return [...repeated, ...groups.map((group) => tell(group, ""))];
 }
 
-/** Changes for which this is equal have the same sentence, except for the names. */
+/** Changes with the same key produce the same sentence, apart from the names. */
 function likenessOf(change: Incident): unknown {
   const { kind, detail, seenBy, witnesses } = change;
   return [kind, kind === "joined" ? "" : detail, isCertain(change) || [seenBy.toSorted(), witnesses]];

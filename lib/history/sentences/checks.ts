@@ -42,7 +42,7 @@ function isFailure({ kind }: Incident): boolean {
   return kind === "check-failed";
 }
 
-/** @param same the entries about one check of one agent, the oldest first. */
+/** @param same the entries for one check on one agent, oldest first. */
 function checkText(same: readonly Incident[], timeText: TimeText): string {
   const first = same[0]!;
   const check = `The check \`${first.about}\``;

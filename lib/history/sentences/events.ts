@@ -12,7 +12,9 @@ import {
   type TimeText,
 } from "./sentence.ts";
 
-/** Only the names that were used last have their own sentences, so that user events do not hide the incidents. */
+/**
+ * Only the most recently used event names get their own sentences, so that user events don't drown out other incidents.
+ */
 const NAMES_MAX = 12;
 
 export function tellEvents(incidents: readonly Incident[], timeText: TimeText): Sentence[] {

@@ -16,7 +16,7 @@ import {
   type Told,
 } from "./sentence.ts";
 
-/** @param incidents the part of `history` that no other sentence has told. */
+/** @param incidents the incidents in `history` that no other sentence covers. */
 export function tellFailures(
   incidents: readonly Incident[],
   history: ClusterHistory,
@@ -53,7 +53,7 @@ export function tellFailures(
   return { sentences, untold: incidents.filter(({ kind }) => kind !== "failed" && kind !== "returned") };
 }
 
-/** Finds the incident that ends each certain failure, and the returns of members that failed before the period. */
+/** Finds the incident that ends each failure, and the returns of members that failed before the period began. */
 function returnsOf(
   incidents: readonly Incident[],
 ): { readonly backs: ReadonlyMap<Incident, Incident>; readonly earlyReturns: readonly Incident[] } {
@@ -72,7 +72,7 @@ function returnsOf(
   return { backs, earlyReturns };
 }
 
-/** Returns a function that is true for a failure if the member has returned, and its own history shows no gap. */
+/** Returns a predicate that is true if a failed member returned, and its own history shows that it kept running. */
 function runningTest(
   { witnesses, incidents }: ClusterHistory,
   backs: ReadonlyMap<Incident, Incident>,
@@ -119,14 +119,14 @@ function tellFlapping(
   return sentenceOf([...same, ...returns], text, true);
 }
 
-/** Returns the failures that came last, one shortly after the other. It returns none if that is a single failure. */
+/** Returns the final burst of failures in quick succession, or nothing if that burst is a single failure. */
 function lastFailures(failures: readonly Incident[]): Incident[] {
   const sorted = failures.toSorted((a, b) => a.atMs - b.atMs);
   const first = sorted.findLastIndex(({ atMs }, i) => i === 0 || atMs - sorted[i - 1]!.atMs > SPREAD_MS);
   return sorted.length - first > 1 ? sorted.slice(first) : [];
 }
 
-/** For an agent that is the only witness, and has lost several members at once. Its own network can be the cause. */
+/** Describes a sole witness losing several members at once. Its own network may be the cause. */
 function tellLost(loner: string, failures: readonly Incident[]): Sentence {
   const text =
     `${loner} lost contact with ${namesText(failures.map(subjectOf))}, and now cannot reach any member: ` +
@@ -137,7 +137,7 @@ function tellLost(loner: string, failures: readonly Incident[]): Sentence {
 /** @param lastSigns the last incident of each member. */
 function tellFailed(group: readonly Incident[], lastSigns: ReadonlyMap<string, Incident>): Sentence {
   const names = namesText(group.map(subjectOf));
-  // While a cluster is split, only one side answers. It cannot tell the split from a failure of the other side.
+  // During a partition, only one side responds, and it cannot tell whether the other side is cut off or down.
   const canBeSplit = group.length > 1 && group.every((failure) => lastSigns.get(failure.about) === failure);
   const doubt = canBeSplit ? ", or a network partition cut them off" : "";
   return sentenceOf(group, `${names} failed${doubt}.`, true);
@@ -150,7 +150,7 @@ function tellReturned(group: readonly Incident[], awayMs: readonly number[]): Se
   return sentenceOf(group, `${namesText(group.map(subjectOf))} returned${after}.`, false);
 }
 
-/** Tells the failures that only a minority of the witnesses saw. They say as much about these witnesses. */
+/** Describes failures that lack a majority of witnesses. These say as much about the witnesses as about the member. */
 function tellDoubts(failures: readonly Incident[], timeText: TimeText): Sentence[] {
   const byReporters = seriesOf(failures, ({ seenBy }) => seenBy.toSorted());
   const isAboutOne = (same: readonly Incident[]) => same.every(({ about }) => about === same[0]!.about);

@@ -7,7 +7,7 @@ import { ARRIVED_LATE } from "../entry.ts";
 import type { Incident } from "../schema.ts";
 import { agentsText, countOf, endOf, lastTimeText, namesText, subjectOf, type TimeText } from "./sentence.ts";
 
-/** @param same here and below: the incidents of one kind and sender, from all agents. */
+/** @param same the incidents with the same kind and sender, from all agents. Likewise in the functions below. */
 export function missedText(same: readonly Incident[], timeText: TimeText): string {
   const missed = same.filter(({ detail }) => detail !== ARRIVED_LATE);
   const late = countOf(same) - countOf(missed);
@@ -18,7 +18,7 @@ export function missedText(same: readonly Incident[], timeText: TimeText): strin
   return `${lossText(missed, "missed", "from", timeText)}.${after}`;
 }
 
-/** @param same the incidents with one cause. */
+/** @param same incidents with the same cause. */
 export function skippedText(same: readonly Incident[]): string {
   const agents = agentsText(same.map(subjectOf));
   return same[0]!.detail === "left"

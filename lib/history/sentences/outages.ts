@@ -3,13 +3,16 @@ import { isAlive } from "../entry.ts";
 import type { Incident } from "../schema.ts";
 
 export interface Outage {
-  /** The reports that the member failed or left, the oldest first. There are several if the witnesses disagree. */
+  /** The reports that the member failed or left, oldest first. There are several if the witnesses disagree. */
   readonly gone: [Incident, ...Incident[]];
-  /** The first report after them that the member is alive. */
+  /** The first subsequent report that the member is alive. */
   back: Incident | undefined;
 }
 
-/** @param incidents the oldest first. @returns the outages of each member, the oldest first. */
+/**
+ * @param incidents oldest first.
+ * @returns each member's outages, oldest first.
+ */
 export function outagesOf(incidents: readonly Incident[]): ReadonlyMap<string, readonly Outage[]> {
   const outages = new Map<string, Outage[]>();
   for (const incident of incidents) {

@@ -20,7 +20,7 @@ import {
   type TimeText,
 } from "./sentence.ts";
 
-/** The findings that only repeat what an incident of one of these kinds says about the same member. */
+/** Maps each finding code to the incident kinds that make it redundant, if they are about the same member. */
 const SAME_AS: Readonly<Partial<Record<FindingCode, readonly (EntryKind | "split")[]>>> = {
   "handler-failed": ["handler-failed"],
   "check-failing": ["check-failed"],
@@ -40,7 +40,7 @@ const SAME_AS: Readonly<Partial<Record<FindingCode, readonly (EntryKind | "split
   "partition": ["split"],
   "isolated": ["split"],
 };
-/** A finding can be about what happened this long before the diagnosis. */
+/** A finding can refer to something that happened up to this long before the diagnosis. */
 const LOOK_BACK_MS = 3_600_000;
 
 /** An incident, or one member's part in a split. */
@@ -60,7 +60,7 @@ export function tellProblems(
   const entries = incidents.filter(({ kind }) => kind === "problem" || kind === "solved");
   const facts = Map.groupBy(factsOf(incidents, splits), ({ kind }) => kind);
   return [...Map.groupBy(entries, ({ about, detail }) => problemId(about, detail)).values()]
-    // An end alone tells only when somebody ran the doctor again, not when the problem ended.
+    // On its own, a `solved` entry only shows when someone reran the doctor, not when the problem ended.
     .filter((same) => same.some(isFound) && !isToldOtherwise(same, facts))
     .map((same) => sentenceOf(same, problemText(same, timeText), true));
 }
@@ -78,7 +78,7 @@ function factsOf(incidents: readonly Incident[], splits: readonly Split[]): Fact
   ];
 }
 
-/** True if another sentence already tells what this finding says. See {@linkcode SAME_AS}. */
+/** True if another sentence already covers this finding. See {@linkcode SAME_AS}. */
 function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, readonly Fact[]>): boolean {
   const { about: code, detail: text, atMs } = same[0]!;
   if (!Object.hasOwn(SAME_AS, code)) return false;
@@ -91,12 +91,12 @@ function isToldOtherwise(same: readonly Incident[], facts: ReadonlyMap<string, r
   );
 }
 
-/** A finding names a handler by its event, which an incident lacks. So it fits the failure of any handler. */
+/** Findings identify a handler by its event, which incidents don't record, so they match any handler's failure. */
 function namesSubject(text: string, { about }: Fact): boolean {
   return text.startsWith(HANDLER_PREFIX) || text.includes(`\`${about}\``);
 }
 
-/** @param same all entries about one finding, the oldest first. */
+/** @param same all entries for one finding, oldest first. */
 function problemText(same: readonly Incident[], timeText: TimeText): string {
   const { atMs, detail } = same[0]!;
   const doctor = `\`serf doctor\` on ${namesText(same.map(subjectOf))}`;

@@ -25,22 +25,22 @@ import {
 
 interface Restart {
   readonly name: string;
-  /** When the agent ended, as far as that is known. `lastMs` is when it started again. */
+  /** When the agent exited, as far as is known. `lastMs` is when it started again. */
   readonly atMs: number;
   readonly lastMs: number;
-  /** Only an agent with a history file knows how it ended. */
+  /** Only an agent with a history file knows how it exited. */
   readonly end: "orderly" | "unexpected" | "unknown";
-  /** The oldest first. */
+  /** Oldest first. */
   readonly incidents: readonly Incident[];
 }
 
-/** If an agent was away for longer, its end and its start are told separately. */
+/** If an agent was down for longer than this, its exit and its start get separate sentences. */
 const AWAY_MS_MAX = { orderly: BREAK_MS, unexpected: 120_000, unknown: 120_000 } as const;
 /** A leave is announced before the agent stops, and a failure can be declared after it has started again. */
 const ANNOUNCEMENT_MS = 15_000;
-/** The times of two hosts can be wrong by this much after the correction for their clocks. */
+/** Two hosts' timestamps can still differ by this much after correcting for clock skew. */
 const CLOCK_ERROR_MS = 1_000;
-/** An agent that restarts more often than this in a row is not a part of a rolling restart. */
+/** An agent that restarts more than this many times in a row is not part of a rolling restart. */
 const ROUNDS_MAX = 2;
 
 export function tellRestarts(incidents: readonly Incident[], timeText: TimeText): Told {
@@ -58,7 +58,7 @@ export function tellRestarts(incidents: readonly Incident[], timeText: TimeText)
     ...togetherOf(crashSeries.filter((same) => same.length === 1).flat(), () => ""),
   ].map((group) => tellCrashes(group, timeText));
   for (const group of groupRestarts(short.filter(({ end }) => end !== "unexpected"))) {
-    // A single agent without a history file can have crashed, so its failure must remain visible.
+    // A single agent without a history file may have crashed, so its failure must remain visible.
     if (group.length > 1 || group[0]!.end === "orderly") sentences.push(tellOrderly(group, timeText));
   }
   for (const group of Map.groupBy(setups, ({ name }) => name).values()) {
@@ -73,8 +73,8 @@ export function tellRestarts(incidents: readonly Incident[], timeText: TimeText)
 }
 
 /**
- * When each member has joined that the history has not seen in the cluster before. The setup of a new host restarts its
- * agent, and that is not part of a rolling restart.
+ * Returns the join time of each member that is new to the history. Setting up a new host restarts its agent, which must
+ * not be mistaken for part of a rolling restart.
  */
 function firstJoinsOf(incidents: readonly Incident[]): ReadonlyMap<string, number> {
   const changes = incidents.filter(({ kind }) => (MEMBER_KINDS as readonly string[]).includes(kind));
@@ -95,7 +95,7 @@ function restartsOf(incidents: readonly Incident[]): Restart[] {
       const stop = runs[i - 1]?.kind === "stopped" && start.detail === "" ? runs[i - 1] : undefined;
       const nextMs = runs.slice(i + 1, i + 3).find(({ kind }) => kind === "started")?.atMs ?? Infinity;
       const seen = (outages.get(name) ?? []).filter((outage) => isEndedBy(outage, start, nextMs, stop));
-      // A move is news, even if a restart has caused it.
+      // Report a move separately, even if the restart caused it.
       const parts = seen.flatMap(({ gone, back }) => back!.kind === "moved" ? gone : [...gone, back!]);
       if (start.detail === "" && stop === undefined && parts.length === 0) return [];
       const end = start.detail !== "" ? "unexpected" : stop === undefined ? "unknown" : "orderly";
@@ -106,9 +106,9 @@ function restartsOf(incidents: readonly Incident[]): Restart[] {
 }
 
 /**
- * True if the outage is the time in which the agent did not run. It is not if the member stayed away after its start, or
- * had failed long before it was stopped.
- * @param nextMs the time of the start after this one.
+ * True if the outage matches the agent's downtime during this restart. False if the member stayed unreachable after
+ * starting, or had failed long before it was stopped.
+ * @param nextMs the time of the agent's next start.
  */
 function isEndedBy({ gone, back }: Outage, start: Incident, nextMs: number, stop?: Incident): boolean {
   if (back === undefined || back.atMs < start.atMs - CLOCK_ERROR_MS) return false;
@@ -117,7 +117,7 @@ function isEndedBy({ gone, back }: Outage, start: Incident, nextMs: number, stop
     gone[0].atMs >= (stop?.atMs ?? -Infinity) - ANNOUNCEMENT_MS;
 }
 
-/** Returns the parts of a long absence that follow from its other parts. */
+/** Returns the incidents in a long absence that need no sentence, because the other incidents imply them. */
 function obviousParts({ incidents }: Restart): Incident[] {
   const hasLeft = incidents.some(({ kind }) => kind === "left");
   return incidents.filter(({ kind }) =>
@@ -150,7 +150,7 @@ function tellCrashes(group: readonly Restart[], timeText: TimeText): Sentence {
     const times = `${group.length} times ${lastTimeText(group, timeText)}`;
     return sentenceOf(group, `exited unexpectedly ${times}, and started again each time`, true);
   }
-  // If no other agent has noticed the absence, the time of the end is unknown.
+  // If no other agent noticed the absence, the exit time is unknown.
   const what = lastMs - atMs < CLOCK_ERROR_MS
     ? "started again after exiting unexpectedly"
     : `exited unexpectedly, and started again${isOne ? ` after ${durationText(lastMs - atMs)}` : ""}`;

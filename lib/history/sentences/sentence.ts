@@ -9,34 +9,34 @@ export interface Sentence {
   readonly text: string;
   /** Why the first witness marked the member as failed or left. */
   readonly reason?: string;
-  /** True for what an operator searches for, such as failures, conflicts, pauses and problems. */
+  /** True for the things that operators look for, such as failures, conflicts, pauses and problems. */
   readonly isTrouble: boolean;
-  /** The incidents that the sentence tells. A sentence about a split has none. */
+  /** The incidents that the sentence describes. Empty for a sentence about a split. */
   readonly incidents: readonly Incident[];
 }
 
-/** The result of a module that leaves some incidents to the next one. */
+/** A module's sentences, and the incidents that it leaves for the next module to describe. */
 export interface Told {
   readonly sentences: readonly Sentence[];
   readonly untold: readonly Incident[];
 }
 
-/** Formats a time for people, such as `01:42:10`, in a sentence about something that began at `sinceMs`. */
+/** Formats a time, such as `01:42:10`, for a sentence about something that began at `sinceMs`. */
 export type TimeText = (ms: number, sinceMs: number) => string;
 
 type Span = Pick<Entry, "atMs" | "lastMs">;
 
 /** If the same thing happens to several members within this time, one sentence names them all. */
 export const TOGETHER_MS = 10_000;
-/** The maximum number of sentences for the same thing. If it happened at more separate times, it gets one sentence. */
+/** Maximum number of sentences about the same thing. If there are more series than this, they share one sentence. */
 const SERIES_MAX = 3;
 
-/** @param incidents at least one, the oldest first. */
+/** @param incidents non-empty, oldest first. */
 export function sentenceOf(incidents: readonly Incident[], text: string, isTrouble: boolean): Sentence {
   return { atMs: incidents[0]!.atMs, text, isTrouble, incidents };
 }
 
-/** Groups items by a key, and divides each group where it has a long break. @param items the oldest first. */
+/** Groups items by key, and splits each group into series at long gaps. `items` must be sorted oldest first. */
 export function seriesOf<T extends Span>(items: readonly T[], keyOf: (item: T) => unknown): T[][] {
   return [...Map.groupBy(items, (item) => JSON.stringify(keyOf(item))).values()].flatMap((same) => {
     const series: T[][] = [];
@@ -63,12 +63,12 @@ export function togetherOf<T extends Span>(items: readonly T[], keyOf: (item: T)
   return groups;
 }
 
-/** Returns the name of the member or the agent to which it happened. */
+/** Returns the name of the affected member or agent. */
 export function subjectOf({ kind, about, seenBy }: Incident): string {
   return isOwn(kind) ? seenBy[0]! : about;
 }
 
-/** Lists names in their order, each of them once. */
+/** Formats a sorted list of names, without duplicates. */
 export function namesText(names: readonly string[]): string {
   return listNames([...new Set(names)].sort());
 }
@@ -86,12 +86,12 @@ export function endOf(items: readonly Span[]): number {
   return items.reduce((latest, item) => Math.max(latest, lastMsOf(item)), -Infinity);
 }
 
-/** Returns `until 01:42:40`. @param items at least one, the oldest first. */
+/** Returns `until 01:42:40`. `items` must be non-empty, oldest first. */
 export function untilText(items: readonly Span[], timeText: TimeText): string {
   return `until ${timeText(endOf(items), items[0]!.atMs)}`;
 }
 
-/** Returns `(last at 01:42:40)`, to follow a count. @param items at least one, the oldest first. */
+/** Returns `(last at 01:42:40)`, to follow a count. `items` must be non-empty, oldest first. */
 export function lastTimeText(items: readonly Span[], timeText: TimeText): string {
   return `(last at ${timeText(endOf(items), items[0]!.atMs)})`;
 }
@@ -102,7 +102,7 @@ export function timesText(incidents: readonly Incident[], timeText: TimeText): s
   return count === 1 ? "" : ` ${count} times ${lastTimeText(incidents, timeText)}`;
 }
 
-/** Removes the full stop from a text that becomes a part of a sentence. */
+/** Removes the trailing period, so that the text can be embedded in a sentence. */
 export function clause(text: string): string {
   return text.replace(/\.$/, "");
 }
