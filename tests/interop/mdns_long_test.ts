@@ -23,13 +23,14 @@ class Cable {
       await this.#namespaces.add(host);
       await this.#namespaces.connect(host, `10.106.0.${number}/24`, `fd06::${number}/64`);
       // HashiCorp's agents panic without a route to the multicast group.
-      const [program, ...prefix] = this.#namespaces.prefixFor(host);
-      const { code, stderr } = await runCommand(program, [
-        ...prefix,
-        ..."ip route add default dev eth0".split(" "),
-      ]);
-      equal(code, 0, stderr);
+      await this.ip(number, "route add default dev eth0");
     }
+  }
+
+  async ip(number: number, args: string): Promise<void> {
+    const [program, ...prefix] = this.#namespaces.prefixFor(`h${number}`);
+    const { code, stderr } = await runCommand(program, [...prefix, "ip", ...args.split(" ")]);
+    equal(code, 0, stderr);
   }
 
   /** Starts an agent with `-discover`. */
@@ -106,4 +107,15 @@ testCable("mDNS: two agents on one host find each other, also over IPv6 only", a
   const third = await cable.agent(OURS!, 2, "third", ["-discover=clu", "-mdns-disable-ipv4"], "[fd06::2]");
   await sees(third, "agent.mdns: Joined 3 hosts", 10_000);
   await sees(third, "EventMemberJoin: first 10.106.0.1", 5_000);
+});
+
+testCable("mDNS: two agents without IPv6 find each other after both get new addresses", async (cable) => {
+  const args = ["-discover=clu", "-mdns-disable-ipv6"];
+  const one = await cable.agent(OURS!, 1, "one", args, "0.0.0.0");
+  const two = await cable.agent(OURS!, 2, "two", args, "0.0.0.0");
+  await sees(one, "EventMemberJoin: two 10.106.0.2", 10_000);
+  for (const number of [1, 2]) await cable.ip(number, "-4 address flush dev eth0");
+  for (const number of [1, 2]) await cable.ip(number, `address add 10.107.0.${number}/24 dev eth0`);
+  await sees(one, "EventMemberJoin: two 10.107.0.2", 150_000);
+  await sees(two, "EventMemberJoin: one 10.107.0.1", 10_000);
 });

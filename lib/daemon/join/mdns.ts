@@ -18,8 +18,8 @@ const ANSWER_WINDOW_MS = 1_000;
 /** The time without a new address after which the agent joins all found addresses in one call. */
 const QUIET_MS = 100;
 /**
- * The maximum number of addresses that an agent finds through mDNS and joins, from its start to its end. The limit is
- * necessary, because answers can be forged.
+ * The maximum number of addresses that an agent joins through mDNS while its own address stays the same. The limit is
+ * necessary because answers can be forged.
  */
 const SEEN_MAX = 4_096;
 /** The maximum number of addresses in one join. */
@@ -46,7 +46,8 @@ export interface DiscoveringAgent extends Pick<Agent, "logger" | "tryJoin"> {
  * any --stop--> stopped
  * ```
  * Questions of other agents are answered in all states except `stopped`. Each address is joined only once, even if the
- * join fails. After one successful join, gossip and reconnects connect the agent to the other members.
+ * join fails. After one successful join, gossip and reconnects connect the agent to the other members. When the agent's
+ * own address changes, it starts over, because its peers may have moved to addresses that it has seen before.
  */
 export class Mdns {
   readonly #agent: DiscoveringAgent;
@@ -57,6 +58,8 @@ export class Mdns {
   readonly #quiet = new Timer(() => this.#joinFound());
   // All addresses that the agent has found and accepted. At most SEEN_MAX.
   readonly #seen = new Set<string>();
+  /** The agent's own address at the latest question. */
+  #askedFrom: Address;
   // The found addresses that the next join contacts. At most BATCH_MAX.
   #found: string[] = [];
   #link: MulticastLink | undefined = undefined;
@@ -96,6 +99,7 @@ export class Mdns {
   private constructor(agent: DiscoveringAgent, service: MdnsService, clock: Clock) {
     this.#agent = agent;
     this.#service = service;
+    this.#askedFrom = service.address;
     this.#clock = clock;
   }
 
@@ -111,7 +115,9 @@ export class Mdns {
     if (this.#link === undefined) return;
     this.#clock.arm(this.#poll, POLL_INTERVAL_MS);
     this.#clock.arm(this.#window, ANSWER_WINDOW_MS);
-    const { service } = this.#service;
+    const { service, address } = this.#service;
+    if (!address.equals(this.#askedFrom)) this.#seen.clear();
+    this.#askedFrom = address;
     this.#endAnswers = this.#link.query(
       encodeQuestion(service),
       (packet) => endpointsIn(packet, service).forEach((endpoint) => this.#onFound(endpoint)),

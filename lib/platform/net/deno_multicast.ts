@@ -32,49 +32,110 @@ interface Membership {
   readonly zone: string;
 }
 
+type OnPacket = (packet: Uint8Array, reply: (bytes: Uint8Array) => void) => void;
+
 /** Joins the multicast groups. Ignores a group that cannot be joined. @throws {Error} when no group can be joined. */
 export async function openMulticast(
-  { interfaceName, port, groups }: MulticastOptions,
-  onPacket: (packet: Uint8Array, reply: (bytes: Uint8Array) => void) => void,
+  options: MulticastOptions,
+  onPacket: OnPacket,
   faults: FaultHook,
 ): Promise<MulticastLink> {
-  const memberships: Membership[] = [];
-  for (const group of groups) {
-    const isV6 = group.includes(":");
-    const interfaces = interfacesOf(interfaceName, isV6 ? "IPv6" : "IPv4");
-    // For IPv6, each interface needs its own socket, because link-local addresses are only valid with an interface name.
-    for (const together of isV6 ? interfaces.map((entry) => [entry]) : [interfaces]) {
-      const membership = await join(group, port, together);
-      if (membership !== undefined) memberships.push(membership);
-    }
+  const link = new DenoMulticast(options, onPacket, faults);
+  await link.refresh();
+  return link;
+}
+
+class DenoMulticast implements MulticastLink {
+  readonly #options: MulticastOptions;
+  readonly #onPacket: OnPacket;
+  readonly #faults: FaultHook;
+  #memberships: readonly Membership[] = [];
+  /** The interfaces and addresses for which `#memberships` were opened, as JSON. */
+  #joinedOn = "";
+  #isClosed = false;
+
+  constructor(options: MulticastOptions, onPacket: OnPacket, faults: FaultHook) {
+    this.#options = options;
+    this.#onPacket = onPacket;
+    this.#faults = faults;
   }
-  if (memberships.length === 0) throw new Error("No multicast listeners could be started");
-  for (const { socket, zone } of memberships) {
+
+  /**
+   * Joins the groups again if the host's addresses have changed, because a query cannot be sent from a former address.
+   * @throws {Error} when no group can be joined.
+   */
+  async refresh(): Promise<void> {
+    const { interfaceName, port, groups } = this.#options;
+    const all = Deno.networkInterfaces();
+    const wanted = groups.flatMap((group) => {
+      const isV6 = group.includes(":");
+      const interfaces = interfacesOf(all, interfaceName, isV6 ? "IPv6" : "IPv4");
+      // For IPv6, each interface needs its own socket, because link-local addresses are only valid with an interface name.
+      return (isV6 ? interfaces.map((entry) => [entry]) : [interfaces]).map((together) => ({
+        group,
+        together,
+      }));
+    });
+    const joinedOn = JSON.stringify(wanted);
+    if (joinedOn === this.#joinedOn) return;
+    const joined = await Promise.all(wanted.map(({ group, together }) => join(group, port, together)));
+    const memberships = joined.filter((membership) => membership !== undefined);
+    // Keep the old sockets, which may work again once the network is back.
+    if (memberships.length === 0) {
+      this.#joinedOn = "";
+      throw new Error("No multicast listeners could be started");
+    }
+    this.#closeSockets();
+    this.#memberships = memberships;
+    this.#joinedOn = joinedOn;
+    if (this.#isClosed) return this.#closeSockets();
+    for (const membership of memberships) this.#receive(membership);
+  }
+
+  query(
+    bytes: Uint8Array,
+    onAnswer: (packet: Uint8Array) => void,
+    onFailed: (error: unknown) => void,
+  ): () => void {
+    const sockets: Deno.DatagramConn[] = [];
+    let isOver = false;
+    const send = async ({ from, to }: Membership["routes"][number]) => {
+      if (isOver) return;
+      const socket = listen(from, 0);
+      sockets.push(socket);
+      void receivePackets(socket, RECEIVE_BYTES, (packet) => onAnswer(packet), this.#faults);
+      await socket.send(bytes, { transport: "udp", hostname: to, port: this.#options.port });
+    };
+    this.refresh()
+      .then(() => Promise.any(this.#memberships.flatMap(({ routes }) => routes).map(send)))
+      .catch((error) => onFailed(error instanceof AggregateError ? error.errors[0] : error));
+    return () => {
+      isOver = true;
+      sockets.forEach(closeQuietly);
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#closeSockets();
+  }
+
+  #closeSockets(): void {
+    for (const { socket } of this.#memberships) closeQuietly(socket);
+  }
+
+  #receive({ socket, zone }: Membership): void {
     void receivePackets(socket, RECEIVE_BYTES, (packet, from) => {
       // An IPv6 socket can also receive IPv4 packets. Ignore them, because the IPv4 socket receives them, too.
       if (from.hostname.startsWith("::ffff:")) return;
       const hostname = from.hostname.startsWith("fe80:") ? from.hostname + zone : from.hostname;
-      onPacket(packet, (bytes) => {
+      this.#onPacket(packet, (bytes) => {
         socket.send(bytes, { transport: "udp", hostname, port: from.port }).catch(() => {
           // The reply is lost, as any datagram can be.
         });
       });
-    }, faults);
+    }, this.#faults);
   }
-  return {
-    query(bytes, onAnswer, onFailed) {
-      const sockets: Deno.DatagramConn[] = [];
-      const sends = memberships.flatMap(({ routes }) => routes).map(async ({ from, to }) => {
-        const socket = listen(from, 0);
-        sockets.push(socket);
-        void receivePackets(socket, RECEIVE_BYTES, (packet) => onAnswer(packet), faults);
-        await socket.send(bytes, { transport: "udp", hostname: to, port });
-      });
-      void Promise.any(sends).catch(({ errors }) => errors.length > 0 && onFailed(errors[0]));
-      return () => sockets.forEach(closeQuietly);
-    },
-    close: () => memberships.forEach(({ socket }) => closeQuietly(socket)),
-  };
 }
 
 /**
@@ -116,9 +177,13 @@ function listen(hostname: string, port: number): Deno.DatagramConn {
  * The interfaces with addresses of one family.
  * @param interfaceName the only interface to return; "" for all interfaces.
  */
-function interfacesOf(interfaceName: string, family: "IPv4" | "IPv6"): LocalInterface[] {
+function interfacesOf(
+  entries: readonly Deno.NetworkInterfaceInfo[],
+  interfaceName: string,
+  family: "IPv4" | "IPv6",
+): LocalInterface[] {
   const deviceOf = ({ name }: Deno.NetworkInterfaceInfo) => splitLabel(name, Deno.build.os).interfaceName;
-  const all = Deno.networkInterfaces().filter((entry) =>
+  const all = entries.filter((entry) =>
     entry.family === family && ["", entry.name, deviceOf(entry)].includes(interfaceName)
   );
   return [...Map.groupBy(all, deviceOf)].map(([name, own]) => {

@@ -25,6 +25,7 @@ const SERVICE = serviceName("clu");
 /** A multicast network. The test sends the packets of all other hosts. */
 class FakeNetwork {
   readonly clock = new SimClock();
+  readonly local = { address: Address.fromHost("10.0.0.1", 7946) };
   readonly log: string[] = [];
   readonly joins: [addresses: readonly string[], replay: boolean][] = [];
   joinFailure: Error | undefined = undefined;
@@ -67,7 +68,7 @@ class FakeNetwork {
             : Promise.reject(this.joinFailure);
         },
       },
-      { address: Address.fromHost("10.0.0.1", 7946) },
+      this.local,
       { clock: this.clock, hostname: () => "box", openMulticast },
     );
   }
@@ -180,4 +181,17 @@ Deno.test("Mdns rejects a cluster's name that does not fit into DNS", async () =
     new FakeNetwork().start({ ...CONFIG, discover: "x".repeat(80) }),
     /does not fit in a DNS name/,
   );
+});
+
+Deno.test("Mdns joins a known address again after its own address has changed", async () => {
+  const network = new FakeNetwork();
+  const mdns = await network.start();
+  network.answerFrom("10.0.0.2");
+  network.local.address = Address.fromHost("10.0.0.7", 7946);
+  for (let poll = 0; poll < 3; poll++) {
+    network.clock.runFor(60_000);
+    network.answerFrom("10.0.0.2");
+  }
+  equal(network.joins.length, 2);
+  mdns.stop();
 });
