@@ -1,9 +1,15 @@
-/** Coalesces member events, so that each member produces at most one event per time window. See protocol.md D.13. */
+/** Coalesces member events, so that handlers see only the net change of each time window. See protocol.md D.13. */
 import { sameIp } from "../../base/address.ts";
+import { groupBy } from "../../base/group_by.ts";
 import type { Clock } from "../../base/ports.ts";
 import { isCertainEnd } from "../../base/status_reason.ts";
 import { COALESCE_DEFAULTS, type CoalesceOptions, Coalescer } from "./coalescer.ts";
-import type { ListedMember, MemberEvent, MemberEventType } from "../members/member.ts";
+import {
+  type ListedMember,
+  type MemberEvent,
+  type MemberEventType,
+  MemberStatus,
+} from "../members/member.ts";
 
 /**
  * The coalescing window for members whose process is known to have exited. These failures cannot be false alarms, so
@@ -22,16 +28,17 @@ interface Latest {
 }
 
 /**
- * Delivers at most one event per member when the coalescing window closes. The table shows which event is delivered:
+ * Delivers each member's latest event when the coalescing window closes. The table shows what is delivered:
  * ```
  * last delivered event   last event in this time window
  *                        join or update         leave     failed    reap
  * none, or reap          join                   leave     failed    reap
- * join or update         update, if changed     leave     failed    reap
+ * join or update         update, if changed     leave     failed    leave or failed, then reap
  * leave                  join                   nothing   failed    reap
  * failed                 join                   leave     nothing   reap
  * ```
- * The first event for a live member is therefore always a join, even if its tags have changed since it joined.
+ * The first event for a live member is therefore always a join, even if its tags have changed since it joined. Likewise,
+ * a live member never disappears without a leave or a failure, because many scripts ignore reaps.
  *
  * Failures caused by a process exit use a separate, shorter window. Closing that window does not flush other events.
  */
@@ -44,7 +51,7 @@ export class MemberCoalescer {
   // The last event type delivered for each member. The entry is deleted when the member is erased.
   readonly #delivered = new Map<string, MemberEventType>();
 
-  /** @param deliver called once per event type when a coalescing window closes. */
+  /** @param deliver called when a coalescing window closes, with the members grouped by event type. */
   constructor(
     clock: Clock,
     deliver: (event: MemberEvent) => void,
@@ -81,19 +88,29 @@ export class MemberCoalescer {
 
   #flush(isDue: (latest: Latest) => boolean): void {
     const byType = new Map<MemberEventType, ListedMember[]>();
+    // Reaped members that listeners still consider alive.
+    const vanished: ListedMember[] = [];
     for (const [name, latest] of this.#latest) {
       if (!isDue(latest)) continue;
       this.#latest.delete(name);
-      const type = typeToDeliver(this.#delivered.get(name), latest);
+      const delivered = this.#delivered.get(name);
+      const type = typeToDeliver(delivered, latest);
       if (type === undefined) continue;
+      if (type === "member-reap" && isPresent(delivered)) vanished.push(latest.member);
       if (type === "member-reap") this.#delivered.delete(name);
       else this.#delivered.set(name, type);
       const members = byType.get(type);
       if (members === undefined) byType.set(type, [latest.member]);
       else members.push(latest.member);
     }
-    for (const [type, members] of byType) this.#deliver({ type, members });
+    for (const [type, members] of [...groupBy(vanished, departureOf), ...byType]) {
+      this.#deliver({ type, members });
+    }
   }
+}
+
+function departureOf({ status }: ListedMember): MemberEventType {
+  return status === MemberStatus.left || status === MemberStatus.leaving ? "member-leave" : "member-failed";
 }
 
 /** Returns the event type to deliver for a member, or undefined if there is nothing to deliver. */

@@ -81,6 +81,8 @@ export class Intents {
     if (member.status === MemberStatus.alive) this.#repairs.onLeaving();
     // A node never erases itself.
     if (prune && node !== localName) {
+      // Finish a leave that is still in progress, because many listeners ignore `member-reap`.
+      applyNews(this.#engine, table.get(node)!, "nodeDead", reason);
       eraseMember(this.#engine, member, true);
       this.#remember(lTime, node);
     }

@@ -125,8 +125,16 @@ const WINDOWS: Readonly<Record<string, readonly (readonly [events: string, deliv
   "a member leaves and returns": [["join", "join"], ["leave join", ""]],
   "a failed member returns and fails again": [["join", "join"], ["failed", "failed"], ["join failed", ""]],
   "a failed member is declared left": [["join", "join"], ["failed", "failed"], ["leave", "leave"]],
-  "a member is reaped and returns": [["join", "join"], ["failed reap", "reap"], ["join update", "join"]],
-  "a member is reaped and returns at once": [["join", "join"], ["reap join", ""], ["reap", "reap"]],
+  "a member is reaped and returns": [["join", "join"], ["failed reap", "failed,reap"], [
+    "join update",
+    "join",
+  ]],
+  "a member is reaped and returns at once": [["join", "join"], ["reap join", ""], ["reap", "failed,reap"]],
+  "a member is reaped after its failure was delivered": [["join", "join"], ["failed", "failed"], [
+    "leave reap",
+    "reap",
+  ]],
+  "a node is reaped before its join was delivered": [["join leave reap", "reap"]],
 };
 
 for (const [situation, windows] of Object.entries(WINDOWS)) {
@@ -212,25 +220,26 @@ Deno.test("D.13: an update is delivered once, and not again with later events of
   deepEqual(f.out.slice(1), ["2000 member-update a", "3000 member-join b", "4000 member-join c"]);
 });
 
-Deno.test("D.13: for a pruned failed member, only member-reap is delivered; the member can join and be reaped again", () => {
-  const f = fixture();
-  f.emit("member-join", "a");
-  f.clock.run(1000);
-  for (let round = 0; round < 2; round++) {
-    f.emit("member-leave", "a");
-    f.emit("member-reap", "a");
-    f.clock.runFor(1000);
-    f.emit("member-join", "a");
-    f.clock.runFor(1000);
-  }
-  deepEqual(f.out.map((line) => line.split(" ")[1]), [
-    "member-join",
-    "member-reap",
-    "member-join",
-    "member-reap",
-    "member-join",
-  ]);
-});
+for (const [status, type] of [["left", "leave"], ["leaving", "leave"], ["failed", "failed"]]) {
+  Deno.test(`D.13: a member that is reaped as ${status} gets member-${type} first, each time that it had joined`, () => {
+    const f = fixture();
+    for (let round = 0; round < 2; round++) {
+      f.emit("member-join", "a");
+      f.clock.runFor(1000);
+      f.emit("member-reap", "other");
+      f.coalescer.onEvent({
+        type: "member-reap",
+        members: [{ ...makeMember("a"), status: MemberStatus[status] }],
+      });
+      f.clock.runFor(1000);
+      deepEqual(f.out.splice(0).map((line) => line.split("member-")[1]), [
+        "join a",
+        `${type} a`,
+        "reap other,a",
+      ]);
+    }
+  });
+}
 
 Deno.test("MemberCoalescer delivers each member with its state at the last event", () => {
   const f = fixture();
