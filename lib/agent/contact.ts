@@ -25,7 +25,7 @@ export interface AddressChoice {
   /** Called once for each address. If it returns false, the address is not contacted. */
   isWanted(address: Address): boolean;
   /** Called after each successful join, with the address that was contacted. */
-  onContacted(address: Address): void;
+  onContacted?(address: Address): void;
 }
 
 /** An address that was joined successfully, and the string it was resolved from. */
@@ -68,7 +68,7 @@ export async function contact(
   const unresolved: JoinFailure[] = [];
   const onContacted = ({ partner, index }: Found) => {
     const one = contacts[index];
-    options.choice?.onContacted(addressOf(partner));
+    options.choice?.onContacted?.(addressOf(partner));
     if (typeof one === "string") options.onReached?.({ text: one, address: addressOf(partner) });
   };
   const joinWaiting = () => {

@@ -30,6 +30,7 @@ import type { SerfPorts } from "./serf_ports.ts";
 import { figuresOf, type SerfSizes, SerfStats, sizesOf } from "./stats.ts";
 import type { ServiceCopy } from "../base/service_copy.ts";
 import { AFTER_LEAVE, AFTER_SHUTDOWN, SHUT_DOWN } from "../base/recognized_texts.ts";
+import { MemberStatus } from "./members/member.ts";
 import { encodeMeta } from "./members/tags.ts";
 
 /**
@@ -45,6 +46,8 @@ import { encodeMeta } from "./members/tags.ts";
 export class Serf {
   /** The memberlist layer that Serf runs on. The transport delivers incoming packets to this object. */
   readonly memberlist: Memberlist;
+  /** Called for each member event, and when a node that is no longer listed is reported to have left. */
+  onMemberStatus: (name: string, status: MemberStatus) => void = () => {};
   readonly #engine: OwnedEngine;
   readonly #parts: SerfParts;
   readonly #recovery: Recovery | undefined;
@@ -69,8 +72,15 @@ export class Serf {
       if (this.state === "shutdown") return;
       this.#parts.eventLog.onEvent(event);
       this.#recovery?.onEvent(event);
+      if ("members" in event) {
+        for (const { name, status } of event.members) this.onMemberStatus(name, status);
+      }
       onEvent(event);
     });
+    this.#engine.onUnknownLeft = (name) => {
+      this.#recovery?.forget(name);
+      this.onMemberStatus(name, MemberStatus.left);
+    };
     this.#parts = createSerfParts(this.#engine, () => {
       this.shutdown();
       ports.onSelfShutdown?.();
@@ -84,6 +94,11 @@ export class Serf {
   /** The state of the local node. */
   get state(): SerfState {
     return this.#engine.state;
+  }
+
+  /** See {@linkcode OwnedEngine.hasKeyOrLabel}. */
+  get hasKeyOrLabel(): boolean {
+    return this.#engine.hasKeyOrLabel;
   }
 
   /**

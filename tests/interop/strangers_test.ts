@@ -48,11 +48,13 @@ async function staysApart(ours: string, strangers: string, block: number): Promi
 
     // No list shows an attempt that has changed nothing.
     await logs(worker, `Not reconnecting to ${host(1)}:7946: the agent there does not answer as crashes`);
-    // One ping comes from `returns`, and the worker repeats its own.
+    // `returns` pings both addresses, and the worker keeps pinging the member that failed.
     await eventually(
       "the worker has asked",
       PATIENCE_MS,
-      () => two.output.split("unexpected node leaves").length > 2,
+      () =>
+        one.output.split("unexpected node crashes").length > 2 &&
+        two.output.includes("unexpected node leaves"),
     );
     await logs(returns, "Failed to re-join any previously known node");
     deepEqual(await listOf(worker), gone);
@@ -63,8 +65,12 @@ async function staysApart(ours: string, strangers: string, block: number): Promi
     }
 
     await Promise.all([one.kill(), two.kill()]);
-    await start({ binary: ours, name: "leaves", host: host(2) });
-    await eventually("it is found", PATIENCE_MS, async () => (await listOf(worker)).includes("leaves alive"));
+    await start({ binary: ours, name: "crashes", host: host(1) });
+    await eventually(
+      "it is found",
+      PATIENCE_MS,
+      async () => (await listOf(worker)).includes("crashes alive"),
+    );
   }).finally(() => Deno.remove(directory, { recursive: true }));
 }
 

@@ -190,3 +190,25 @@ Deno.test("reassembly: a host does not warn after the peer that it found has lef
   await shutDown(b);
   equal(statusOf(a), "n0 is healthy.");
 });
+
+Deno.test("reassembly: the search reaches a member behind 20 newer entries", async () => {
+  const { site, shutDown, boot, hosts: [a, b] } = await formed(2);
+  await shutDown(a, b);
+  const lines = Array.from({ length: 20 }, (_, i) => `alive: gone${i} ${site.address(100 + i)}\n`);
+  a.disks.get(SNAPSHOT_PATH).write(new TextEncoder().encode(lines.join("")));
+  await boot(a, 5 * MINUTE);
+  await boot(b, 4 * MINUTE);
+  equal(site.aliveAt(a), "n0 n1");
+});
+
+Deno.test("reassembly: a host that was isolated, pruned and restarted returns with the network", async () => {
+  const { site, run, hosts: [a, , c] } = await formed(3);
+  site.unplug(c);
+  await run(MINUTE);
+  await site.until(a.agent.forceLeave("n2", true));
+  site.restart(c);
+  await run(MINUTE);
+  site.plugIn(c);
+  await run(MINUTE);
+  equal(site.aliveAt(a), "n0 n1 n2");
+});

@@ -39,14 +39,18 @@ const ANSWERED_MAX = 4_096;
 const LINES_BURST = 5;
 const LINES_PER_SECOND = 1 / 600;
 
+/** Extra addresses for a member that has no peers. `isWanted` filters the addresses that host names resolve to. */
+export interface Fallbacks extends AddressChoice {
+  contacts(): readonly Contact[];
+}
+
 /** What to join, and how often. */
 export interface JoinPlan {
   /** DNS names and IP addresses to join. Any node at these addresses is accepted, regardless of its node name. */
   readonly addresses: readonly string[];
   /** Returns additional addresses. May be slow, and may fail. */
   readonly command?: (() => Promise<readonly string[]>) | undefined;
-  /** Returns fallback addresses to try while the member has no peers. */
-  readonly whenAlone?: (() => readonly Contact[]) | undefined;
+  readonly whenAlone?: Fallbacks | undefined;
   /** How long to search for the members in the snapshot. */
   readonly snapshotSearch: SearchExtent;
   /** Maximum retry delay while the member has no peers. */
@@ -209,7 +213,7 @@ export class JoinLoop {
     const number = ++this.#attempts;
     // An answer doesn't prove that the join found a peer, because this member may have contacted itself. The code below
     // checks `isAlone` instead.
-    const { failures } = await this.#attempt(this.#plan.whenAlone?.() ?? [], true);
+    const { failures } = await this.#attempt(this.#plan.whenAlone?.contacts() ?? [], true);
     // Several attempts can be waiting on the same slow lookup or command, and then fail together. Log only the latest.
     if (isRetry || number !== this.#attempts || failures.length === 0) return;
     if (this.#isStopped || !this.isAlone) return;
@@ -220,12 +224,14 @@ export class JoinLoop {
   }
 
   #attempt(others: readonly Contact[], withSnapshot = false): Promise<JoinResult> {
-    const { addresses, command } = this.#plan;
+    const { addresses, command, whenAlone } = this.#plan;
     // A rejoining member needs the user events it missed.
     const replay = this.#plan.replay || this.#hasHadOthers && this.isAlone && this.#hasCluster;
     const join = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay);
     const listed = this.#joinEach("listed", addresses, command, join);
-    const withFallbacks = Promise.all([listed, this.#joinEach("other", others, undefined, join)]).then(sumOf);
+    const joinOthers = (contacts: readonly Contact[]) => this.#member.contact(contacts, replay, whenAlone);
+    const fallbacks = this.#joinEach("other", others, undefined, joinOthers);
+    const withFallbacks = Promise.all([listed, fallbacks]).then(sumOf);
     const all = withSnapshot
       ? Promise.all([withFallbacks, this.#searchSnapshot()]).then(sumOf)
       : withFallbacks;

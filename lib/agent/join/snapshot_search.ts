@@ -86,6 +86,7 @@ export class SnapshotSearch {
 
   /** Contacts some of the missing members. */
   async attempt(): Promise<JoinResult> {
+    if (!this.#isOver) this.#forgetExpired();
     const missing = this.#missing();
     this.#isOver ||= missing.length === 0;
     if (this.#isOver) return { contacted: 0, failures: [] };
@@ -99,6 +100,18 @@ export class SnapshotSearch {
       this.#logger.log(LogLevel.info, `serf: Re-joined to previously known node: ${name}: ${address}`);
     }
     return result;
+  }
+
+  #forgetExpired(): void {
+    const names = this.#serf.missing?.forgetExpired() ?? [];
+    if (names.length === 0) return;
+    this.#logger.log(
+      LogLevel.info,
+      `agent: Stopped looking for members that failed more than reconnect_timeout ago: ${
+        listNames(names)
+      }. ` +
+        "If they still belong to this cluster, run 'serf join' with one of their addresses",
+    );
   }
 
   get #endMs(): number {

@@ -55,11 +55,10 @@ export class AgentJoins {
   #plan(): JoinPlan {
     const { agent, config, platform } = this.#process;
     const command = this.#command;
-    const startJoins = new StartJoins(agent, platform.random);
     return {
       addresses: config.retryJoin,
       command: command && (() => command.addresses()),
-      whenAlone: config.startJoin.length > 0 ? () => startJoins.contacts() : undefined,
+      whenAlone: config.startJoin.length > 0 ? new StartJoins(agent, platform.random) : undefined,
       snapshotSearch: config.keepJoining ? "full" : "none",
       pauseMaxMs: config.retryIntervalMs,
       replay: config.replayOnJoin,

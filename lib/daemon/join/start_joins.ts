@@ -1,52 +1,65 @@
 /** Decides which `start_join` addresses to retry when an agent has no live peers. See interfaces.md 2.13. */
 import type { Agent } from "../../agent/agent.ts";
 import type { Contact } from "../../agent/contact.ts";
+import type { Fallbacks } from "../../agent/join/join_loop.ts";
 import { literalJoinAddress } from "../../agent/resolver.ts";
 import type { Address } from "../../base/address.ts";
-import type { Random } from "../../base/ports.ts";
+import { setNewest } from "../../base/newest_entries.ts";
+import { LogLevel, type Random } from "../../base/ports.ts";
 import { sampleInto } from "../../base/sampling.ts";
 import { MemberStatus } from "../../serf/members/member.ts";
 import type { MemberRecord } from "../../serf/members/member_table.ts";
 
 /** The number of names that one attempt tries at an address that no member has advertised. */
 const GUESSES_MAX = 3;
+/** Maximum number of entries in `#sightings`. */
+const SIGHTINGS_MAX = 4_096;
 
-/** An IP address of `start_join`. */
+/** Where a member was last seen. This record outlives the member's entry in the member list. */
+interface Sighting {
+  readonly name: string;
+  readonly address: Address;
+  hasLeft: boolean;
+}
+
+/** An IP address in `start_join`. */
 interface Seed {
   readonly address: Address;
-  /** The latest member that has advertised the address. It outlasts the member's entry in the list. */
-  name: string | undefined;
+  /** The latest member to advertise the address. */
+  member?: Sighting;
 }
 
 /**
- * The operator keeps host names up to date, so any agent there is joined. An IP address of `start_join`
- * was only meant for the start, and another cluster may have it by now. So it is joined only under the name that was there.
+ * `start_join` was only meant for startup, and its addresses may belong to another cluster by now. Retries therefore
+ * have two limits:
+ * - An IP address is joined only if the member that was there answers. A host name accepts any agent, because the
+ *   operator keeps host names up to date.
+ * - Without a key or label, the address of a member that left is skipped until the member returns by itself.
  */
-export class StartJoins {
+export class StartJoins implements Fallbacks {
   readonly #agent: Agent;
   readonly #random: Random;
   readonly #hosts: string[] = [];
   readonly #seeds: Seed[] = [];
+  /** The members that a host name might resolve to, by name. The member that joined most recently comes last. */
+  readonly #sightings = new Map<string, Sighting>();
+  readonly #logged = new WeakSet<Sighting>();
 
-  /** Call this after the join at the start. */
+  /** Call this after the initial join. */
   constructor(agent: Agent, random: Random) {
-    const { retryJoin, startJoin } = agent.config;
+    const { serf, config: { retryJoin, startJoin } } = agent;
     this.#agent = agent;
     this.#random = random;
     for (const text of new Set(startJoin).difference(new Set(retryJoin))) {
       const address = literalJoinAddress(text, agent.transport.bound.port);
       if (address === undefined) this.#hosts.push(text);
-      else this.#seeds.push({ address, name: undefined });
+      else this.#seeds.push({ address });
     }
-    if (this.#seeds.length === 0) return;
-    for (const { name } of agent.members()) this.#noteName(name);
-    agent.onEvent((event) => {
-      if (event.type === "user" || event.type === "query") return;
-      for (const { name } of event.members) this.#noteName(name);
-    });
+    for (const { name, status } of serf.members()) this.#onStatus(name, status);
+    // The agent's coalesced events would arrive after the first retry.
+    serf.onMemberStatus = (name, status) => this.#onStatus(name, status);
   }
 
-  /** What the next attempt contacts. */
   contacts(): Contact[] {
     const named = this.#seeds.flatMap((seed) =>
       this.#namesAt(seed).map((name) => ({ name, address: seed.address }))
@@ -54,22 +67,51 @@ export class StartJoins {
     return [...this.#hosts, ...named];
   }
 
-  #noteName(name: string): void {
-    const member = this.#agent.serf.member(name);
+  isWanted(address: Address): boolean {
+    const member = [...this.#sightings.values()].findLast((each) => each.address.equals(address));
+    return member === undefined || this.#admit(member);
+  }
+
+  #onStatus(name: string, status: MemberStatus): void {
+    const hasLeft = status === MemberStatus.left;
+    for (const known of [this.#sightings.get(name), ...this.#seeds.map(({ member }) => member)]) {
+      if (known?.name === name) known.hasLeft = hasLeft;
+    }
+    const address = this.#agent.serf.member(name)?.address;
+    if (address === undefined) return;
+    const sighting = { name, address, hasLeft };
+    // Only a live member takes over an address, because a departure can be reported after the successor has joined.
+    const isAlive = status === MemberStatus.alive;
     for (const seed of this.#seeds) {
-      if (member === undefined || !member.address.equals(seed.address)) continue;
-      // The failure of a member can become known after the join of its successor.
-      if (member.status === MemberStatus.alive || seed.name === undefined) seed.name = name;
+      if (seed.address.equals(address) && (isAlive || seed.member === undefined)) seed.member = sighting;
+    }
+    if (this.#hosts.length > 0 && (isAlive || !this.#sightings.has(name))) {
+      setNewest(this.#sightings, name, sighting, SIGHTINGS_MAX);
     }
   }
 
-  /** A forwarded port, a load balancer or a second interface is in no member's entry. Any member can be behind it. */
-  #namesAt({ name }: Seed): string[] {
-    if (name !== undefined) return [name];
+  #namesAt({ member }: Seed): string[] {
+    if (member !== undefined) return this.#admit(member) ? [member.name] : [];
+    // No member advertises a forwarded port, a load balancer or a second interface, so any member could be behind it.
     const { serf } = this.#agent;
-    const members: MemberRecord[] = [];
-    const isOther = (member: MemberRecord) => member.name !== serf.localMember().name;
-    sampleInto([...serf.members()], GUESSES_MAX, this.#random, isOther, members);
-    return members.map((member) => member.name);
+    const guesses: MemberRecord[] = [];
+    const isCandidate = ({ name, status }: MemberRecord) =>
+      name !== serf.localMember().name && (serf.hasKeyOrLabel || status !== MemberStatus.left);
+    sampleInto([...serf.members()], GUESSES_MAX, this.#random, isCandidate, guesses);
+    return guesses.map(({ name }) => name);
+  }
+
+  /** Returns true if the member's address may be retried. Otherwise, logs the reason once. */
+  #admit(member: Sighting): boolean {
+    const { serf, logger } = this.#agent;
+    if (!member.hasLeft || serf.hasKeyOrLabel) return true;
+    if (this.#logged.has(member)) return false;
+    this.#logged.add(member);
+    logger.log(
+      LogLevel.info,
+      `agent: Not retrying ${member.address} from start_join (-join), because ${member.name} left the cluster. ` +
+        "To keep trying an address after its member leaves, use retry_join (-retry-join)",
+    );
+    return false;
   }
 }

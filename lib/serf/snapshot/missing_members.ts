@@ -13,10 +13,22 @@ import type { Snapshot } from "./snapshot.ts";
 export class MissingMembers {
   readonly #engine: SerfEngine;
   readonly #snapshot: Snapshot;
+  /** The wall clock minus the monotonic clock at startup. If the time is set later, no failure ages because of that. */
+  #wallOffsetMs = 0;
 
   constructor(engine: SerfEngine, snapshot: Snapshot) {
     this.#engine = engine;
     this.#snapshot = snapshot;
+  }
+
+  /** Gives the current time to each failure whose time is missing or in the future, so that it can expire. */
+  start(): void {
+    const { clock } = this.#engine;
+    const { failed, failedAtMs } = this.#snapshot.state;
+    this.#wallOffsetMs = clock.wallMs() - clock.nowMs();
+    for (const name of failed.keys()) {
+      if ((failedAtMs.get(name) ?? Infinity) > clock.wallMs()) this.#snapshot.stampFailure(name);
+    }
   }
 
   /** How long a missing member is worth searching for while this node has no peers. */
@@ -26,12 +38,29 @@ export class MissingMembers {
 
   /** Lists the members that were alive before the failed ones. In each group, the newest entry comes first. */
   list(): PingTarget[] {
-    const { alive, failed, abandoned } = this.#snapshot.state;
-    // An entry with this node's address is this node under an earlier name.
+    const { alive, failed, ownNames, abandoned } = this.#snapshot.state;
+    // An entry with this node's address is also a former name, even if the snapshot doesn't mark it as one.
     const own = this.#engine.memberlist.local.address;
     return [...this.#unknownIn(failed), ...this.#unknownIn(alive)]
-      .filter(({ name, address }) => !abandoned.has(name) && !address.equals(own))
+      .filter(({ name, address }) => !abandoned.has(name) && !ownNames.has(name) && !address.equals(own))
       .reverse();
+  }
+
+  /**
+   * Forgets the missing members that failed more than `reconnect_timeout` ago, because they may be in another cluster by
+   * now. With a key or label, contacting them is safe, so they don't expire.
+   * @returns their names.
+   */
+  forgetExpired(): string[] {
+    if (this.#engine.hasKeyOrLabel) return [];
+    const { clock, table } = this.#engine;
+    const oldestMs = clock.nowMs() + this.#wallOffsetMs - this.timeoutMs;
+    const names: string[] = [];
+    for (const [name, atMs] of this.#snapshot.state.failedAtMs) {
+      if (atMs <= oldestMs && table.get(name) === undefined) names.push(name);
+    }
+    for (const name of names) this.#snapshot.forget(name);
+    return names;
   }
 
   /** Forgets the missing members that had already failed. Without this, they would pile up from restart to restart. */

@@ -35,7 +35,6 @@ export class Recovery {
     this.#snapshot = new Snapshot(engine, storage);
     this.#rejoiner = new Rejoiner(engine, this.#snapshot.state.alive, join);
     this.missing = new MissingMembers(engine, this.#snapshot);
-    engine.onUnknownLeft = (name) => this.#snapshot.forget(name);
     // The snapshot also records internal queries, so that this node does not answer them again after a restart.
     engine.queryBuffer.onNew = (lTime) => this.#snapshot.onQuery(lTime);
   }
@@ -52,6 +51,7 @@ export class Recovery {
     queryClock.witness(state.queryClock);
     queryBuffer.ignoreUntil(state.queryClock);
     this.#snapshot.start();
+    this.missing.start();
   }
 
   /**
@@ -91,6 +91,11 @@ export class Recovery {
   /** Records a membership change in the snapshot. */
   onEvent(event: SerfEvent): void {
     if (event.type !== "user" && event.type !== "query") this.#snapshot.onMemberEvent(event);
+  }
+
+  /** Removes a member that left while this node was down. */
+  forget(name: string): void {
+    this.#snapshot.forget(name);
   }
 
   /** Saves the Lamport time of a user event. After a restart, events up to and including `lTime` are skipped. */

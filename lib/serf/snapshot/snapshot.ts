@@ -20,12 +20,14 @@ import {
   aliveLine,
   clockLine,
   compactText,
+  failedAtLine,
   failedLine,
   isRecordable,
   isSnapshot,
   LEAVE_LINE,
   notAliveLine,
   replaySnapshot,
+  selfLine,
   type SnapshotState,
   unlist,
 } from "./snapshot_lines.ts";
@@ -137,7 +139,7 @@ export class Snapshot {
 
   onMemberEvent(event: MemberEvent): void {
     if (this.#hasLeft || this.#isStopped) return;
-    const { alive, failed } = this.#state;
+    const { alive, failed, ownNames } = this.#state;
     const isNew = alive.size === 0;
     for (const { name, ip, port } of event.members) {
       if (!isRecordable(name)) continue;
@@ -147,18 +149,29 @@ export class Snapshot {
         unlist(this.#state, name);
         alive.set(name, address);
         this.#append(aliveLine(name, address));
+        if (name !== this.#engine.localName) continue;
+        ownNames.add(name);
+        this.#append(selfLine(name));
       } else if (event.type === "member-leave" || event.type === "member-failed") {
         unlist(this.#state, name);
         this.#append(notAliveLine(name));
         if (event.type === "member-leave" || address === undefined) continue;
         failed.set(name, address);
         this.#append(failedLine(name, address));
+        this.stampFailure(name);
       }
     }
     this.#recordClock();
     // Sync the first entries to disk immediately. Otherwise, a power failure could leave the snapshot empty, and the
     // node would be unable to rejoin.
     if (isNew && alive.size > 0) this.#file.sync();
+  }
+
+  /** Records the current time as the time at which a failed member failed. */
+  stampFailure(name: string): void {
+    const atMs = this.#engine.clock.wallMs();
+    this.#state.failedAtMs.set(name, atMs);
+    this.#append(failedAtLine(name, atMs));
   }
 
   /** Removes a member, if the snapshot lists it. */

@@ -6,11 +6,14 @@
  * clock: N                event-clock: N      query-clock: N        (decimal)
  * leave
  * # failed: NAME IP:PORT  follows the `not-alive` line of a member that failed
+ * # failed-at: NAME MS    when that member failed, in milliseconds since the Unix epoch
+ * # self: NAME            follows the `alive` line of the node that wrote the file
  * # abandoned: NAME       the search for this `alive` member has ended (missing_members.ts)
  * coordinate: ...         # ...               (ignored)
  * ```
- * `failed` and `abandoned` are written as comments, so that HashiCorp's agents and our earlier versions ignore them.
- * Both apply until the member's next `alive` or `not-alive` line.
+ * Our additions are written as comments, so that HashiCorp's agents and our earlier versions ignore them. Each applies
+ * until the member's next `alive` or `not-alive` line. Put new data on a new line: version 1.9.0 drops a `failed` line
+ * that has an extra field.
  *
  * Every line must end with a newline. A crash can leave the last line unterminated, in which case the line is ignored.
  */
@@ -25,6 +28,10 @@ export interface SnapshotState {
   readonly alive: Map<string, Address>;
   /** Failed members by name, with the most recent failure last. */
   readonly failed: Map<string, Address>;
+  /** When each member in `failed` failed, in milliseconds since the Unix epoch. Version 1.9.0 did not record this. */
+  readonly failedAtMs: Map<string, number>;
+  /** The names in `alive` that this node itself has used. */
+  readonly ownNames: Set<string>;
   /** The names in `alive` that are no longer searched for. */
   readonly abandoned: Set<string>;
   /** The highest Lamport time seen in a join or leave message, or 0 if none. */
@@ -88,14 +95,22 @@ export function failedLine(name: string, address: Address): string {
   return `# failed: ${name} ${address}\n`;
 }
 
+export function failedAtLine(name: string, atMs: number): string {
+  return `# failed-at: ${name} ${Math.floor(atMs)}\n`;
+}
+
+export function selfLine(name: string): string {
+  return `# self: ${name}\n`;
+}
+
 export function abandonedLine(name: string): string {
   return `# abandoned: ${name}\n`;
 }
 
 /** Removes a member from the state. @returns false if the member was not listed. */
-export function unlist({ alive, failed, abandoned }: Readonly<SnapshotState>, name: string): boolean {
-  abandoned.delete(name);
-  return alive.delete(name) || failed.delete(name);
+export function unlist(state: Readonly<SnapshotState>, name: string): boolean {
+  for (const notes of [state.failedAtMs, state.ownNames, state.abandoned]) notes.delete(name);
+  return state.alive.delete(name) || state.failed.delete(name);
 }
 
 /** Formats a snapshot line for a Lamport clock. @param time the latest Lamport time that this node has seen. */
@@ -115,6 +130,8 @@ export function compactText(state: SnapshotState, hasLeft: boolean): string {
     clockLine("query-clock", state.queryClock),
   );
   for (const [name, address] of state.failed) lines.push(failedLine(name, address));
+  for (const [name, atMs] of state.failedAtMs) lines.push(failedAtLine(name, atMs));
+  for (const name of state.ownNames) lines.push(selfLine(name));
   for (const name of state.abandoned) lines.push(abandonedLine(name));
   if (hasLeft) lines.push(LEAVE_LINE);
   return lines.join("");
@@ -148,6 +165,8 @@ export function replaySnapshot(bytes: Uint8Array, options: ReplayOptions): Repla
   const state: SnapshotState = {
     alive: new Map(),
     failed: new Map(),
+    failedAtMs: new Map(),
+    ownNames: new Set(),
     abandoned: new Set(),
     clock: 0n,
     eventClock: 0n,
@@ -197,6 +216,11 @@ function replayLine(line: string, state: SnapshotState, options: ReplayOptions):
       return void unlist(state, value);
     case "# failed":
       return replayFailed(value, state);
+    case "# failed-at":
+      return replayFailedAt(value, state);
+    case "# self":
+      if (state.alive.has(value)) state.ownNames.add(value);
+      return;
     case "# abandoned":
       if (state.alive.has(value)) state.abandoned.add(value);
       return;
@@ -217,9 +241,7 @@ function replayLine(line: string, state: SnapshotState, options: ReplayOptions):
 function replayLeave(state: SnapshotState, options: ReplayOptions): void {
   options.onLeave();
   if (options.rejoinAfterLeave) return;
-  state.alive.clear();
-  state.failed.clear();
-  state.abandoned.clear();
+  for (const name of [...state.alive.keys(), ...state.failed.keys()]) unlist(state, name);
   state.clock = 0n;
   state.eventClock = 0n;
   state.queryClock = 0n;
@@ -236,6 +258,11 @@ function replayAlive(line: string, value: string, state: SnapshotState, options:
 function replayFailed(value: string, { alive, failed }: SnapshotState): void {
   const member = parseMember(value);
   if (member !== undefined && !alive.has(member.name)) failed.set(member.name, member.address);
+}
+
+function replayFailedAt(value: string, { failed, failedAtMs }: SnapshotState): void {
+  const [, name, atMs] = /^(.*) (\d{1,15})$/s.exec(value) ?? [];
+  if (name !== undefined && failed.has(name)) failedAtMs.set(name, Number(atMs));
 }
 
 function parseMember(text: string): { name: string; address: Address } | undefined {

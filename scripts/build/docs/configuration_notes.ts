@@ -121,11 +121,14 @@ export const OPTION_NOTES: Readonly<Record<string, string>> = {
     "systemd credential. [`serf init`](access.md#encryption) creates the keyring file for you. The agent's " +
     "user needs write access to the file. If you run the systemd service, use " +
     "`/var/lib/serf/keyring.json`. " + NOT_IN_CONFIG_DIR,
+  startJoin:
+    "The agent also [retries these addresses](cluster.md#whom-an-agent-contacts) when it has no live peers.",
+  retryJoin:
+    "The agent [keeps using these addresses](cluster.md#whom-an-agent-contacts) after it has joined, even if the " +
+    "member at an address has left.",
   keepJoining:
-    "Once a minute, the agent looks for members by resolving the DNS names in `retry_join` and running " +
-    "`join_command`. If several agents have the same DNS names and the same command, they share this work. " +
-    "For the first 15 minutes after startup, the agent also retries any IP addresses in `retry_join` that " +
-    "have never answered.",
+    "See [whom an agent contacts](cluster.md#whom-an-agent-contacts), and for how long. If several agents have the " +
+    "same DNS names in `retry_join` and the same `join_command`, they share the search.",
   eventHandlers:
     "The command reads [the event's data](handlers.md#what-a-handler-receives) from standard input. For a " +
     "query (see `serf query`), the command's output is sent as the response.",

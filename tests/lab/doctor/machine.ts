@@ -8,7 +8,7 @@ import { assert } from "../../../lib/base/assert.ts";
 import { LogLevel } from "../../../lib/base/ports.ts";
 import { SeededRandom } from "../../../lib/base/seeded_random.ts";
 import { AgentJoins } from "../../../lib/daemon/join/agent_joins.ts";
-import { type AgentProcess, reportProcess, startDns } from "../../../lib/daemon/listeners.ts";
+import { type AgentProcess, joinAtStart, reportProcess, startDns } from "../../../lib/daemon/listeners.ts";
 import { Reloader } from "../../../lib/daemon/reloader.ts";
 import { ServiceManager } from "../../../lib/daemon/service_manager.ts";
 import type { SimProcess } from "../../../lib/sim/sim_process.ts";
@@ -32,6 +32,11 @@ export const CONFIG_DIRECTORY = "/etc/serf";
 export type Options = Readonly<Record<string, unknown>>;
 
 export class Machine extends Hardware {
+  /** Set this to collect the agents' log in {@linkcode log}. */
+  keepsLog = false;
+  log = "";
+  /** True if the latest agent exited because `start_join` failed. */
+  hasFailedToJoin = false;
   readonly #world: SimWorld;
   #starts = 0;
   #platform: ProcessPlatform | undefined;
@@ -81,14 +86,22 @@ export class Machine extends Hardware {
     const platform = new ProcessPlatform(this, network, this.address, random);
     this.#platform = platform;
     this.#agent = undefined;
-    const process = await createProcess(platform, { nodeName: this.name, bind: this.host });
+    this.hasFailedToJoin = false;
+    const logger = this.keepsLog
+      ? new AgentLogger(platform.clock, LogLevel.info, (text) => this.log += text)
+      : new AgentLogger(platform.clock, LogLevel.error, () => {});
+    const process = await createProcess(platform, { nodeName: this.name, bind: this.host }, logger);
     const { agent } = process;
     const reloader = new Reloader(process, Promise.resolve());
     agent.reload = () => reloader.reload();
     reportProcess(process);
     await startDns(process, () => reloader.settings);
     agent.handlers.resume();
-    void new AgentJoins(process, () => {}).start();
+    void joinAtStart(process).then(() => new AgentJoins(process, () => {}).start(), () => {
+      if (!platform.process.alive || agent.serf.state !== "alive") return;
+      this.hasFailedToJoin = true;
+      this.shutdown();
+    });
     this.#agent = agent;
   }
 
@@ -107,12 +120,12 @@ export class Machine extends Hardware {
 async function createProcess(
   platform: ProcessPlatform,
   flags: AgentProcess["commandLine"],
+  logger: AgentLogger,
 ): Promise<AgentProcess> {
   const say = () => {};
   const commandLine = { ...flags, configPaths: [CONFIG_DIRECTORY] };
   const settings = readSettings(commandLine, platform, say);
   const config = await resolveConfig(settings, platform, say);
-  const logger = new AgentLogger(platform.clock, LogLevel.error, say);
   logger.openGate();
   const output = new AgentOutput(platform.ui, platform.clock);
   const service = await ServiceManager.open(platform, logger);

@@ -31,6 +31,8 @@ export class Hardware {
   readonly files = new FakeFiles();
   /** The files that the agent writes, by their paths. */
   readonly disks = new Map<string, SimDisk>();
+  /** The IP addresses of each host name. */
+  readonly hosts: Record<string, string[]> = {};
   /** The application. Its port is undefined while it is down. */
   readonly app: { port: number | undefined; version: string } = { port: APP_PORT, version: "" };
   /** The payloads of the events for which the handler NOTIFY has begun. */
@@ -58,7 +60,11 @@ export class ProcessPlatform extends FakePlatform {
   #transport: SimTransport | undefined = undefined;
 
   constructor(hardware: Hardware, network: SimNetwork, address: Address, random: Random) {
-    super({ network, interfaces: [{ interfaceName: "eth0", host: address.host, prefixLength: 8 }] });
+    super({
+      network,
+      hosts: hardware.hosts,
+      interfaces: [{ interfaceName: "eth0", host: address.host, prefixLength: 8 }],
+    });
     this.#hardware = hardware;
     this.process = new SimProcess(network.clock);
     this.clock = this.process;

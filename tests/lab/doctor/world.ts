@@ -195,11 +195,14 @@ export class DoctorWorld extends SimWorld {
   /** Simulates some virtual time. Promises continue after each step. */
   async run(lengthMs: number, stepMs = STEP_MS): Promise<void> {
     for (let leftMs = lengthMs; leftMs > 0; leftMs -= stepMs) {
+      this.beforeStep();
       await Promise.all(this.#starts.splice(0));
       this.clock.runFor(Math.min(leftMs, stepMs));
       await new Promise(setImmediate);
     }
   }
+
+  protected beforeStep(): void {}
 
   /** Lets the time pass until `work` has ended. @returns undefined after `limitMs`. */
   async until<T>(work: Promise<T>, limitMs = 600_000): Promise<T | undefined> {

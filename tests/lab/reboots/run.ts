@@ -5,7 +5,7 @@
 import type { Random } from "../../../lib/base/ports.ts";
 import { shuffle } from "../../../lib/base/sampling.ts";
 import type { Machine } from "../doctor/machine.ts";
-import { Site } from "./site.ts";
+import { Site, type SiteKind } from "./site.ts";
 
 /** All hosts and networks return within one of these periods. */
 const RETURN_WINDOWS_MS = [30_000, 120_000, 600_000];
@@ -17,14 +17,22 @@ const DEADLINE_MS = 120_000;
 /** The agents' promises continue this often. */
 const STEP_MS = 1_000;
 
+/** The kinds of cluster that the campaign can run. */
+export const SITE_KINDS: Readonly<Record<string, SiteKind>> = {
+  "init": {},
+  "no-key": { isEncrypted: false },
+  "start-join": { joinOption: "start_join" },
+  "no-key-start-join": { isEncrypted: false, joinOption: "start_join" },
+};
+
 export interface RebootOutcome {
   readonly story: readonly string[];
   /** One line for each host whose member list is wrong at the deadline. */
   readonly breaches: readonly string[];
 }
 
-export async function runReboots(seed: number): Promise<RebootOutcome> {
-  const site = new Site(seed, 2 + seed % 6);
+export async function runReboots(seed: number, kind: SiteKind): Promise<RebootOutcome> {
+  const site = new Site(seed, 2 + seed % 6, kind);
   const outage = new Outage(site);
   const hosts = await outage.setUp();
   await site.run(outage.schedule(hosts) + DEADLINE_MS, STEP_MS);
@@ -57,7 +65,7 @@ class Outage {
       return earlier;
     });
     for (const [{ name }, hosts] of seeds) {
-      this.story.push(`${name} has retry_join [${hosts.map(({ name }) => name)}]`);
+      this.story.push(`${name} has ${this.#site.joinOption} [${hosts.map(({ name }) => name)}]`);
     }
     return members.length > 2 && this.#oneIn(3) ? await this.#remove(this.#pick(members), seeds) : members;
   }
@@ -70,7 +78,7 @@ class Outage {
     const firstReturnMs = this.#oneIn(2) ? 0 : stopsMs;
     const endMs = Math.max(firstReturnMs + returnsMs, stopsMs + 4 * DOWN_MS);
     const isSwitchLost = this.#oneIn(5);
-    // The first host always stops, because it is the one without `retry_join`.
+    // The first host always stops, because it is the one without join addresses.
     const share = this.#pick(STOPPING_SHARES);
     for (const host of hosts.filter((_, index) => index === 0 || this.#random.uniform() < share)) {
       if (isSwitchLost) this.#at(0, `${host.name} loses its network`, () => this.#site.unplug(host));
@@ -106,17 +114,21 @@ class Outage {
     this.#pick(rest).agent.serf.forceLeave(host.name, true, () => {});
     this.story.push(`${host.name} is removed`);
     for (const other of rest.filter((other) => seeds.get(other)!.includes(host))) {
-      const successor = this.#pick(rest.filter((each) => each !== other));
+      // Hosts that name each other in `start_join` could never start after an outage.
+      const choices = site.joinOption === "start_join"
+        ? rest.slice(0, 1)
+        : rest.filter((each) => each !== other);
+      const successor = this.#pick(choices);
       this.story.push(`${other.name} joins ${successor.name} instead`);
       await site.run(DOWN_MS, STEP_MS);
       site.restart(other, {
-        retry_join: seeds.get(other)!.map((seed) => (seed === host ? successor : seed).host),
+        [site.joinOption]: seeds.get(other)!.map((seed) => (seed === host ? successor : seed).host),
       });
     }
     await site.run(40_000, STEP_MS);
     // The removed host runs a new agent with the same name and key, which would join if any member contacted it.
     host.disks.clear();
-    site.boot(host, { retry_join: [] });
+    site.boot(host, { [site.joinOption]: [] });
     return rest;
   }
 

@@ -11,24 +11,32 @@ const LEAVE_MS = 3_000;
 /** Linux writes dirty pages to disk after this time. */
 const WRITEBACK_MS = 30_000;
 
+/** How a site differs from what `serf init` sets up. */
+export interface SiteKind {
+  readonly isEncrypted?: boolean;
+  readonly joinOption?: "retry_join" | "start_join";
+}
+
 export class Site extends DoctorWorld {
+  readonly joinOption: string;
   readonly #power = this.random("power");
 
-  constructor(seed: number, size: number) {
-    super({ seed, size, isEncrypted: true });
+  constructor(seed: number, size: number, { isEncrypted = true, joinOption = "retry_join" }: SiteKind = {}) {
+    super({ seed, size, isEncrypted });
+    this.joinOption = joinOption;
     this.#writeBack();
   }
 
   /**
    * Runs `serf init` on the first host, and `serf init -join` on the others.
    * @param secretOf returns the addresses in a host's join secret. By default, all hosts use the first host's secret.
-   * @returns each host's `retry_join` hosts.
+   * @returns the hosts that each host joins.
    */
   async init(secretOf = (earlier: Machine[]) => earlier.slice(0, 1)): Promise<Map<Machine, Machine[]>> {
     const seeds = new Map<Machine, Machine[]>();
     for (const [index, host] of this.members.entries()) {
       seeds.set(host, secretOf(this.members.slice(0, index)).slice(0, SECRET_ADDRESSES));
-      this.start(host, { retry_join: seeds.get(host)!.map(({ host }) => host) });
+      this.start(host, { retry_join: [], [this.joinOption]: seeds.get(host)!.map(({ host }) => host) });
       await this.run(1_000);
     }
     await this.run(WRITEBACK_MS);
@@ -42,6 +50,7 @@ export class Site extends DoctorWorld {
 
   /** Shuts a host down cleanly, which takes {@linkcode LEAVE_MS}. Its agent leaves the cluster. */
   shutDown(host: Machine): void {
+    host.hasFailedToJoin = false;
     host.agent.leave().catch(() => {});
     this.later(LEAVE_MS, () => {
       host.shutdown();
@@ -50,6 +59,7 @@ export class Site extends DoctorWorld {
   }
 
   cutPower(host: Machine): void {
+    host.hasFailedToJoin = false;
     this.unplug(host);
     host.crash();
     for (const disk of host.disks.values()) disk.cutPower(this.#power);
@@ -76,6 +86,11 @@ export class Site extends DoctorWorld {
   aliveAt({ agent }: Machine): string {
     const alive = agent.serf.members().filter(({ status }) => status === MemberStatus.alive);
     return alive.map(({ name }) => name).sort().join(" ");
+  }
+
+  /** Like systemd, restarts the agents that exited because `start_join` failed. */
+  protected override beforeStep(): void {
+    for (const host of this.members) if (host.hasFailedToJoin) this.start(host);
   }
 
   #writeBack(): void {

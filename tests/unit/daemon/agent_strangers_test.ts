@@ -9,14 +9,14 @@ import { FakePlatform, inTime, pass } from "../../support/fakes/platform.ts";
 
 const SEED = "10.1.0.1";
 
-/** Starts a seed and a worker, and lets the seed leave. */
-async function afterLeave(workerFlags: CommandLine, seedFlags: CommandLine = {}, aloneMs = 3_000) {
+/** Starts a seed and a worker, and stops the seed. It leaves only if `leaveOnTerminate` is set. */
+async function afterStop(workerFlags: CommandLine, seedFlags: CommandLine = {}, aloneMs = 8_000) {
   const network = new SimNetwork(new SimClock(), 1);
   const start = (flags: CommandLine) => {
     const platform = new FakePlatform({ network, hosts: { seed: [SEED] } });
     const exit = runAgent({ profile: "local", ...flags }, platform, new SignalWatch(platform));
-    const leave = async () => {
-      platform.signal("SIGINT");
+    const leave = async (signal = "SIGINT") => {
+      platform.signal(signal);
       await inTime(platform, exit);
     };
     return { platform, leave };
@@ -25,7 +25,7 @@ async function afterLeave(workerFlags: CommandLine, seedFlags: CommandLine = {},
   await pass(seed.platform, 1_500);
   const worker = start({ nodeName: "worker", bind: "10.1.0.2", ...workerFlags });
   await pass(seed.platform, 3_000);
-  await seed.leave();
+  await seed.leave("SIGTERM");
   await pass(worker.platform, aloneMs);
   /** Runs an agent without any join at the seed's address. @returns true if the worker has joined it. */
   const isJoined = async (nodeName: string) => {
@@ -39,7 +39,7 @@ async function afterLeave(workerFlags: CommandLine, seedFlags: CommandLine = {},
 
 for (const address of [SEED, `${SEED}:7946`, `seed/${SEED}`]) {
   Deno.test(`serf agent -join=${address} joins the address later only under the name that was there`, async () => {
-    const { worker, isJoined } = await afterLeave({ startJoin: [address] });
+    const { worker, isJoined } = await afterStop({ startJoin: [address] });
     equal(await isJoined("stranger"), false);
     match(worker.platform.output, /Failed to join 10.1.0.1:7946: the agent there does not answer as seed/);
     ok(await isJoined("seed"), worker.platform.output);
@@ -48,7 +48,7 @@ for (const address of [SEED, `${SEED}:7946`, `seed/${SEED}`]) {
 }
 
 Deno.test("serf agent remembers the name at an address of -join after the member was removed from its list", async () => {
-  const { worker, isJoined } = await afterLeave({ startJoin: [SEED], tombstoneTimeoutMs: 1_000 }, {}, 20_000);
+  const { worker, isJoined } = await afterStop({ startJoin: [SEED], reconnectTimeoutMs: 1_000 }, {}, 40_000);
   match(worker.platform.output, /EventMemberReap: seed/);
   equal(await isJoined("stranger"), false);
   ok(await isJoined("seed"), worker.platform.output);
@@ -56,9 +56,18 @@ Deno.test("serf agent remembers the name at an address of -join after the member
 });
 
 Deno.test("serf agent asks an address of -join that no member advertises for the members that it knows", async () => {
-  const { worker, isJoined } = await afterLeave({ startJoin: [SEED] }, { advertise: "10.1.0.9" });
+  const { worker, isJoined } = await afterStop({ startJoin: [SEED] }, { advertise: "10.1.0.9" });
   equal(await isJoined("stranger"), false);
   ok(await isJoined("seed"), worker.platform.output);
+  await worker.leave();
+});
+
+Deno.test("serf agent does not ask an address of -join that no member advertises for a member that left", async () => {
+  const { worker, isJoined } = await afterStop({ startJoin: [SEED] }, {
+    advertise: "10.1.0.9",
+    leaveOnTerminate: true,
+  });
+  equal(await isJoined("seed"), false);
   await worker.leave();
 });
 
@@ -66,7 +75,7 @@ for (
   const flags of [{ startJoin: ["seed"] }, { retryJoin: [SEED] }, { retryJoin: [SEED], startJoin: [SEED] }]
 ) {
   Deno.test(`serf agent with ${JSON.stringify(flags)} joins any agent there`, async () => {
-    const { worker, isJoined } = await afterLeave(flags);
+    const { worker, isJoined } = await afterStop(flags, { leaveOnTerminate: "retryJoin" in flags });
     ok(await isJoined("successor"), worker.platform.output);
     await worker.leave();
   });

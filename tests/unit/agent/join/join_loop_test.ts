@@ -30,7 +30,7 @@ function looping(pauseMaxMs = 30_000) {
   };
   const plan = {
     addresses: [],
-    whenAlone: () => ["x"],
+    whenAlone: { contacts: () => ["x"], isWanted: () => true },
     pauseMaxMs,
     replay: false,
     keepJoining: true,

@@ -106,10 +106,22 @@ Deno.test("a compacted snapshot has the same state, with any names", () => {
     const alive = new Map(nodes.map(([key, host, port]) => [key, Address.fromHost(host, port)]));
     const failed = new Map([...alive].map(([key, address]) => [`a failed member ${key}`, address]));
     const abandoned = new Set([...alive.keys()].slice(1));
-    const state: SnapshotState = { alive, failed, abandoned, clock, eventClock, queryClock };
+    const failedAtMs = new Map([...failed.keys()].slice(1).map((key, index) => [key, 1e12 + index]));
+    const ownNames = new Set([...alive.keys()].slice(0, 2));
+    const state: SnapshotState = {
+      alive,
+      failed,
+      failedAtMs,
+      ownNames,
+      abandoned,
+      clock,
+      eventClock,
+      queryClock,
+    };
     const options = { rejoinAfterLeave: false, warn: () => {}, onLeave: () => {} };
     const again = replaySnapshot(encodeText(compactText(state, false)), options).state;
     deepEqual([`${[...again.failed]}`, again.abandoned], [`${[...failed]}`, abandoned]);
+    deepEqual([again.failedAtMs, again.ownNames], [failedAtMs, ownNames]);
     const read = replay(compactText(state, false));
     deepEqual(read.warnings, []);
     deepEqual(read.alive, [...alive].map(([key, address]) => `${key}=${address}`));

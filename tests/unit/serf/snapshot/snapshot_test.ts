@@ -99,6 +99,7 @@ Deno.test("Snapshot records joins, leaves, failures and reaps of alive members, 
   equal(
     world.text,
     "alive: a 10.0.0.0:7946\nalive: b c 10.0.0.0:7946\nnot-alive: b c\n# failed: b c 10.0.0.0:7946\n" +
+      `# failed-at: b c ${world.clock.wallMs()}\n` +
       "not-alive: b c\nalive: d 10.0.0.0:7946\nalive: e 10.0.0.1:7946\nnot-alive: d\nnot-alive: e\n",
   );
   deepEqual(world.start().alive, ["a"]);
@@ -160,7 +161,7 @@ Deno.test("Snapshot.leave() syncs at once; afterwards only the times of user eve
 
 Deno.test("Snapshot compacts a file that is too long, but not if compaction would not make it shorter", () => {
   const world = new World().start();
-  for (let i = 0; i < 6000; i++) {
+  for (let i = 0; i < 4200; i++) {
     world.member("member-join", `node-${i % 10}`);
     world.member("member-failed", `node-${i % 10}`);
     if (i % 100 === 0) world.clock.runFor(600);

@@ -1,0 +1,291 @@
+/** Tests each row of "Whom an agent contacts" in cluster.md by counting the traffic at a former member's address. */
+import { deepEqual, equal, match, ok } from "../support/assert.ts";
+import { startMember } from "../../lib/library/member.ts";
+import { SimDisk } from "../../lib/sim/sim_storage.ts";
+import { SimWorld } from "../../lib/sim/sim_world.ts";
+import { Machine } from "../../lib/testing/machine.ts";
+import { VirtualTime } from "../../lib/testing/virtual_time.ts";
+import { Mdns } from "../../lib/daemon/join/mdns.ts";
+import { EXPLAIN } from "../lab/doctor/process_platform.ts";
+import { SNAPSHOT_PATH } from "../lab/doctor/world.ts";
+import { MINUTE, SeededCluster, SILENCE, trafficAt } from "../support/old_address.ts";
+
+const SHORT = { reconnect_timeout: "5m", tombstone_timeout: "1m" };
+const GUARDS = { key: { encrypt_key: btoa("0123456789abcdef") }, label: { label: "blue" } };
+const START_JOINS = {
+  "an IP address in start_join": ({ host }) => ({ start_join: [host] }),
+  "a host name in start_join": () => ({ start_join: ["seed"] }),
+};
+
+function testSizes(name, run) {
+  for (const size of [2, 3]) Deno.test(`contacts among ${size}: ${name}`, () => run(size));
+}
+
+/** A cluster that was formed with `serf join`, and has no join addresses. */
+async function joinedByHand(size, options = {}) {
+  const site = await SeededCluster.form(size, () => ({}), { ...SHORT, ...options });
+  for (const { agent } of site.others) await site.until(agent.join([site.seedHost.host], false));
+  await site.pass(3_000);
+  return site;
+}
+
+const leaveOneAlone = (site) => site.leave(...site.others.slice(1));
+const prune = (site) => site.until(site.others[0].agent.forceLeave("n0", true));
+const isContacted = async (site) => (await site.trafficAtSeed()).connections > 0;
+
+testSizes("a failed member is contacted until reconnect_timeout", async (size) => {
+  const site = await joinedByHand(size);
+  await site.fail(site.seedHost);
+  const { packets, connections } = await site.trafficAtSeed(5 * MINUTE);
+  ok(packets > 0 && connections > 0);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+});
+
+testSizes("neither the member list nor `serf join` leads to a member that left", async (size) => {
+  const site = await joinedByHand(size);
+  await site.leave(site.seedHost);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+  const join = () => site.until(site.others[0].agent.join([site.seedHost.host], false).catch(() => {}));
+  ok((await trafficAt(site.network, site.seedHost.address, join)).connections > 0);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+});
+
+const REMOVALS = {
+  "left": (site) => site.leave(site.seedHost),
+  "failed and was pruned": (site) => site.fail(site.seedHost).then(() => prune(site)),
+  "was pruned before its failure was noticed": async (site) => {
+    site.cutPower(site.seedHost);
+    await prune(site);
+    await site.pass(MINUTE);
+    site.plugIn(site.seedHost);
+  },
+  "was pruned after reconnect_timeout": async (site) => {
+    await site.fail(site.seedHost);
+    await site.pass(5 * MINUTE);
+    await prune(site);
+  },
+};
+
+for (const [source, joining] of Object.entries(START_JOINS)) {
+  for (const [removal, remove] of Object.entries(REMOVALS)) {
+    testSizes(`${source} is skipped if its member ${removal}`, async (size) => {
+      const site = await SeededCluster.form(size, joining, SHORT);
+      await remove(site);
+      await leaveOneAlone(site);
+      deepEqual(await site.trafficAtSeed(), SILENCE);
+      equal(site.others[0].agent.serf.member("n0"), undefined);
+      equal(await site.rebuildSeed(), "n0");
+      equal(site.others[0].log.match(/Not retrying .* because n0 left .* use retry_join/g).length, 1);
+    });
+  }
+
+  testSizes(`${source} is retried by a lone agent once its member has returned and failed`, async (size) => {
+    const site = await SeededCluster.form(size, joining, SHORT);
+    await site.leave(site.seedHost);
+    await site.pass(10_000);
+    site.start(site.seedHost);
+    await site.pass(10_000);
+    await site.fail(site.seedHost);
+    await site.pass(5 * MINUTE);
+    equal(await isContacted(site), size === 2);
+    await leaveOneAlone(site);
+    ok(await isContacted(site));
+    equal(await site.rebuildSeed(), "n0 n1");
+  });
+
+  for (const [guard, options] of Object.entries(GUARDS)) {
+    testSizes(`with a ${guard}, ${source} is retried after its member left`, async (size) => {
+      const site = await SeededCluster.form(size, joining, options);
+      await site.leave(site.seedHost);
+      equal(await isContacted(site), size === 2);
+      await leaveOneAlone(site);
+      equal(await site.rebuildSeed(), "n0 n1");
+    });
+  }
+
+  Deno.test(`contacts: ${source} is retried for a successor, even if its predecessor is pruned later`, async () => {
+    const site = await SeededCluster.form(2, joining, SHORT);
+    const [successor] = site.spares;
+    await site.fail(site.seedHost);
+    successor.address = site.seedHost.address;
+    site.start(successor, { retry_join: [site.others[0].host] });
+    await site.pass(5_000);
+    await prune(site);
+    await site.fail(successor);
+    await site.pass(5 * MINUTE);
+    ok(await isContacted(site));
+  });
+}
+
+Deno.test("contacts: a host name in start_join still leads to its other addresses", async () => {
+  const site = await SeededCluster.form(2, () => ({ start_join: ["seed"] }));
+  await site.leave(site.seedHost);
+  site.start(site.spares[0], { retry_join: [] });
+  site.others[0].hosts.seed.push(site.spares[0].address.host);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+  equal(site.aliveAt(site.others[0]), "n1 n2");
+});
+
+for (
+  const [source, joining, searchesWithPeers] of [
+    ["an IP address in retry_join", ({ host }) => ({ retry_join: [host] }), false],
+    ["a host name in retry_join", () => ({ retry_join: ["seed"] }), true],
+    ["join_command", () => ({ join_command: EXPLAIN }), true],
+  ]
+) {
+  testSizes(`${source} is retried after its member left`, async (size) => {
+    const site = await SeededCluster.form(size, joining, SHORT);
+    await site.pass(10_000);
+    await site.leave(site.seedHost);
+    equal(await isContacted(site), size === 2 || searchesWithPeers);
+    await leaveOneAlone(site);
+    await site.pass(16 * MINUTE);
+    ok(await isContacted(site));
+    equal(await site.rebuildSeed(), "n0 n1");
+  });
+}
+
+testSizes("the library's `join` is retried by a lone member after its member left", async (size) => {
+  const world = new SimWorld(1, "ipv4", false);
+  const time = new VirtualTime(world.clock);
+  const settle = async (work) => (await time.run(10_000), work);
+  const machines = Array.from({ length: size }, (_, i) => new Machine(world, `n${i}`, i));
+  const { address } = machines[0];
+  const members = [];
+  for (const machine of machines) {
+    members.push(await settle(startMember({ log: () => {}, join: [String(address)] }, machine.boot())));
+  }
+  const isReached = async () =>
+    (await trafficAt(world.network, address, () => time.run(MINUTE))).connections > 0;
+  await settle(members[0].leave());
+  equal(await isReached(), size === 2);
+  await settle(members[2]?.leave());
+  ok(await isReached());
+});
+
+testSizes("mDNS contacts an address once, and not again after its member left", async (size) => {
+  const site = await SeededCluster.form(size, () => ({}), { discover: "blue" });
+  // The seed's responder keeps answering after the seed has left.
+  const responders = [];
+  const openMulticast = (_, respond) => {
+    responders.push(respond);
+    const query = (bytes, onAnswer) => (responders.forEach((each) => each(bytes, onAnswer)), () => {});
+    return Promise.resolve({ query });
+  };
+  for (const { agent, platform } of site.members) {
+    await Mdns.start(agent, agent.serf.memberlist.local, { ...platform, openMulticast });
+  }
+  await site.pass(5_000);
+  equal(site.seedHost.agent.members().length, size);
+  await site.leave(site.seedHost);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+});
+
+/** Switches off all hosts except the seed, and starts them again. */
+async function outage(site, lengthMs, meanwhile = () => {}) {
+  for (const host of site.others) host.shutdown();
+  await meanwhile();
+  site.clock.runFor(lengthMs);
+  for (const host of site.others) site.start(host);
+}
+
+testSizes("a live member in the snapshot never expires, even if it left unseen", async (size) => {
+  const site = await joinedByHand(size);
+  await outage(site, 60 * MINUTE, () => site.leave(site.seedHost));
+  const searchMs = (size === 2 ? 5 : 15) * MINUTE;
+  await site.pass(searchMs - 90_000);
+  ok(await isContacted(site));
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+  await outage(site, 60 * MINUTE);
+  ok(await isContacted(site));
+});
+
+testSizes("the snapshot does not lead to a member that was seen to leave", async (size) => {
+  const site = await joinedByHand(size);
+  await site.leave(site.seedHost);
+  await outage(site, 0);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+});
+
+/** The seed has failed, and only one of the others will start again. */
+async function afterFailure(size, options) {
+  const site = await joinedByHand(size, options);
+  await site.fail(site.seedHost);
+  for (const host of site.others.splice(1)) host.crash();
+  return site;
+}
+
+testSizes("a failure in the snapshot expires while the cluster is switched off", async (size) => {
+  const site = await afterFailure(size);
+  await outage(site, 5 * MINUTE);
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+  equal(await site.rebuildSeed(), "n0");
+  match(site.others[0].log, /failed more than reconnect_timeout ago: n0\. .*'serf join'/);
+});
+
+testSizes("a failure in the snapshot expires during the search", async (size) => {
+  const site = await afterFailure(size);
+  await outage(site, 2.5 * MINUTE);
+  ok(await isContacted(site));
+  deepEqual(await site.trafficAtSeed(), SILENCE);
+});
+
+for (const [guard, options] of Object.entries(GUARDS)) {
+  testSizes(`with a ${guard}, a failure in the snapshot outlasts a long outage`, async (size) => {
+    const site = await afterFailure(size, options);
+    await outage(site, 60 * MINUTE);
+    ok(await isContacted(site));
+    equal(await site.rebuildSeed(), "n0 n1");
+  });
+}
+
+for (const line of ["", "# failed-at: n0 99999999999999\n", "# failed-at: n0 yesterday\n"]) {
+  Deno.test(`contacts: a failure with the time ${JSON.stringify(line)} is dated once`, async () => {
+    const site = await afterFailure(2);
+    const lines = new TextEncoder().encode(`not-alive: n0\n# failed: n0 ${site.seedHost.host}\n${line}`);
+    await outage(site, 60 * MINUTE, () => site.others[0].disks.get(SNAPSHOT_PATH).write(lines));
+    ok(await isContacted(site));
+    await outage(site, 3 * MINUTE);
+    deepEqual(await site.trafficAtSeed(), SILENCE);
+  });
+}
+
+Deno.test("contacts: setting the clock after a boot does not expire a failure", async () => {
+  const site = await afterFailure(2);
+  await outage(site, 0);
+  await site.pass(1_000);
+  site.others[0].process.wallSkewMs = 600 * MINUTE;
+  await site.pass(MINUTE);
+  ok(await isContacted(site));
+});
+
+Deno.test("contacts: a recreated container tries each former name once, and is healthy", async () => {
+  const site = await SeededCluster.form(1, () => ({}));
+  let previous = site.seedHost;
+  for (const host of site.spares) {
+    previous.shutdown();
+    for (const [path, disk] of previous.disks) host.disks.set(path, disk);
+    site.start(host, { retry_join: [] });
+    deepEqual(await site.trafficAtSeed(), { packets: 0, connections: 1 });
+    deepEqual(
+      (await site.until(host.agent.diagnose(false))).findings.filter(({ severity }) => severity !== "note"),
+      [],
+    );
+    previous = host;
+  }
+});
+
+Deno.test("contacts: a clone joins its original, and searches for it after a later restart", async () => {
+  const site = await SeededCluster.form(1, () => ({}));
+  const [clone] = site.spares;
+  const disk = new SimDisk();
+  disk.write(site.seedHost.disks.get(SNAPSHOT_PATH).content);
+  clone.disks.set(SNAPSHOT_PATH, disk);
+  site.start(clone, { retry_join: [] });
+  await site.pass(5_000);
+  equal(site.aliveAt(clone), "n0 n1");
+  site.restart(clone);
+  site.seedHost.crash();
+  await site.pass(MINUTE);
+  ok(await isContacted(site));
+});
