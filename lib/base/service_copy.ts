@@ -19,7 +19,7 @@ export interface ServiceCopy {
   readonly value: string;
   readonly state: CopyState;
   readonly weight: number;
-  /** True if it does not pass because a roll-out or a catch-up is at work on it. */
+  /** True if it does not pass because a rollout or a catch-up is at work on it. */
   readonly isAtWork?: boolean;
 }
 

@@ -11,7 +11,7 @@ import type { Clock } from "./ports.ts";
 /** What is needed to measure work. */
 export type WorkClock = Pick<Clock, "nowMs" | "cpuMs">;
 
-/** Windows counts processor time in steps of 15.6 ms, so shorter work can seem to take none. */
+/** Windows counts CPU time in steps of 15.6 ms, so shorter work can seem to take none. */
 const CPU_STEP_MS = 16;
 
 export class TimeShare {
@@ -54,7 +54,7 @@ export class TimeShare {
     }
   }
 
-  /** The processor time includes that of other threads, so it is only an upper bound. */
+  /** The CPU time includes that of other threads, so it is only an upper bound. */
   #withoutStalls(passedMs: number, beganCpuMs: number | undefined): number {
     if (beganCpuMs === undefined || passedMs <= CPU_STEP_MS) return passedMs;
     return Math.min(passedMs, this.#clock.cpuMs!() - beganCpuMs + CPU_STEP_MS);

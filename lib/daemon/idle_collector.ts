@@ -3,17 +3,17 @@ import type { Clock } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { MemoryUsage } from "../platform/platform.ts";
 
-/** An agent is idle if it uses at most 80 ms of processor time (2 %) in 4 s. */
+/** An agent is idle if it uses at most 80 ms of CPU time (2 %) in 4 s. */
 const REST_MS = 4_000;
 const REST_CPU_MS = 80;
 /**
  * The agent requests a garbage collection only if the process's memory has grown by this number of bytes since the last
- * request. A collection takes about 50 ms of processor time, and two checks leave this much garbage in a minute.
+ * request. A collection takes about 50 ms of CPU time, and two checks leave this much garbage in a minute.
  */
 const GROWTH_BYTES_MIN = 2 * 1024 * 1024;
 /**
  * Ordinary collections leave V8's heap with many half-empty pages. When they have left this much more than the first one
- * or the last thorough one, a thorough one follows. After 200 roll-outs, it returns about 15 MiB.
+ * or the last thorough one, a thorough one follows. After 200 rollouts, it returns about 15 MiB.
  */
 const RESIDUE_BYTES_MAX = 8 * 1024 * 1024;
 /**

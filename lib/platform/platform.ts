@@ -301,7 +301,7 @@ export interface Platform {
    * @throws {StorageError} `open PATH: permission denied`.
    */
   openStorage(path: string, options?: StorageOptions): Promise<Storage>;
-  /** For the files that travel with a roll-out. */
+  /** For the files that travel with a rollout. */
   filePorts(): Promise<FilePorts>;
   /** Opens a file of `-file`. @param path `-` means standard input. @throws {Error} `open PATH: no such file or directory`. */
   openInput(path: string): Promise<FileInput>;
@@ -372,7 +372,7 @@ export interface Platform {
   openFiles(): Promise<OpenFiles | undefined>;
   /** The ports of this host's TCP listeners and UDP sockets. Undefined where the system does not tell them. */
   listeningPorts(): Promise<ReadonlySet<number> | undefined>;
-  /** Processor time of the process since its start, user and system together, in milliseconds. */
+  /** CPU time of the process since its start, user and system together, in milliseconds. */
   cpuTimeMs(): number;
   /**
    * Collects all garbage now, if the runtime has the V8 flag `--expose-gc`, and returns free memory to the system.

@@ -12,13 +12,13 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 /**
  * The maximum time from the end of the running alarm to the deadline of the earliest timer. Within this limit, a
- * change of the timers needs no new alarm. This saves processor time.
+ * change of the timers needs no new alarm. This saves CPU time.
  */
 const WAKE_TOLERANCE_MS = 10;
 
 /**
  * The minimum delay of a timer that counts as a standstill. In a standstill, the process is paused, or receives no
- * processor time.
+ * CPU time.
  */
 const STALL_MS_MIN = 500;
 
@@ -30,7 +30,7 @@ const STALL_MS_MIN = 500;
  * reported and the other timers still fire.
  *
  * A timer without delay fires at the end of the current turn of the event loop, and does not change the wake-up. This
- * saves 5 % of the processor time of an agent that receives 20 events per second.
+ * saves 5 % of the CPU time of an agent that receives 20 events per second.
  */
 export class SystemClock implements Clock {
   readonly #heap = new TimerHeap();

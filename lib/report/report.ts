@@ -101,7 +101,7 @@ export const STANDSTILLS_MAX = 16;
 /** The doctor reports pauses up to this age. */
 export const STANDSTILL_MEMORY_MS = 600_000;
 
-/** A period in which the process did not run: it was stopped, or had no processor time. `atMs` is its end. */
+/** A period in which the process did not run: it was stopped, or had no CPU time. `atMs` is its end. */
 const STANDSTILL = objectOf({ atMs: TIME, lengthMs: MS });
 
 /** A sender of packets that no key of the keyring decrypts. */

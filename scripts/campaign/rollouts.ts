@@ -1,5 +1,5 @@
 /**
- * Tests roll-outs in simulated fleets of whole agents, one fleet for each seed. A simulated application knows the
+ * Tests rollouts in simulated fleets of whole agents, one fleet for each seed. A simulated application knows the
  * truth, and tests/lab/rollouts/judge holds DNS and the output of the commands against it.
  *
  * ```
@@ -13,7 +13,7 @@
  * The second command prints the timeline of one seed. In it, `$3` is the third command, and `*` marks a random action.
  * `--logs` adds the logs of the agents.
  *
- * With `--files`, the roll-outs have files, and the faults and the rules are about those. With `--releases`, each seed
+ * With `--files`, the rollouts have files, and the faults and the rules are about those. With `--releases`, each seed
  * is a long history of releases and rollbacks with few disturbances. With `--upgrade`, such a history begins on the
  * code of version 1.5.0, which needs the history of the repository.
  *

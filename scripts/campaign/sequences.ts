@@ -1,5 +1,5 @@
 /**
- * Plays sequences of roll-outs and rollbacks on simulated agents, before a judge that knows none of the product's rules.
+ * Plays sequences of rollouts and rollbacks on simulated agents, before a judge that knows none of the product's rules.
  * tests/lab/rollouts/sequences has the notation, the operations and the invariants.
  *
  * ```

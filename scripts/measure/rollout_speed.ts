@@ -1,11 +1,11 @@
 /**
- * Measures roll-outs of dist/serf beside the released version and Ansible, for docs/performance.md. The part `costs` measures what
- * a user without roll-outs pays for them. It needs root.
+ * Measures rollouts of dist/serf beside the released version and Ansible, for docs/performance.md. The part `costs` measures what
+ * a user without rollouts pays for them. It needs root.
  *
  * ```
  * deno run -A scripts/measure/rollout_speed.ts [--only PART,...] [--rounds N] [--against PATH]
  * ```
- * The parts are `released`, `quick`, `ansible` and `costs`. `quick` has the roll-outs of `ansible` without Ansible: no
+ * The parts are `released`, `quick`, `ansible` and `costs`. `quick` has the rollouts of `ansible` without Ansible: no
  * host waits for a second run of its check, so they show the time of the program itself. `--against` names another
  * executable. The default is that of the latest release.
  */

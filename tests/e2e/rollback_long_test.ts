@@ -22,7 +22,7 @@ function argsFor({ agent }: ServiceHost, command: string, args: readonly string[
   return [command, `-rpc-addr=${agent.rpc}`, "-observe=0", "-check-timeout=5s", ...args];
 }
 
-/** Runs a roll-out or a rollback, which must end with this exit code. @returns its output. */
+/** Runs a rollout or a rollback, which must end with this exit code. @returns its output. */
 async function deploy(
   leader: ServiceHost,
   code: number,

@@ -52,7 +52,7 @@ class Fleet {
     return eventually(`'serf ${command}' shows ${pattern}`, PATIENCE_MS, isShown, 300);
   }
 
-  /** Runs a roll-out or a rollback, which must end with this exit code. @returns its output. */
+  /** Runs a rollout or a rollback, which must end with this exit code. @returns its output. */
   async type(line: string, exitCode = 0): Promise<string> {
     const [command, ...words] = line.split(" ");
     const args = [

@@ -1,4 +1,4 @@
-/** What an operator types before, during and after a roll-out. All steps share two agents, and build on each other. */
+/** What an operator types before, during and after a rollout. All steps share two agents, and build on each other. */
 import { eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../lab/agents.ts";
 import { OURS } from "../lab/binaries.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";

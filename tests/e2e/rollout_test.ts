@@ -1,4 +1,4 @@
-/** Roll-outs to five real hosts behind Debian's HAProxy, while a client sends requests all the time. */
+/** Rollouts to five real hosts behind Debian's HAProxy, while a client sends requests all the time. */
 import { commandAt, eventually, PATIENCE_MS, runCommand, type RunningAgent } from "../lab/agents.ts";
 import { OURS, testOurs } from "../lab/binaries.ts";
 import { Client, Member } from "../../mod.ts";
@@ -66,7 +66,7 @@ Deno.test({
       const front = await farm.agent(1);
       const agents = await Promise.all([2, 3, 4, 5, 6].map((number) => installer.start(number)));
       const versions = () => [...installer.versions.values()].map((each) => each.join(" "));
-      // On a busy machine, no fixed time is enough for HAProxy. It lets go of a host only if the roll-out has drained it.
+      // On a busy machine, no fixed time is enough for HAProxy. It lets go of a host only if the rollout has drained it.
       installer.prepare = async (name) => {
         const { address } = installer.servers.get(name)!;
         await eventually(`HAProxy has let go of ${name}`, PATIENCE_MS, async () =>

@@ -1,5 +1,5 @@
 /**
- * Tests a cluster of both programs in which agents are stopped, have too little processor time, cannot write to their
+ * Tests a cluster of both programs in which agents are stopped, have too little CPU time, cannot write to their
  * disk, or have a wrong wall clock.
  */
 import { equal, ok } from "../support/assert.ts";
@@ -18,7 +18,7 @@ import {
 } from "../lab/faults/fault_cluster.ts";
 
 const STOPPED = ["o05", "o17", "h03"];
-/** The members with too little processor time: a third of the cluster. */
+/** The members with too little CPU time: a third of the cluster. */
 const STARVED = ["o11", "o12", "o13", "o14", "o15", "o16", "h04", "h05"];
 /**
  * The share of one processor that {@linkcode STARVED} and an endless loop have together. These members have to wait
@@ -47,7 +47,7 @@ async function stop(cluster: FaultCluster, wait: () => Promise<unknown>): Promis
 }
 
 /**
- * Limits the processor time of {@linkcode STARVED} for a while.
+ * Limits the CPU time of {@linkcode STARVED} for a while.
  * @returns the number of seconds, and the number of seconds in which these members used up their quota.
  */
 async function starve(cluster: FaultCluster): Promise<{ all: number; throttled: number }> {

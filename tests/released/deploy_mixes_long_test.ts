@@ -12,7 +12,7 @@ const CONFIG = {
   event_handlers: [{ command: HANDLER, events: ["user:deploy"], retained: true }],
 };
 
-/** The arguments of roll-outs, and the exit codes of the released versions. */
+/** The arguments of rollouts, and the exit codes of the released versions. */
 type Script = readonly (readonly [args: string, code: number])[];
 
 const ALL_ALIVE: Script = [

@@ -62,7 +62,7 @@ class Fleet {
     await stayAt(this.hosts, this.#versions.join(" "));
   }
 
-  /** Deploys the next version with one roll-out for each list of flags. The last one must retain it. */
+  /** Deploys the next version with one rollout for each list of flags. The last one must retain it. */
   async deploy(leader: ServiceHost, ...rollouts: string[][]): Promise<void> {
     const version = `v${this.#versions.length + 1}`;
     this.#versions.push(version);

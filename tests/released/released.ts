@@ -7,7 +7,7 @@ import { CORRECTIONS } from "./corrections.ts";
 /** The last release without the extension level, numbered events, checks and requests. */
 export const UNMARKED_COMMIT: string = RELEASES["1.1.0"];
 
-/** Registers a test once for each release that has retained values and roll-outs. */
+/** Registers a test once for each release that has retained values and rollouts. */
 export function testDeployingReleases(name: string, run: (programs: Programs) => Promise<void>): void {
   const releases = Object.entries(RELEASES);
   for (const [version, commit] of releases.slice(releases.findIndex(([version]) => version === "1.3.0"))) {

@@ -1,4 +1,4 @@
-/** The checker of roll-outs, with simulated hosts that begin on the code of version 1.5.0. */
+/** The checker of rollouts, with simulated hosts that begin on the code of version 1.5.0. */
 import { assertSeeds } from "../campaign/rollouts/seeds.ts";
 import { TEST_SEED } from "../support/property.ts";
 

@@ -1,4 +1,4 @@
-/** Roll-outs with files in a cluster that has a member of version 1.4.0. */
+/** Rollouts with files in a cluster that has a member of version 1.4.0. */
 import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { existing, OURS } from "../lab/binaries.ts";
 import { releasedSerf, RELEASES } from "../../scripts/check/released.ts";

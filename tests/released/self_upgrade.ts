@@ -1,4 +1,4 @@
-/** Helpers for roll-outs that replace the agents themselves. */
+/** Helpers for rollouts that replace the agents themselves. */
 import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { equal, match } from "../support/assert.ts";
 import type { ServiceHost } from "../support/service_hosts.ts";

@@ -1,4 +1,4 @@
-/** Roll-outs that replace the agents themselves, and rollbacks on hosts of version 1.4.0. */
+/** Rollouts that replace the agents themselves, and rollbacks on hosts of version 1.4.0. */
 import { runCommand } from "../lab/agents.ts";
 import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";

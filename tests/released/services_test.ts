@@ -1,4 +1,4 @@
-/** Services, roll-outs and retained events in a cluster with HashiCorp's agent and the last release without them. */
+/** Services, rollouts and retained events in a cluster with HashiCorp's agent and the last release without them. */
 import { commandAt, eventually, membersOf, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { THEIRS } from "../lab/binaries.ts";
 import { RELEASES } from "../../scripts/check/released.ts";

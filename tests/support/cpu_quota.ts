@@ -1,4 +1,4 @@
-/** Limits the processor time of several processes together, with a control group of version 1 or 2. */
+/** Limits the CPU time of several processes together, with a control group of version 1 or 2. */
 
 const ROOT = "/sys/fs/cgroup";
 /**
@@ -21,7 +21,7 @@ export class CpuQuota {
     Deno.mkdirSync(this.#directory);
   }
 
-  /** Limits the processor time of the group. @param ratio the share of one processor for all processes together. */
+  /** Limits the CPU time of the group. @param ratio the share of one processor for all processes together. */
   limit(ratio: number): void {
     const quotaUs = Math.round(ratio * PERIOD_US);
     if (this.#isUnified) this.#write("cpu.max", `${quotaUs} ${PERIOD_US}`);

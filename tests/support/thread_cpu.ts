@@ -1,4 +1,4 @@
-/** The processor time of this thread. It does not include the time in which other threads run. */
+/** The CPU time of this thread. It does not include the time in which other threads run. */
 
 /** @returns milliseconds, or undefined on systems other than Linux. */
 export function threadCpuMs(): number | undefined {
@@ -9,7 +9,7 @@ export function threadCpuMs(): number | undefined {
   }
 }
 
-/** @returns the processor time that `work` takes, in steps of a few milliseconds. Always 0 on systems other than Linux. */
+/** @returns the CPU time that `work` takes, in steps of a few milliseconds. Always 0 on systems other than Linux. */
 export function cpuMsOf(work: () => void): number {
   const beforeMs = threadCpuMs() ?? 0;
   work();

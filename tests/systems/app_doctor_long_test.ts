@@ -128,7 +128,7 @@ async function takenPort(web1: BootedDebian, web2: BootedDebian): Promise<void> 
   await untilCalm(web1);
 }
 
-/** The leader goes last, so the roll-out stops at the first host. */
+/** The leader goes last, so the rollout stops at the first host. */
 async function repairedRollback(web1: BootedDebian, web2: BootedDebian): Promise<void> {
   await web2.run(OCCUPY);
   await failure(web1, `${ROLLOUT} -auto-rollback -check-timeout=15s shop v3`);

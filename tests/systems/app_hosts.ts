@@ -38,7 +38,7 @@ export async function addShop(host: BootedDebian): Promise<void> {
   await host.run("umask 077; serf app add shop web=8080/ worker");
 }
 
-/** Its page is its version. @returns the output of the roll-out. */
+/** Its page is its version. @returns the output of the rollout. */
 export async function deploy(
   host: BootedDebian,
   version: string,

@@ -1,4 +1,4 @@
-/** Roll-outs on the hosts of the tutorial, with the recipes of docs/maintenance.md. No request to HAProxy may fail. */
+/** Rollouts on the hosts of the tutorial, with the recipes of docs/maintenance.md. No request to HAProxy may fail. */
 import { RELEASE } from "../../lib/version.ts";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";

@@ -123,7 +123,7 @@ async function followRecipes(reader: Reader, hosts: readonly BootedDebian[]): Pr
   await lb.run("systemctl restart serf && serf init -print && runuser -u ci -- serf event hello");
 }
 
-/** Makes a web server a new host, which has never seen a roll-out. */
+/** Makes a web server a new host, which has never seen a rollout. */
 async function rebuild(host: BootedDebian): Promise<void> {
   await host.run("serf app remove shop | sed -n 's/^To delete all that: //p' | sh -e");
   await host.run("apt-get purge -y serf && rm -r /etc/serf");

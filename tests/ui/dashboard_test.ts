@@ -35,7 +35,7 @@ testDashboard("shows failed members, leaves, events, queries and findings as the
         log(/host-4 left/),
         log(/Event deploy\s*<img src/),
         log(/Query uptime/),
-        // The page shows the reason once: the doctor's finding has it, so the roll-out does not repeat it.
+        // The page shows the reason once: the doctor's finding has it, so the rollout does not repeat it.
         page.locator(".rollout.has-failed li", { hasText: /host-1failed/ }).waitFor(),
         page.locator(".finding", { hasText: "rollout-failed" }).filter({ hasText: /exit status 3: v2/ })
           .waitFor(),

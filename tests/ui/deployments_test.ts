@@ -1,4 +1,4 @@
-/** Tests the versions and roll-outs in Chromium, and in virtual time when the page asks for them. */
+/** Tests the versions and rollouts in Chromium, and in virtual time when the page asks for them. */
 import type { Page } from "playwright-core";
 import { deepEqual, equal, match, ok } from "../support/assert.ts";
 import { HAS_BROWSER, withBrowser, withPage } from "../lab/dashboard/browser.ts";

@@ -31,7 +31,7 @@ export class ScriptInput {
   }
 }
 
-/** Output beyond this size is read slowly, so that a script cannot use all of the agent's processor time. */
+/** Output beyond this size is read slowly, so that a script cannot use all of the agent's CPU time. */
 const UNTHROTTLED_BYTES = 4_194_304;
 /** The pause after each read beyond {@linkcode UNTHROTTLED_BYTES}. One read returns at most 64 KiB. */
 const THROTTLE_PAUSE_MS = 10;

@@ -16,7 +16,7 @@ const QUEUE_CHARS_MAX = 2 * 1024 * 1024;
 /** How long {@linkcode QueuedOutput.flush} waits for a slow reader. */
 const FLUSH_MS = 1_000;
 /**
- * Minimum time between two writes. A write takes 60 us of processor time, so it is better to write many lines together.
+ * Minimum time between two writes. A write takes 60 us of CPU time, so it is better to write many lines together.
  */
 const PAUSE_MS = 10;
 

@@ -1,4 +1,4 @@
-/** Measures the memory of agents after many roll-outs with files. The leader is a target too. */
+/** Measures the memory of agents after many rollouts with files. The leader is a target too. */
 import { randomBytes } from "node:crypto";
 import { commandAt, sleep } from "../../../tests/lab/agents.ts";
 import { BenchCluster } from "./cluster.ts";

@@ -1,4 +1,4 @@
-/** Times roll-outs to ten hosts with a snapshot, a handler that does nothing, one check and no drain. */
+/** Times rollouts to ten hosts with a snapshot, a handler that does nothing, one check and no drain. */
 import { ok } from "node:assert/strict";
 import {
   type AgentSpec,

@@ -175,7 +175,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
   });
 }
 
-/** Gives an agent almost no processor time, until it has paused for four seconds in total. */
+/** Gives an agent almost no CPU time, until it has paused for four seconds in total. */
 async function starve({ pid, client }: LabAgent): Promise<void> {
   const busyLoop = new Deno.Command("/bin/sh", { args: ["-c", "while :; do :; done"] }).spawn();
   const hasPaused = async () => {

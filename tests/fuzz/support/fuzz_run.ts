@@ -10,7 +10,7 @@
  * - An encoded result decodes to the same value, and then encodes to the same bytes.
  * - An encoded result also decodes to the same value when it is rewritten in longer MessagePack formats.
  *
- * The processor time of a batch is limited too. An input has up to 64 KiB.
+ * The CPU time of a batch is limited too. An input has up to 64 KiB.
  */
 import { fc } from "../../support/property.ts";
 import { hashText, SeededRandom } from "../../../lib/base/seeded_random.ts";
@@ -26,7 +26,7 @@ import { widened } from "./widen.ts";
 export const BATCH_CASES = 250;
 /** Number of these cases that are generated values instead of mutated bytes. */
 const GENERATED_CASES = 25;
-/** Maximum processor time of a batch. It is a hundred times the processor time of the slowest target. */
+/** Maximum CPU time of a batch. It is a hundred times the CPU time of the slowest target. */
 const BATCH_CPU_MS_MAX = 20_000;
 /** Maximum size of all arrays that a target allocates for one input, in addition to four times the maximum result. */
 const SCRATCH_BYTES_MAX = 1 << 20;
@@ -44,7 +44,7 @@ export interface BatchResult {
   readonly cases: number;
   /** Number of inputs that the target refused. */
   readonly refused: number;
-  /** Processor time of this thread; undefined where the system does not report it. */
+  /** CPU time of this thread; undefined where the system does not report it. */
   readonly cpuMs: number | undefined;
 }
 

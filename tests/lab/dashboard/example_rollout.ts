@@ -1,4 +1,4 @@
-/** A roll-out in the cluster of example_cluster.ts. */
+/** A rollout in the cluster of example_cluster.ts. */
 import type { Deployed, RunGroup } from "../../../lib/deploy/model/inventory.ts";
 import type { RolloutView } from "../../../lib/deploy/model/progress.ts";
 import type { AgentReport } from "../../../lib/report/report.ts";

@@ -51,7 +51,7 @@ export function showShop(source: ExampleSource, { deployed, ...example }: Shop):
   source.deployed = () => Promise.resolve(deployed);
 }
 
-/** Each role is a service. A roll-out is at work on the third web host. */
+/** Each role is a service. A rollout is at work on the third web host. */
 export function shopInRollout(example: Example): Shop {
   const deployed = rolloutToWeb(example.report);
   const { member } = deployed.rollouts[0]!.running[0]!;
@@ -62,7 +62,7 @@ export function shopInRollout(example: Example): Shop {
   };
 }
 
-/** The same roll-out has failed on that host, whose service crashes at its start. The findings are the doctor's. */
+/** The same rollout has failed on that host, whose service crashes at its start. The findings are the doctor's. */
 export function shopAfterFailure(example: Example): Shop {
   const { deployments: [deployment], rollouts: [view], ...rest } = rolloutToWeb(example.report);
   const { member } = view!.running[0]!;

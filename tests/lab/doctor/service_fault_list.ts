@@ -25,7 +25,7 @@ export const SERVICE_FAULT_LIST = {
     right: ["retained-failed"],
     about: "host",
   },
-  // A second roll-out would wait for one that hangs, so that its own fault would never begin.
+  // A second rollout would wait for one that hangs, so that its own fault would never begin.
   "catch-up-hangs": {
     what: "the catch-up of a rebuilt host does not end, and keeps the host out of DNS",
     right: ["run-long", "handler-slow"],

@@ -16,7 +16,7 @@ export async function reload(machine: Machine, changes: Options, file?: string):
   if (faults.length > 0) throw new Error(`The reload of ${machine.name} has failed: ${faults[0]}`);
 }
 
-/** Begins a roll-out that retains its version. @param targets none for all members. */
+/** Begins a rollout that retains its version. @param targets none for all members. */
 export async function rollOut(
   leader: Machine,
   version: string,

@@ -1,4 +1,4 @@
-/** One seed of the checker for roll-outs with files: random sets, lost senders, damaged and full disks, and rest. */
+/** One seed of the checker for rollouts with files: random sets, lost senders, damaged and full disks, and rest. */
 import { RESERVE_BYTES } from "../../../lib/transfer/piece_store.ts";
 import { Dice } from "./dice.ts";
 import { healNetwork, hostFaults, networkFaults } from "./faults.ts";

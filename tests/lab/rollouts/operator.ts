@@ -62,7 +62,7 @@ export class Operator {
     };
   }
 
-  /** What gets in the way of a roll-out, without being a fault. */
+  /** What gets in the way of a rollout, without being a fault. */
   interventions(host: Host): Actions {
     const world = this.#world;
     const running = world.rollouts.filter(({ isOver }) => !isOver);
@@ -95,7 +95,7 @@ export class Operator {
     return rollback;
   }
 
-  /** @returns the running roll-outs with the name of this command. */
+  /** @returns the running rollouts with the name of this command. */
   #askToStop(stop: Command): Command[] {
     const world = this.#world;
     const running = world.rollouts.filter((each) => each !== stop && !each.isOver && each.name === stop.name);
@@ -103,11 +103,11 @@ export class Operator {
     return running;
   }
 
-  /** The roll-outs that the command names as stopped must start no further host. */
+  /** The rollouts that the command names as stopped must start no further host. */
   stop(host: Host, line: string): void {
     const world = this.#world;
     const stop = world.type(host, line);
-    // With -kill, it spares a roll-out that waits for a killed handler.
+    // With -kill, it spares a rollout that waits for a killed handler.
     const running = this.#askToStop(stop).filter(({ output }) =>
       !stop.has("kill") || !output.includes(": waiting")
     );

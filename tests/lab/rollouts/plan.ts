@@ -1,4 +1,4 @@
-/** Draws a fleet, the behaviour of a version, and the flags of a roll-out. */
+/** Draws a fleet, the behaviour of a version, and the flags of a rollout. */
 import type { Dice } from "./dice.ts";
 import type { CopySpec, Release } from "./world/application.ts";
 import {

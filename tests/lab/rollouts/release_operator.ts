@@ -141,7 +141,7 @@ export class ReleaseOperator {
     await this.#world.pass(9_000);
   }
 
-  /** The roll-out observes a host or sends its files. Sometimes a second one waits. */
+  /** The rollout observes a host or sends its files. Sometimes a second one waits. */
   async #interrupt(): Promise<void> {
     const world = this.#world;
     const dice = this.#dice;
@@ -175,7 +175,7 @@ export class ReleaseOperator {
     if (!this.#hasFiles) return this.#type(`rollout ${flags} deploy ${version}`);
     const leader = this.#drawLeader();
     leader.largeFiles.inputs.set(`${version}/app`, new TextEncoder().encode(version.padEnd(size, ".")));
-    // The roll-out begins only when its leader has the file.
+    // The rollout begins only when its leader has the file.
     for (const host of this.#world.hosts) {
       host.largeFiles.bytesPerSecond = host === leader ? Infinity : SLOW_BYTES_PER_SECOND;
     }

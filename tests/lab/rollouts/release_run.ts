@@ -1,6 +1,6 @@
 /**
  * One seed of the checker for rollbacks: a long history of releases, repairs and rollbacks in a small fleet. Unlike the
- * sequences in tests/lab/rollouts/sequences, it has tags, events, open roll-outs, wrong clocks and older agents.
+ * sequences in tests/lab/rollouts/sequences, it has tags, events, open rollouts, wrong clocks and older agents.
  */
 import { Dice } from "./dice.ts";
 import { handlerOf, JOIN_MS, Verdicts } from "./judge/facts.ts";

@@ -1,4 +1,4 @@
-/** One seed of the checker of roll-outs: a random fleet, random deployments and faults, rest, and a good version. */
+/** One seed of the checker of rollouts: a random fleet, random deployments and faults, rest, and a good version. */
 import { Dice } from "./dice.ts";
 import { applicationFaults, healNetwork, hostFaults, networkFaults } from "./faults.ts";
 import { Incidents } from "./incidents.ts";
@@ -139,7 +139,7 @@ export class RandomRun {
     await action();
   }
 
-  /** Lets time pass, and looks at each roll-out that fails meanwhile. */
+  /** Lets time pass, and looks at each rollout that fails meanwhile. */
   async #pass(durationMs: number): Promise<void> {
     const { world } = this;
     const endMs = world.nowMs + durationMs;

@@ -1,6 +1,6 @@
 /**
  * Hosts with agents in network namespaces on one bridge, with the system's own queues (`tc`) and firewalls (`nft`). Host 0
- * leads the roll-outs, and the others have a handler with `files`. It needs root and Linux.
+ * leads the rollouts, and the others have a handler with `files`. It needs root and Linux.
  */
 import { equal } from "node:assert/strict";
 import { type CommandResult, eventually, PATIENCE_MS, runCommand } from "../agents.ts";

@@ -46,7 +46,7 @@ export function startWithFiles(size: number, change = (_hosts: FleetHost[]) => {
   }, started);
 }
 
-/** Plans as `serf rollout -file=app` does. The client goes when the roll-out has ended. */
+/** Plans as `serf rollout -file=app` does. The client goes when the rollout has ended. */
 export async function planWith(
   fleet: Fleet,
   leader: FleetHost,

@@ -1,4 +1,4 @@
-/** Files that travel with roll-outs, on whole agents. */
+/** Files that travel with rollouts, on whole agents. */
 import { deployedLines } from "../../../lib/cli/deploy/deployed_text.ts";
 import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";

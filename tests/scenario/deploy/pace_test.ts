@@ -1,4 +1,4 @@
-/** A roll-out takes a host out only while the service can spare it. Whole agents, in virtual time. */
+/** A rollout takes a host out only while the service can spare it. Whole agents, in virtual time. */
 import { CutKind } from "../../../lib/sim/faults.ts";
 import { deepEqual, equal, match, ok, rejects } from "../../support/assert.ts";
 import { CHECK, Fleet, HANDLER, startLed } from "./fleet.ts";

@@ -1,4 +1,4 @@
-/** Roll-outs among whole agents, in virtual time. See docs/deploy.md. */
+/** Rollouts among whole agents, in virtual time. See docs/deploy.md. */
 import { progressText } from "../../../lib/cli/deploy/rollout_text.ts";
 import { diagnoseWithoutLinks } from "../../../lib/doctor/diagnose.ts";
 import { tellHistory } from "../../../lib/history/story.ts";
@@ -8,7 +8,7 @@ import { absentTexts } from "../../../lib/deploy/model/outcome.ts";
 
 type Four = [FleetHost, FleetHost, FleetHost, FleetHost];
 
-/** `h0` leads the roll-outs, and has no handler. */
+/** `h0` leads the rollouts, and has no handler. */
 async function startFleet(change: (hosts: Four) => void = () => {}): Promise<[Fleet, ...Four]> {
   const fleet = new Fleet(4);
   const hosts = fleet.hosts as Four;
@@ -173,7 +173,7 @@ Deno.test("A host refuses a roll-out that is older than an event that it has run
   const rollout = await fleet.plan(leader, "v1", { filterNodes: ["h1", "h2"] });
   rollout.start();
   await fleet.pass(6_000);
-  // h1 has no handler when the event arrives, so it keeps the version of the roll-out.
+  // h1 has no handler when the event arrives, so it keeps the version of the rollout.
   h1.reload();
   leader.agent.userEvent("deploy", bytesOf("v2"), true);
   deepEqual(await fleet.finish(rollout), ["h1 ok", "h2 failed it has had a newer event with this name"]);

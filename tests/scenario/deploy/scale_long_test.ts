@@ -1,9 +1,9 @@
-/** A roll-out to many whole agents, in virtual time. With `DEPLOY_MEMBERS=1000`, it takes six minutes. */
+/** A rollout to many whole agents, in virtual time. With `DEPLOY_MEMBERS=1000`, it takes six minutes. */
 import { deepEqual, match, ok } from "../../support/assert.ts";
 import { Fleet } from "./fleet.ts";
 import { deployedLines } from "../../../lib/cli/deploy/deployed_text.ts";
 
-/** @returns the time of a roll-out with ten hosts at a time, and the bytes of the leader's calls in both directions. */
+/** @returns the time of a rollout with ten hosts at a time, and the bytes of the leader's calls in both directions. */
 async function measure(size: number): Promise<{ seconds: number; bytes: number }> {
   const fleet = new Fleet(size);
   const leader = fleet.hosts[0]!;

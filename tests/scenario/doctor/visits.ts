@@ -2,7 +2,7 @@
 import { World } from "../../lab/rollouts/world/world.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 
-/** Like `scenario`, but the checker of roll-outs does not judge: these tests break hosts in ways that it does not know. */
+/** Like `scenario`, but the checker of rollouts does not judge: these tests break hosts in ways that it does not know. */
 export function visit(title: string, hosts, play: (world: World, ...hosts) => Promise<void>): void {
   Deno.test(`doctor: ${title}`, async () => {
     const world = new World([{ name: "lb", copies: [], handlers: [] }, ...hosts]);

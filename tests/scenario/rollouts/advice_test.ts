@@ -1,11 +1,11 @@
-/** After a failed roll-out, `serf rollback` is advised only if it has a way back. Each test follows the advice. */
+/** After a failed rollout, `serf rollback` is advised only if it has a way back. Each test follows the advice. */
 import { DEPLOY, REBOOT } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { CRASHES, retain, scenario, versionsOf, webHosts } from "./fleets.ts";
 
 const GO_ON = /^To continue, repair w1 and rerun the rollout, or roll out a corrected version$/m;
 
-/** What the dashboard knows of the last roll-out. */
+/** What the dashboard knows of the last rollout. */
 async function lastEnd(world, lb) {
   return JSON.parse((await world.run(lb, "deployed -format=json")).output).rollouts[0].end;
 }

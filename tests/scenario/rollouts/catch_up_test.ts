@@ -1,4 +1,4 @@
-/** Catch-ups beside roll-outs, and what is retained. */
+/** Catch-ups beside rollouts, and what is retained. */
 import { ASSETS, DEPLOY } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";
 import { retain, scenario, versionsOf, webHosts } from "./fleets.ts";

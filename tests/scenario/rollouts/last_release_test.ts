@@ -1,4 +1,4 @@
-/** Which roll-outs are releases, and which of them a rollback takes back. */
+/** Which rollouts are releases, and which of them a rollback takes back. */
 import { DEPLOY, WORKER } from "../../lab/rollouts/world/host_spec.ts";
 import { deepEqual, equal } from "../../support/assert.ts";
 import { untilPrinted, versionsOf, webHosts } from "./fleets.ts";

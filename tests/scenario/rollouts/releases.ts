@@ -25,17 +25,17 @@ export function releaseScenario(title: string, hosts, play: (fleet: Fleet, ...ho
 export class Fleet {
   constructor(readonly world, readonly lb, readonly hosts) {}
 
-  /** Starts a roll-out, and does not wait for it. */
+  /** Starts a rollout, and does not wait for it. */
   begin(version: string, ...flags: string[]) {
     return this.#type("rollout", flags, `deploy ${version}`);
   }
 
-  /** Runs a roll-out, which may fail. */
+  /** Runs a rollout, which may fail. */
   attempt(version: string, ...flags: string[]) {
     return this.finish(this.begin(version, ...flags));
   }
 
-  /** Runs a roll-out that must succeed. */
+  /** Runs a rollout that must succeed. */
   async rollOut(version: string, ...flags: string[]) {
     const command = await this.attempt(version, ...flags);
     ok(command.hasSucceeded, command.output);
@@ -47,7 +47,7 @@ export class Fleet {
     for (const version of versions) await this.rollOut(version, "-retain", "-batch=100%");
   }
 
-  /** Runs a roll-out in which the version does not start on this host. The host stays down until its next run. */
+  /** Runs a rollout in which the version does not start on this host. The host stays down until its next run. */
   async failOn(host, version: string, ...flags: string[]) {
     this.world.release(version, { crashMs: 0, hosts: [host.name] });
     const command = await this.attempt(version, ...flags);
@@ -56,7 +56,7 @@ export class Fleet {
     return command;
   }
 
-  /** Starts a roll-out that stays open, because it observes its first host for a long time. */
+  /** Starts a rollout that stays open, because it observes its first host for a long time. */
   async beginCanary(version: string, ...flags: string[]) {
     const command = this.begin(version, ...withDefaults(flags, ["-observe=5m"]));
     await untilPrinted(this.world, command, /: observing/);
@@ -70,7 +70,7 @@ export class Fleet {
     return `-file=${version}/app`;
   }
 
-  /** Starts a roll-out whose file needs 30 s to reach the hosts. */
+  /** Starts a rollout whose file needs 30 s to reach the hosts. */
   async beginTransfer(version: string, ...flags: string[]) {
     for (const host of this.hosts) host.largeFiles.bytesPerSecond = 2_000;
     const command = this.begin(version, this.file(version, 60_000), ...flags);

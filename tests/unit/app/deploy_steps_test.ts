@@ -29,7 +29,7 @@ class Host {
     return outputOf(`cd ${this.root} && ${command}`, platform);
   }
 
-  /** Makes the files of a roll-out. @param edit a command that changes the content of the archive. */
+  /** Makes the files of a rollout. @param edit a command that changes the content of the archive. */
   async pack(name: string, { procfile = RECORDED, env = undefined, edit = "true" } = {}) {
     const directory = await Deno.makeTempDir({ dir: this.root });
     await Deno.mkdir(`${directory}/source`);

@@ -1,4 +1,4 @@
-/** What the screen of a roll-out prints while a service crashes in a loop. */
+/** What the screen of a rollout prints while a service crashes in a loop. */
 import { ProgressScreen } from "../../../lib/cli/deploy/progress_screen.ts";
 import { excerptOf } from "../../../lib/deploy/model/log_lines.ts";
 import { deepEqual, equal, match } from "../../support/assert.ts";

@@ -26,7 +26,7 @@ class FakeProcess {
     this.residentBytes = 50 * MIB;
   }
 
-  /** Advances the clock by {@linkcode REST_MS}. The agent uses `cpuMs` of processor time. */
+  /** Advances the clock by {@linkcode REST_MS}. The agent uses `cpuMs` of CPU time. */
   run(cpuMs: number): void {
     this.cpuMs += cpuMs;
     this.clock.runFor(REST_MS);

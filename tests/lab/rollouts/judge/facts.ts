@@ -67,7 +67,7 @@ export function ledRunsOf(world: World): LedRun[] {
 function ledRunOf(world: World, run: Run, command: Command, rollouts: readonly Command[]): LedRun {
   const { host, handler, services, startMs } = run;
   const drainMs = parseGoDuration(handler.drain ?? "0s");
-  // The host can have left DNS for its previous run, or for a roll-out or catch-up that this has replaced in its drain.
+  // The host can have left DNS for its previous run, or for a rollout or catch-up that this has replaced in its drain.
   const previousMs = host.runs.findLast(({ number }) => number < run.number)?.startMs ?? 0;
   const replaced = rollouts.flatMap(({ results }) => results).findLast(({ member, text, atMs }) =>
     member === host.name && text.includes("has replaced it") && atMs <= startMs

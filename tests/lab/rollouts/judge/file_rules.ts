@@ -87,7 +87,7 @@ export class FileRules {
     }
   }
 
-  /** A handler gets exactly one set that was sent with its payload: that of its roll-out, if this has named one. */
+  /** A handler gets exactly one set that was sent with its payload: that of its rollout, if this has named one. */
   #files(run: Run): void {
     const { number, handler, files, payload, startMs } = run;
     const expect = (holds: boolean, text: string) =>
@@ -167,7 +167,7 @@ export class FileRules {
       const host = world.host(member);
       const isAlone = !host.runs.some((run) => run.endMs > startMs - 10_000 && run.startMs < atMs + 10_000);
       if (!isAlone || !isCalm(world, [host], startMs, atMs + 10_000)) continue;
-      // This roll-out can have replaced an earlier one that had drained the host. The host must then return to DNS.
+      // This rollout can have replaced an earlier one that had drained the host. The host must then return to DNS.
       const replaced = world.rollouts.flatMap(({ results }) => results).findLast((other) =>
         other.member === member && other.text.includes("has replaced it") && startMs <= other.atMs &&
         other.atMs < atMs

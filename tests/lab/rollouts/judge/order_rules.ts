@@ -28,7 +28,7 @@ export class OrderRules {
   }
 
   /**
-   * A roll-out has its place while its files travel. So it does not replace one that has begun meanwhile: it runs before
+   * A rollout has its place while its files travel. So it does not replace one that has begun meanwhile: it runs before
    * that one, or not at all.
    */
   #overtaken(command: Command): void {
@@ -44,7 +44,7 @@ export class OrderRules {
       const own = this.ledRuns.findLast((led) => led.command === command && led.host === host)?.run;
       const atMs = own?.startMs ?? sentMs;
       if (own?.agent.isOld || !isCalm(this.world, [host, command.host, rival.host], startMs, atMs)) continue;
-      // A roll-out that waits for the turn of a third one takes a new place.
+      // A rollout that waits for the turn of a third one takes a new place.
       if (this.#othersOpen(command, startMs, atMs).some((other) => other !== rival)) continue;
       const text = `${label} runs on ${host.name} after ${rival.label}, which began later`;
       this.verdicts.expect("overtaken", own === undefined || own.number < number, atMs, text);
@@ -110,14 +110,14 @@ export class OrderRules {
     return sendersOf(this.world, payload).filter(({ startMs }) => startMs <= nowMs);
   }
 
-  /** The other roll-outs that have started a host, and were open at some time in this period. */
+  /** The other rollouts that have started a host, and were open at some time in this period. */
   #othersOpen(command: Command, fromMs: number, untilMs: number): Command[] {
     const isOpen = ({ command: other, goMs }: LedRun) =>
       other !== command && other !== command.sequel && goMs <= untilMs && fromMs <= other.endMs;
     return this.ledRuns.filter(isOpen).map((led) => led.command);
   }
 
-  /** A roll-out takes its place when its turn comes, and again after it has given way. */
+  /** A rollout takes its place when its turn comes, and again after it has given way. */
   #placedMs(command: Command): number {
     const first = this.ledRuns.find((led) => led.command === command);
     const mayGiveWay = first !== undefined && this.#othersOpen(command, first.goMs, command.endMs).length > 0;

@@ -74,7 +74,7 @@ export class PaceRules {
     return !coversAll && own.some(hadTwo) ? 1 : 0;
   }
 
-  /** True if the host serves, or if the leader cannot know yet that it has stopped. It must know what roll-outs do. */
+  /** True if the host serves, or if the leader cannot know yet that it has stopped. It must know what rollouts do. */
   #mayServe(host: Host, service: string, led: LedRun): boolean {
     const { goMs, command } = led;
     const isConfused = !isCalm(this.world, [host, led.host, command.host], goMs);
@@ -185,7 +185,7 @@ export class PaceRules {
       isCalm(this.world, [host, command.host], ms, goMs);
   }
 
-  /** Roll-outs take turns if they drain a common service, or both reboot hosts. */
+  /** Rollouts take turns if they drain a common service, or both reboot hosts. */
   #takeTurns(first: LedRun, second: LedRun): void {
     const both = [first, second];
     const common = first.served.filter((service) => second.served.includes(service));
@@ -204,11 +204,11 @@ export class PaceRules {
   }
 }
 
-/** A roll-out that will start no further host gives up its turn, so that a repair need not wait for a handler that hangs. */
+/** A rollout that will start no further host gives up its turn, so that a repair need not wait for a handler that hangs. */
 function isEnding(world: World, command: Command, ms: number): boolean {
   const { askedToStopMs, startMs, endMs, results, name } = command;
   const failedMs = results.find(({ status }) => status !== "ok")?.atMs ?? Infinity;
-  // An event waits for no turn, and replaces the version of the roll-out.
+  // An event waits for no turn, and replaces the version of the rollout.
   const event = world.commands.find((other) =>
     other.args[0] === "event" && other.name === name && other.startMs >= startMs
   );

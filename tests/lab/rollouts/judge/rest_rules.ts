@@ -51,7 +51,7 @@ export class RestRules {
     return valueIn(commands[0]!.output, "deploy");
   }
 
-  /** `serf deployed` agrees with a roll-out that has just said FAILED for a host whose service is down. */
+  /** `serf deployed` agrees with a rollout that has just said FAILED for a host whose service is down. */
   async judgeFailure(command: Command): Promise<void> {
     const { world } = this;
     const ledRuns = ledRunsOf(world).filter((led) => led.command === command);

@@ -1,4 +1,4 @@
-/** What a roll-out reports must be true: the rule of evidence in docs/deploy.md, the summary, and the waits. */
+/** What a rollout reports must be true: the rule of evidence in docs/deploy.md, the summary, and the waits. */
 import type { Command, Result } from "../world/command.ts";
 import type { Host } from "../world/host.ts";
 import { CHECK_INTERVAL_MS, drains, servicesOf } from "../world/host_spec.ts";
@@ -20,7 +20,7 @@ import {
 const NOTICE_MS = 2 * CHECK_INTERVAL_MS + 2 * GOSSIP_MS;
 /** Members that have failed within this time can be one side of a partition. */
 const TOGETHER_MS = 120_000;
-/** A roll-out that could start a host must do so within this time. It includes the end of a lease. */
+/** A rollout that could start a host must do so within this time. It includes the end of a lease. */
 const STALL_MS = 30_000;
 
 export class ResultRules {
@@ -100,7 +100,7 @@ export class ResultRules {
     }
   }
 
-  /** A roll-out is retained only without a failure. Hosts that have died one by one do not prevent it. */
+  /** A rollout is retained only without a failure. Hosts that have died one by one do not prevent it. */
   #retained(command: Command): void {
     const { world, verdicts } = this;
     const { label, endMs, startMs, summary } = command;
@@ -132,7 +132,7 @@ export class ResultRules {
     );
   }
 
-  /** A roll-out whose version another one has replaced starts and retains nothing. */
+  /** A rollout whose version another one has replaced starts and retains nothing. */
   #lostTurn(command: Command, own: readonly LedRun[]): void {
     const replaces = (other: LedRun) =>
       other.command !== command && other.run.name === command.name &&
@@ -151,7 +151,7 @@ export class ResultRules {
     this.verdicts.expect("lost-turn", late === undefined && !retains, command.endMs, text);
   }
 
-  /** While nothing happens in a calm fleet, no roll-out waits with a target that serves nothing. */
+  /** While nothing happens in a calm fleet, no rollout waits with a target that serves nothing. */
   #stall(command: Command, own: readonly LedRun[]): void {
     const { world } = this;
     const endMs = Math.min(command.endMs, command.askedToStopMs, world.nowMs);
@@ -170,7 +170,7 @@ export class ResultRules {
     }
   }
 
-  /** The times at which a roll-out or a handler has done something, or a service has changed. */
+  /** The times at which a rollout or a handler has done something, or a service has changed. */
   #moments(fromMs: number, untilMs: number): number[] {
     const { world } = this;
     const all = [

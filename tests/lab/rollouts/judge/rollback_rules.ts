@@ -76,7 +76,7 @@ export class RollbackRules {
     return named !== undefined && named.isRollback && named.payload === payload && named.exitCode !== 0;
   }
 
-  /** It stops the open roll-outs with a common target, and no others. */
+  /** It stops the open rollouts with a common target, and no others. */
   #stop(command: Command, other: Command): void {
     const { world } = this;
     const isAutomatic = this.#triggerOf(command) !== undefined;
@@ -162,7 +162,7 @@ export class RollbackRules {
     this.#expect(command, "at-once", !catchesUp, text);
   }
 
-  /** False if its handler has failed, or if its roll-out has rightly called it failed. */
+  /** False if its handler has failed, or if its rollout has rightly called it failed. */
   #mayHaveWorked(run: Run): boolean {
     const { host, services, outcome } = run;
     const command = this.#commands.find((each) => each.hasFollowed(run));

@@ -42,7 +42,7 @@ export interface Act {
   readonly runs: readonly Run[];
   /** True if a host has run `prepare`. */
   readonly hasPrepared: boolean;
-  /** True if an earlier roll-out was open when the step began. */
+  /** True if an earlier rollout was open when the step began. */
   readonly metOpenRollout: boolean;
   readonly before: FleetState;
   readonly after: FleetState;

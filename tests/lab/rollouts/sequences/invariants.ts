@@ -285,7 +285,7 @@ function* revertsNewerFile(act: Act, order: Order, past: Past): Findings {
   }
 }
 
-/** 8. After a plain release to all hosts, the next roll-out is accepted, and its rollback succeeds. */
+/** 8. After a plain release to all hosts, the next rollout is accepted, and its rollback succeeds. */
 function* refusesTheUsual(act: Act, order: Order, past: Past): Findings {
   const earlier = past.acts.filter(({ step }) => step.kind !== "down" && step.kind !== "up");
   const isNew = (each: Act) =>
@@ -418,7 +418,7 @@ function isWrongFor(text: string, host: string, past: Past): boolean {
     [past.markedBad, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
 }
 
-/** What the host had before this roll-out, and before each of its canaries. */
+/** What the host had before this rollout, and before each of its canaries. */
 function earlierTexts(host: string, act: Act, order: Order, past: Past): (string | undefined)[] {
   const canaries = past.canaries.filter(({ payload }) => payload === order.payload);
   return [act, ...canaries].map(({ before }) => before.get(host)?.version?.text);

@@ -12,10 +12,10 @@
  * | `nobuild a` | until `fix a`, `prepare` fails on `a` |
  * | `break v1` | from now on, each run of v1 fails |
  * | `full a`, `fix a`, `sick a` | each run on `a` fails; no longer; each run fails, and its check fails now |
- * | `crash a` | the version on `a` fails while the roll-out before this step observes its last host |
+ * | `crash a` | the version on `a` fails while the rollout before this step observes its last host |
  * | `only c v1` | `only_if` skips `c` for all versions but v1 |
  * | `keep 5` | all hosts have `files_versions_kept` set to 5, from the start |
- * | `forget` | no live member remembers the roll-outs that it has only heard of |
+ * | `forget` | no live member remembers the rollouts that it has only heard of |
  *
  * | word in a command | meaning |
  * |---|---|
@@ -28,7 +28,7 @@
  * | `die=a` | `a` dies after it has begun the version |
  * | `nobuild` | during the command, `prepare` fails on each host |
  * | `stop=1` | the user presses Ctrl-C while the rollout observes its first host |
- * | `upto=1`, `upto=0` | the roll-out stays open: it observes its first host; it sends files, or waits |
+ * | `upto=1`, `upto=0` | the rollout stays open: it observes its first host; it sends files, or waits |
  */
 
 const FLAGS = { R: "-retain", S: "-skip-current", A: "-auto-rollback", K: "-keep-files" } as const;

@@ -32,7 +32,7 @@ const OTHERS = [
 /** These differ from the others only in long sequences. */
 const RARE = ["rb v1", "break BEFORE; rb BEFORE"];
 
-/** Each roll-out with new code, with a new secret, and with neither. */
+/** Each rollout with new code, with a new secret, and with neither. */
 const ALL_WITH_FILES = ["K app=#", "K env=e#", "K"].flatMap((files) =>
   ROLLOUTS.map((pattern) => pattern.replace(/NEW|SAME|BEFORE/, `$& ${files}`))
 );
@@ -104,7 +104,7 @@ export class Prefix {
   private constructor(
     readonly family: Family,
     readonly operations: readonly string[],
-    /** The payloads of the roll-outs, without direct repeats. */
+    /** The payloads of the rollouts, without direct repeats. */
     readonly payloads: readonly string[],
     readonly lastHost: string,
   ) {}
@@ -125,7 +125,7 @@ export class Prefix {
       { NEW: `v${new Set(payloads).size + 1}`, SAME: payloads.at(-1), BEFORE: payloads.at(-2) }[word];
     if (word === "BEFORE" && payload === undefined) return undefined;
     const isRollout = word !== "" && !/\brb\b/.test(pattern);
-    // A roll-out to selected hosts cannot retain a new version.
+    // A rollout to selected hosts cannot retain a new version.
     const flag = family.retains && isRollout && !pattern.includes("@") ? " R" : "";
     const text = pattern.replace(/NEW|SAME|BEFORE/g, `${payload}${flag}`).replace("LAST", lastHost)
       .replaceAll("#", `${operations.length + 1}`);

@@ -48,7 +48,7 @@ export class Past {
   readonly versions: Version[] = [];
   /**
    * By the text of a version. It is _marked bad_ for a host if a rollback that selected the host has taken it back, or
-   * if a roll-out that selected the host has stopped on failures while it was not yet on all hosts.
+   * if a rollout that selected the host has stopped on failures while it was not yet on all hosts.
    */
   readonly markedBad = new HostSets();
   /** The part of {@linkcode markedBad} that rollbacks have caused. */
@@ -62,13 +62,13 @@ export class Past {
   /** By the text of a version: the hosts that it was meant for, and the members that a selection left out. */
   readonly #meantFor = new HostSets();
   readonly #passedBy = new HostSets();
-  /** The secrets that a successful roll-out to all hosts has replaced, and that no rollback has restored. */
+  /** The secrets that a successful rollout to all hosts has replaced, and that no rollback has restored. */
   readonly replacedSecrets = new Set<string>();
   /** The versions that a host has begun by a command, in place of another good version. */
   readonly #changes: Change[] = [];
   /** By the text of a version: the selected hosts of its successful rollouts. */
   readonly succeeded = new HostSets();
-  /** The state before each of the last roll-outs, if these brought one payload to selected hosts. */
+  /** The state before each of the last rollouts, if these brought one payload to selected hosts. */
   canaries: { readonly payload: string; readonly before: FleetState }[] = [];
   readonly #worked = new Map<string, Version[]>();
   /** The last version that has worked on all live hosts at once. */
@@ -229,7 +229,7 @@ export class Past {
     for (const { version } of since) this.leftBehind.add(version.text, scope);
     this.#takeBack(this.versions.filter((each) => this.rankOf(each) > this.rankOf(named)), scope);
     this.#clear(named, act);
-    // A rollback that names the last roll-out makes that change anew.
+    // A rollback that names the last rollout makes that change anew.
     const last = this.acts.findLast((each) => each.step.kind === "rollout" && !isRefused(each))
       ?.step as Order;
     const isLast = named.text === lastChange?.text && named.payload === last.payload && act.runs.length > 0;

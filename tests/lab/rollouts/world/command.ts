@@ -4,10 +4,10 @@ import type { Host, Run } from "./host.ts";
 import { POLL_MS, Program } from "./program.ts";
 import type { Stage } from "./stage.ts";
 
-/** The flags of a roll-out that its automatic rollback does not have. */
+/** The flags of a rollout that its automatic rollback does not have. */
 const FORWARD_FLAGS = /^-(?:retain|skip-current|auto-rollback)/;
 
-/** The line of a host in the output of a roll-out. */
+/** The line of a host in the output of a rollout. */
 export interface Result {
   readonly member: string;
   readonly status: "ok" | "FAILED" | "UNKNOWN";
@@ -34,7 +34,7 @@ export class Command {
   /** The retained value of its name on its host, for a command that can send one: "" for none, undefined if unknown. */
   valueBefore: string | undefined;
   valueAfter: string | undefined;
-  /** When `valueBefore` was read. An automatic rollback can have it from the start of its roll-out. */
+  /** When `valueBefore` was read. An automatic rollback can have it from the start of its rollout. */
   valueBeforeMs = 0;
   readonly #stage: Stage;
   readonly #end = Promise.withResolvers<void>();
@@ -192,7 +192,7 @@ export class Command {
     const sequel = new Command(this.#stage, this.host, line, `${this.label}b`);
     sequel.#program = this.#program;
     sequel.startMs = Math.max(this.startMs + 1, sequel.startMs - 2 * POLL_MS);
-    // A roll-out that this one has waited for can have retained another value.
+    // A rollout that this one has waited for can have retained another value.
     if (/^Waiting for the roll-out of/m.test(this.output)) sequel.#readValueBefore();
     else {
       sequel.valueBefore = this.valueBefore;
@@ -209,7 +209,7 @@ export class Command {
     if (code !== undefined) this.#stage.tell(label, `exits with ${code}`);
     if (sequel === undefined) return this.#finish(code);
     this.exitCode = code ?? 1;
-    // The exit code is that of the roll-out. A rollback that has succeeded ends with its summary.
+    // The exit code is that of the rollout. A rollback that has succeeded ends with its summary.
     const last = sequel.lines.findLast(({ text }) => !text.includes(" is still retained, "))!;
     const isDone = /^Done: /.test(last.text) && !sequel.summary.includes("Not retained");
     sequel.#finish(code === undefined ? undefined : isDone ? 0 : 1);

@@ -1,4 +1,4 @@
-/** A disk for the files of roll-outs that can be slow, so that other things can happen while files travel. */
+/** A disk for the files of rollouts that can be slow, so that other things can happen while files travel. */
 import type { FileDisk } from "../../../../lib/platform/platform.ts";
 import { MemoryFilePorts } from "../../transfer/memory_disk.ts";
 import type { Stage } from "./stage.ts";

@@ -56,7 +56,7 @@ const EXPENSIVE: Readonly<Record<string, string>> = {
   "a choice of classes": "\\pL|".repeat(128),
   "a large program": "(?:[^x]?){1000}",
 };
-/** The maximum processor time for one expression. Longer ones would delay acks, which must arrive within 500 ms. */
+/** The maximum CPU time for one expression. Longer ones would delay acks, which must arrive within 500 ms. */
 const BLOCKED_MS_MAX = 250;
 
 Deno.test("Re2Matcher: no expression of up to 512 characters blocks the agent for 250 ms", async () => {
