@@ -6,7 +6,7 @@ export type Rule = "sleep" | "clock" | "deadline" | "repeat";
 
 const ADVICE: Readonly<Record<Rule, string>> = {
   sleep: "do not wait for a time: wait for a state with eventually(), or use virtual time",
-  clock: "do not read the real time: use virtual time, or count processor time",
+  clock: "do not read the real time: use virtual time, or count CPU time",
   deadline: "a busy machine can miss this deadline: use PATIENCE_MS",
   repeat: "do not repeat an attempt: remove its race, or poll with eventually()",
 };

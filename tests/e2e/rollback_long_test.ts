@@ -126,7 +126,7 @@ class FileFleet {
 }
 
 testOurs(
-  "e2e: a rollback while files travel only stops their roll-out",
+  "e2e: a rollback while files travel only stops their rollout",
   (ours) =>
     withServiceHosts(NETWORK, async (add) => {
       await using fleet = new FileFleet(ours, add);

@@ -36,7 +36,7 @@ class Operator {
 }
 
 Deno.test({
-  name: "e2e: the commands around a roll-out",
+  name: "e2e: the commands around a rollout",
   ignore: OURS === undefined,
   fn: (test) =>
     withWebFarm(NETWORK, async (farm) => {

@@ -58,7 +58,7 @@ const rollout = (agent: RunningAgent, ...args: string[]) =>
 const notes = ({ stderr }: { stderr: string }) => stderr.replace(/^web\d[:>] .*\n/gm, "");
 
 Deno.test({
-  name: "e2e: a roll-out costs no request, a broken version stops, and new and absent hosts catch up once",
+  name: "e2e: a rollout costs no request, a broken version stops, and new and absent hosts catch up once",
   ignore: OURS === undefined || HAPROXY === undefined,
   fn: () =>
     withWebFarm("127.0.182", async (farm) => {
@@ -209,7 +209,7 @@ testOurs(
 );
 
 testOurs(
-  "e2e: a roll-out warns of the last healthy host, and of another retained version",
+  "e2e: a rollout warns of the last healthy host, and of another retained version",
   () =>
     withWebFarm("127.0.184", async (farm) => {
       await using installer = new Installer(farm);

@@ -96,7 +96,7 @@ testFaults("faults: a fault of some members does not harm the others", 3, async 
   );
 
   await step(
-    "a third of the members has too little processor time: no other member is declared failed",
+    "a third of the members has too little CPU time: no other member is declared failed",
     async () => {
       const healthy = others(STARVED);
       const failureReports = await cluster.watch();

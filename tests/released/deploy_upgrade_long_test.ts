@@ -98,7 +98,7 @@ testReleased(
 );
 
 testDeployingReleases(
-  "an encrypted cluster is upgraded and taken back between roll-outs, and loses and repeats nothing",
+  "an encrypted cluster is upgraded and taken back between rollouts, and loses and repeats nothing",
   ({ ours, theirs }) =>
     withServiceHosts(NETWORK, async (add) => {
       const a = add("a");

@@ -59,7 +59,7 @@ testUpgrade(
 );
 
 testUpgrade(
-  "a roll-out of a version that 1.5.0 has run earlier is a release, and a rollback undoes it",
+  "a rollout of a version that 1.5.0 has run earlier is a release, and a rollback undoes it",
   (leader) => retain(leader, "v1", "v2"),
   async (leader, hosts) => {
     await retain(leader, "v1");

@@ -8,7 +8,7 @@ import { testReleased } from "./released.ts";
 import { deployments, replaceAll, upgrading } from "./self_upgrade.ts";
 
 testReleased(
-  "a roll-out upgrades a cluster of 1.4.0 and takes it back, and no deployment is lost or runs again",
+  "a rollout upgrades a cluster of 1.4.0 and takes it back, and no deployment is lost or runs again",
   ({ ours, theirs }) =>
     withServiceHosts("127.187.0", async (add) => {
       const hosts = ["a", "b", "c"].map(add);

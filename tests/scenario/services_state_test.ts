@@ -50,7 +50,7 @@ Deno.test("A catch-up that fails again and again is a warning at every moment, u
   deepEqual([state(lb).problems, web(lb)], [[], "ok 3 of 3"]);
 });
 
-Deno.test("After a failed roll-out, another member's status says so at once, without a request", async () => {
+Deno.test("After a failed rollout, another member's status says so at once, without a request", async () => {
   const [fleet, lb, h1] = await startFleet();
   await fleet.rollOut(lb, "v1", { retain: true });
   match(status(lb), /h0 is healthy\.\n\nweb {2}3 of 3\n\nNAME/);
@@ -117,7 +117,7 @@ Deno.test("A failed run shows although the service passes, also for a host witho
 });
 
 for (const [kind, handler] of [["with", HANDLER], ["without", { ...HANDLER, drain: null }]] as const) {
-  Deno.test(`A host at work in a roll-out ${kind} a drain is shown, and is no warning`, async () => {
+  Deno.test(`A host at work in a rollout ${kind} a drain is shown, and is no warning`, async () => {
     const [fleet, lb, ...hosts] = await startFleet(handler);
     for (const host of hosts) host.behave = () => ({ ms: 8_000, outcome: "works" });
     const rollout = await fleet.plan(lb, "v1", { retain: true });
@@ -138,7 +138,7 @@ for (const [kind, handler] of [["with", HANDLER], ["without", { ...HANDLER, drai
   });
 }
 
-Deno.test("A roll-out is no excuse for a copy that was failing before", async () => {
+Deno.test("A rollout is no excuse for a copy that was failing before", async () => {
   const [fleet, lb, h1] = await startFleet({ ...HANDLER, drain: null });
   h1.isBroken = true;
   h1.behave = () => ({ ms: 8_000, outcome: "works" });
@@ -148,7 +148,7 @@ Deno.test("A roll-out is no excuse for a copy that was failing before", async ()
   equal(web(lb), "failing 2 of 3 h1 fails");
 });
 
-Deno.test("A host that reboots for a roll-out restarts, and any other leave shows for ten minutes", async () => {
+Deno.test("A host that reboots for a rollout restarts, and any other leave shows for ten minutes", async () => {
   const [fleet, lb, h1, h2, h3] = await startFleet({ ...HANDLER, restarts: "host" });
   h1.behave = () => ({
     ms: 1_000,
@@ -227,7 +227,7 @@ Deno.test("A service that has never passed is only a note, until its retained ha
   deepEqual(await codes(served), ["service-down"]);
 });
 
-Deno.test("A service that vanishes while a roll-out reboots its host is noted", async () => {
+Deno.test("A service that vanishes while a rollout reboots its host is noted", async () => {
   const [fleet, lb, h1] = await startFleet({ ...HANDLER, restarts: "host" });
   const reboot = () =>
     h1.configure({ checks: [{ ...CHECK, tags: { db: "5432" } }] }).restart("host", 5_000, lb);

@@ -139,7 +139,7 @@ async function killedBuild(host: BootedDebian): Promise<void> {
 }
 
 testHost(
-  "a roll-out sees through a crash loop, and ends a process with one signal",
+  "a rollout sees through a crash loop, and ends a process with one signal",
   addShop,
   crashLoop,
   oneSignal,

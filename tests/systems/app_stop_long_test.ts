@@ -50,7 +50,7 @@ const SCRIPTS = {
 };
 
 testHost(
-  "workers finish their jobs in a roll-out",
+  "workers finish their jobs in a rollout",
   installing("python3-celery python3-redis redis-server"),
   addShop,
   celery,

@@ -33,7 +33,7 @@ Deno.test("the tutorial needs at most eight commands until the first deployment,
 });
 
 testServices(
-  "the tutorial leads from three new hosts to a roll-out behind HAProxy",
+  "the tutorial leads from three new hosts to a rollout behind HAProxy",
   3,
   async (hosts, shared) => {
     const [lb, web1, web2] = hosts as [BootedDebian, BootedDebian, BootedDebian];

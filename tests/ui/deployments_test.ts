@@ -26,7 +26,7 @@ const END = {
 };
 
 Deno.test({
-  name: "dashboard: versions and roll-outs",
+  name: "dashboard: versions and rollouts",
   ignore: !HAS_BROWSER,
   fn: (test) =>
     withExamplePage(
@@ -39,7 +39,7 @@ Deno.test({
             await page.addInitScript(FAKE_AGENT);
             await page.clock.install({ time: report.writtenAtMs - 3_600_000 });
             await page.clock.pauseAt(report.writtenAtMs);
-            await test.step("a roll-out runs, waits and ends", () => followRollout(page, deployed));
+            await test.step("a rollout runs, waits and ends", () => followRollout(page, deployed));
             await test.step("old data is marked, and a hidden page does not ask", () =>
               becomeStale(page, deployed));
             await test.step("no deployments, and an older agent", () => showNothing(page, deployed));

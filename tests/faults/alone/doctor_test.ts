@@ -146,7 +146,7 @@ async function runSteps(cluster: FaultCluster, step: Step): Promise<void> {
     await finds(cluster, "pauses", { [HEALTHY]: ["process-paused o05"], o05: ["process-paused o05"] });
   });
 
-  await step("a process with too little processor time", async () => {
+  await step("a process with too little CPU time", async () => {
     await starve(cluster.agent("o06"));
     lasting.add("process-paused o06");
     await finds(cluster, "starved", { [HEALTHY]: ["process-paused o06"], o06: ["process-paused o06"] });

@@ -91,7 +91,7 @@ export async function runBatch(target: Target, seed: number, index: number): Pro
   const endMs = threadCpuMs();
   const cpuMs = startMs === undefined || endMs === undefined ? undefined : endMs - startMs;
   if (cpuMs !== undefined && cpuMs > BATCH_CPU_MS_MAX) {
-    throw failure(target, seed, index, undefined, new Error(`it took ${cpuMs} ms of processor time`));
+    throw failure(target, seed, index, undefined, new Error(`it took ${cpuMs} ms of CPU time`));
   }
   return { cases: BATCH_CASES, refused, cpuMs };
 }

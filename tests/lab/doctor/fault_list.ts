@@ -87,7 +87,7 @@ export const FAULT_LIST = {
     about: "host",
   },
   "busy-host": {
-    what: "an agent gets processor time only every 1 to 3 s",
+    what: "an agent gets CPU time only every 1 to 3 s",
     right: ["process-paused"],
     alsoTrue: ["process-stuck", "network-slow"],
     about: "host",

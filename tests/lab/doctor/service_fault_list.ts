@@ -16,7 +16,7 @@ export const SERVICE_FAULT_LIST = {
     about: "link",
   },
   "rollout-fails": {
-    what: "the handler of a roll-out fails on a host",
+    what: "the handler of a rollout fails on a host",
     right: ["retained-failed"],
     about: "host",
   },

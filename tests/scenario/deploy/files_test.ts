@@ -198,7 +198,7 @@ Deno.test("files: hosts whose files are lost serve what they have after a minute
   deepEqual([dns.least, keptBy(a)], [1, "AB"]);
 });
 
-Deno.test("files: what a cut roll-out has left is deleted, on targets and on a leader that restarts", async () => {
+Deno.test("files: what a cut rollout has left is deleted, on targets and on a leader that restarts", async () => {
   const [fleet, leader, a, b] = await startWithFiles(2);
   a.behave = () => ({ ms: 5_000, outcome: "works" });
   (await planWith(fleet, leader, "v1", "A")).start();
@@ -224,7 +224,7 @@ Deno.test("files: each handler has its own copy, and an agent warns of files wit
   ok(!leader.log.some((line) => line.includes("is not enforced")));
 });
 
-Deno.test("files: the advised roll-out of the same files repairs a host that has long waited for them", async () => {
+Deno.test("files: the advised rollout of the same files repairs a host that has long waited for them", async () => {
   const [fleet, leader, holder, fresh] = await startWithFiles(2, () => {}, 1);
   await send(fleet, leader, "v1", "A", RETAIN);
   await fresh.start(leader);

@@ -71,7 +71,7 @@ function startWithCondition(size) {
     }));
 }
 
-Deno.test("only_if does not hide that a repeated roll-out has failed, until the host is repaired", async () => {
+Deno.test("only_if does not hide that a repeated rollout has failed, until the host is repaired", async () => {
   const [fleet, leader, h1] = await startWithCondition(1);
   h1.behave = () => ({ ...WORKS, atEnd: () => h1.isBroken = true });
   await fleet.rollOut(leader, "v1", { ...FAST, retain: true });
@@ -84,7 +84,7 @@ Deno.test("only_if does not hide that a repeated roll-out has failed, until the 
 });
 
 for (const [when, results] of [["during", ["h1 failed", "h2 ok"]], ["before", ["h2 ok"]]]) {
-  Deno.test(`A host that only_if skips, and that breaks ${when} the roll-out: ${results}`, async () => {
+  Deno.test(`A host that only_if skips, and that breaks ${when} the rollout: ${results}`, async () => {
     const [fleet, leader, h1, h2] = await startWithCondition(2);
     await fleet.rollOut(leader, "v1", { ...FAST, filterNodes: ["h1"] });
     h2.behave = () => (h1.isBroken = true, { ...WORKS, ms: 10_000 });

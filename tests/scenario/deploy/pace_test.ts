@@ -37,7 +37,7 @@ for (const crashing of [0, 3]) {
 }
 
 for (const fault of ["its check", "its agent"]) {
-  Deno.test(`A finished host stops the roll-out if ${fault} fails later`, async () => {
+  Deno.test(`A finished host stops the rollout if ${fault} fails later`, async () => {
     const [fleet, leader, h1, h2] = await startLed(3);
     h2.behave = () => ({ ms: 30_000, outcome: "works" });
     const rollout = await start(fleet, leader, "v1");
@@ -190,7 +190,7 @@ Deno.test("A host that leaves before its turn is skipped and named, and one that
   });
 });
 
-Deno.test("A handler that hangs shows its output, the next roll-out names it, and any member can end it", async () => {
+Deno.test("A handler that hangs shows its output, the next rollout names it, and any member can end it", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   h1.behave = HANGS;
   const first = await start(fleet, leader, "v1");
@@ -233,7 +233,7 @@ Deno.test("A leader that is cut off with a minority retains only with the flag",
   );
 });
 
-Deno.test("Roll-outs for single hosts of one service take turns", async () => {
+Deno.test("Rollouts for single hosts of one service take turns", async () => {
   const [fleet, leader, ...hosts] = await startLed(4);
   const dns = fleet.watchDns(leader);
   const rollouts = [];
@@ -254,7 +254,7 @@ Deno.test("A skipped canary that fails stops the rest, and a stopped observation
   equal((await endOf(fleet, rest)).summary, "Stopped: 1 ok, 1 failed, 1 not started");
 });
 
-Deno.test("A roll-out that waits for the host that it has broken gives way to the repair", async () => {
+Deno.test("A rollout that waits for the host that it has broken gives way to the repair", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   h1.behave = (payload) => ({ ms: 100, outcome: payload === "bad" ? "breaks" : "works" });
   const bad = await start(fleet, leader, "bad", { maxFailures: "1" });

@@ -64,7 +64,7 @@ Deno.test("A handler can say that no restart is needed", async () => {
   deepEqual((await fleet.until(leader.agent.diagnose(false))).findings, []);
 });
 
-Deno.test("A host that never returns is expected at first, and then stops the roll-out", async () => {
+Deno.test("A host that never returns is expected at first, and then stops the rollout", async () => {
   const [fleet, leader, h1, h2] = await startRestarting("host");
   h1.behave = () => ({ ms: 100, outcome: "works", atEnd: () => h1.after(500, () => h1.cutPower()) });
   const rollout = await fleet.plan(leader, "v1", { restartTimeout: "2m" });
@@ -139,14 +139,14 @@ Deno.test("A leader that returns too late retains nothing", async () => {
   match(JSON.stringify(resumed.view().end), /Not retained.*did not come back within 30s/);
 });
 
-Deno.test("A roll-out that waits does not forget the host that reboots meanwhile", async () => {
+Deno.test("A rollout that waits does not forget the host that reboots meanwhile", async () => {
   const [fleet, leader] = await startRestarting("host");
   (await fleet.plan(leader, "v1", { filterNodes: ["h1"], minHealthy: "0" })).start();
   await fleet.pass(500);
   deepEqual(await fleet.rollOut(leader, "v2"), ["h1 ok", "h2 ok", "h3 ok"]);
 });
 
-Deno.test("The next roll-out waits for a reboot even if the command of the first has ended", async () => {
+Deno.test("The next rollout waits for a reboot even if the command of the first has ended", async () => {
   const [fleet, leader, h1] = await startRestarting("host");
   const dns = fleet.watchDns(leader);
   const first = await fleet.plan(leader, "v1");

@@ -41,7 +41,7 @@ Deno.test("No restart, reboot, reload or edit runs a value again, and it survive
   for (const host of fleet.hosts) deepEqual([host.payloads, valuesOf(host)], [["v1"], ["deploy=v1"]]);
 });
 
-Deno.test("A host that has missed two values runs only the last, and none goes back after a stopped roll-out", async () => {
+Deno.test("A host that has missed two values runs only the last, and none goes back after a stopped rollout", async () => {
   const [fleet, a, b, c] = await startFleet();
   c.agent.shutdown();
   await fleet.retain(a, "v1").then(() => fleet.pass(5_000));

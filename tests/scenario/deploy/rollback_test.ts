@@ -4,7 +4,7 @@ import { bytesOf, startLed } from "./fleet.ts";
 
 const QUICK = { observe: "0s", batch: "100%", retain: true };
 
-Deno.test("After a roll-out whose first host was never reached, a rollback leaves the good version", async () => {
+Deno.test("After a rollout whose first host was never reached, a rollback leaves the good version", async () => {
   const [fleet, leader, h1, h2] = await startLed(2);
   for (const version of ["v0", "v1"]) await fleet.rollOut(leader, version, QUICK);
   const rollout = await fleet.plan(leader, "v2");
@@ -53,7 +53,7 @@ Deno.test("A second rollback takes back what the first one has stopped, although
   deepEqual(h1.payloads, ["v1", "bad", "v1"]);
 });
 
-Deno.test("A roll-out that waits does not replace the version of a later event", async () => {
+Deno.test("A rollout that waits does not replace the version of a later event", async () => {
   const [fleet, leader, h1] = await startLed(1);
   (await fleet.plan(leader, "v1", { observe: "30s" })).start();
   await fleet.pass(10_000);

@@ -20,7 +20,7 @@ async function startFleet(change: (hosts: Four) => void = () => {}): Promise<[Fl
 const handled = (host: FleetHost, ...eventHandlers: object[]) =>
   Object.assign(host.config, { eventHandlers });
 
-Deno.test("A roll-out drains each host, runs its handler as usual, and raises no alarm", async () => {
+Deno.test("A rollout drains each host, runs its handler as usual, and raises no alarm", async () => {
   const [fleet, leader, ...hosts] = await startFleet(([, h1]) =>
     handled(h1, HANDLER, { command: "logger" }, { command: "migrate", once: true })
   );
@@ -53,7 +53,7 @@ Deno.test("A roll-out drains each host, runs its handler as usual, and raises no
   deepEqual(told, ["h0 rolled out `deploy`. Done: 3 ok. Payload `v1`."]);
 });
 
-Deno.test("A failure stops a roll-out, also with exit code 0, and hosts that fail already go first", async () => {
+Deno.test("A failure stops a rollout, also with exit code 0, and hosts that fail already go first", async () => {
   const [fleet, leader, h1, h2, h3] = await startFleet();
   h2.behave = (payload) => ({ ms: 500, outcome: payload === "v1" ? "breaks" : "fails" });
   const first = await fleet.plan(leader, "v1", { retain: true });
@@ -144,7 +144,7 @@ Deno.test("A host that restarts or fails during a run of an hour is unknown soon
   deepEqual([h2.payloads, h3.runs, h2.agent.serf.localMember().copies![0]!.state], [["v1"], [], "failing"]);
 });
 
-Deno.test("A stopped roll-out finishes the running host, and retains nothing", async () => {
+Deno.test("A stopped rollout finishes the running host, and retains nothing", async () => {
   const [fleet, leader, , , h3] = await startFleet();
   const rollout = await fleet.plan(leader, "v1", { batch: "3", retain: true });
   rollout.start();
@@ -157,7 +157,7 @@ Deno.test("A stopped roll-out finishes the running host, and retains nothing", a
   ]);
 });
 
-Deno.test("A newer event ends the observation of a host, and the roll-out", async () => {
+Deno.test("A newer event ends the observation of a host, and the rollout", async () => {
   const [fleet, leader, h1, h2] = await startFleet();
   const rollout = await fleet.plan(leader, "v1");
   rollout.start();
@@ -168,7 +168,7 @@ Deno.test("A newer event ends the observation of a host, and the roll-out", asyn
   deepEqual([h1.payloads, h2.payloads, h2.runs[0]!.wasInDns], [["v1", "v2"], ["v2"], true]);
 });
 
-Deno.test("A host refuses a roll-out that is older than an event that it has run", async () => {
+Deno.test("A host refuses a rollout that is older than an event that it has run", async () => {
   const [fleet, leader, h1, h2] = await startFleet();
   const rollout = await fleet.plan(leader, "v1", { filterNodes: ["h1", "h2"] });
   rollout.start();
@@ -203,7 +203,7 @@ Deno.test("The plan selects like a query, and names the members that cannot take
   equal(h3.runs.length + plan.targets.length, 0);
 });
 
-Deno.test("A check counts unless all its tags are drained, and 'serf drain -off' names the drain of a roll-out", async () => {
+Deno.test("A check counts unless all its tags are drained, and 'serf drain -off' names the drain of a rollout", async () => {
   const [fleet, leader, h1] = await startFleet(([, h1]) =>
     h1.config = { ...h1.config, checks: [{ ...CHECK, tags: { web: "80", admin: "81" } }] }
   );

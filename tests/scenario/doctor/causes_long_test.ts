@@ -104,7 +104,7 @@ visit("a canary is not blamed if the old version fails too", webHosts(2), async 
   deepEqual((await onlyFinding(world, "service-down w1,w2")).commands, ["services web"]);
 });
 
-visit("a host that was broken before a roll-out stopped at it", webHosts(2), async (world, lb, w1, w2) => {
+visit("a host that was broken before a rollout stopped at it", webHosts(2), async (world, lb, w1, w2) => {
   await retain(world, "v1");
   w1.application.doomed.add("web");
   await stop(world, w1);
@@ -292,7 +292,7 @@ visit("a host that was deployed last does not prove a release", webHosts(3), asy
   await expectCure(world, commands[0], 3);
 });
 
-visit("a host that has failed just before a roll-out comes first", webHosts(2), async (world, lb, w1) => {
+visit("a host that has failed just before a rollout comes first", webHosts(2), async (world, lb, w1) => {
   await retain(world, "v1");
   w1.application.doomed.add("web");
   w1.application.stop();

@@ -11,7 +11,7 @@ const withNewHost = (change = {}, own = {}) => [
 ];
 
 visit(
-  "a release that crashes everywhere after its roll-out is taken back",
+  "a release that crashes everywhere after its rollout is taken back",
   webHosts(2),
   async (world) => {
     await retain(world, "v1");
@@ -47,7 +47,7 @@ visit("a new host whose handler takes no files", withNewHost(WITH_FILES), async 
 });
 
 visit(
-  "a roll-out that its leader's restart has cut is a warning at once",
+  "a rollout that its leader's restart has cut is a warning at once",
   webHosts(3),
   async (world, lb, ...hosts) => {
     await retain(world, "v1");
@@ -64,7 +64,7 @@ visit(
 );
 
 visit(
-  "a new host installs the retained version after a roll-out without -retain",
+  "a new host installs the retained version after a rollout without -retain",
   withNewHost(),
   async (world, lb, w1, _w2, w3) => {
     await retain(world, "v1");
@@ -83,7 +83,7 @@ visit(
   },
 );
 
-visit("a roll-out that has failed for lack of room", webHosts(2, WITH_FILES), async (world, lb, w1) => {
+visit("a rollout that has failed for lack of room", webHosts(2, WITH_FILES), async (world, lb, w1) => {
   await retainFiles(world, "v1");
   w1.largeFiles.disk.capacityBytes = 20_500_000;
   const rollout = `rollout -observe=0s -retain ${archive(world, "v2")} deploy v2`;

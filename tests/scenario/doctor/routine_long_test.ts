@@ -61,7 +61,7 @@ testRoutine("a drain, during which the service is stopped,", async (site, host) 
   await host.agent.hostServices.drain(false);
 });
 
-testRoutine("a roll-out after a canary", async (site, canary, slow) => {
+testRoutine("a rollout after a canary", async (site, canary, slow) => {
   slow.deployMs = 40_000;
   await finish(site, rollOut(site.lb, "v2", [canary]));
   await finish(site, rollOut(site.lb, "v2"));
@@ -70,7 +70,7 @@ testRoutine("a roll-out after a canary", async (site, canary, slow) => {
 
 testRoutine("a reboot", (site, host) => reboot(site, host));
 
-testRoutine("a roll-out that reboots a host", async (site, host) => {
+testRoutine("a rollout that reboots a host", async (site, host) => {
   await reload(host, {
     event_handlers: [{ ...WEB_HANDLER, events: ["user:reboot"], retained: false, restarts: "host" }],
   }, "reboot.json");

@@ -176,11 +176,11 @@ Deno.test("doctor: a dns_addr that was only reloaded is a warning, and after the
   deepEqual([site.reached("_web._tcp.serf", n1), await site.codes()], [ALL, []]);
 });
 
-for (const way of ["roll-out", "catch-up"]) {
+for (const way of ["rollout", "catch-up"]) {
   Deno.test(`doctor: a ${way} that hangs is a note in its first minute, whose command lets the host serve again`, async () => {
     const [site, n1] = await Site.start();
     n1.deployEnd = "never";
-    if (way === "roll-out") await site.until(rollOut(site.lb, "v2", [n1]));
+    if (way === "rollout") await site.until(rollOut(site.lb, "v2", [n1]));
     else {
       await site.until(reload(n1, { event_handlers: undefined }, WEB_FILE));
       await site.until(site.lb.agent.deployments.retained.send("deploy", new TextEncoder().encode("v2")));

@@ -48,7 +48,7 @@ scenario(
 );
 
 scenario(
-  "A roll-out replaces a catch-up that waits for its checks",
+  "A rollout replaces a catch-up that waits for its checks",
   withNewHost({ retries: 10 }),
   async (world, lb, _w1, _w2, w3) => {
     await retain(world, "v1");

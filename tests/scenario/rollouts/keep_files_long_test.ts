@@ -140,7 +140,7 @@ releaseScenario(
 
 for (const retain of [["-retain"], []]) {
   releaseScenario(
-    `One rollback undoes a retained event and the roll-out of its files, ${
+    `One rollback undoes a retained event and the rollout of its files, ${
       retain.length > 0 ? "with" : "without"
     } -retain`,
     withFiles(webHosts(2)),
@@ -155,7 +155,7 @@ for (const retain of [["-retain"], []]) {
 }
 
 releaseScenario(
-  "-auto-rollback restores the earlier version if the first roll-out of a retained payload fails",
+  "-auto-rollback restores the earlier version if the first rollout of a retained payload fails",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await retainWithoutFiles(fleet, "v2");
@@ -182,7 +182,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "The first files of a retained payload stay a release while their roll-out waits",
+  "The first files of a retained payload stay a release while their rollout waits",
   withFiles(webHosts(2)),
   async (fleet, w1, w2) => {
     await fleet.rollOut("v1", "-retain", ...send(fleet, { app: "code1" }));

@@ -44,7 +44,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A roll-out of an old version is a release, so a rollback undoes it",
+  "A rollout of an old version is a release, so a rollback undoes it",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v1", "v2");
@@ -169,7 +169,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A roll-out of the retained version is no release for a host that has missed the rollback",
+  "A rollout of the retained version is no release for a host that has missed the rollback",
   webHosts(2),
   async (fleet, _w1, w2) => {
     await fleet.retain("v1", "v2");
@@ -195,7 +195,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback takes back both the roll-out that runs and the one that waits for it",
+  "A rollback takes back both the rollout that runs and the one that waits for it",
   webHosts(2),
   async (fleet) => {
     await fleet.retain("v1");
@@ -207,7 +207,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback on one host leaves an open roll-out of the same version on others alone",
+  "A rollback on one host leaves an open rollout of the same version on others alone",
   // With a common service, the rollback would wait for its turn.
   webHosts(3).with(2, { name: "w3", copies: [WORKER], handlers: [DEPLOY] }),
   async (fleet) => {

@@ -35,7 +35,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A roll-out observes a host if an operator ends its drain during the run",
+  "A rollout observes a host if an operator ends its drain during the run",
   webHosts(1),
   async (fleet, w1) => {
     await fleet.retain("v1");

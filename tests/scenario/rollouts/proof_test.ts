@@ -49,7 +49,7 @@ scenario("Hosts that serve nothing are repaired whatever the minimum is", webHos
 });
 
 scenario(
-  "A host that leaves when its service crashes stops the roll-out",
+  "A host that leaves when its service crashes stops the rollout",
   webHosts(3, { isSidecar: true }),
   async (world, lb) => {
     world.release("v2", { crashMs: 4_000 });

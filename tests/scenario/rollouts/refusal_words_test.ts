@@ -41,7 +41,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A roll-out without a version and files blames no host, and advises no rollback",
+  "A rollout without a version and files blames no host, and advises no rollback",
   withFiles(webHosts(1)),
   async (fleet) => {
     await fleet.rollOut("v1", fleet.file("v1"));

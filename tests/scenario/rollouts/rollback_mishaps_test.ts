@@ -63,7 +63,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback while files travel only stops their roll-out",
+  "A rollback while files travel only stops their rollout",
   webHosts(2, WITH_FILES),
   async (fleet, w1, w2) => {
     for (const version of ["v1", "v2"]) await fleet.rollOut(version, "-retain", fleet.file(version));
@@ -147,7 +147,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A rollback in staging does not stop the roll-out in production",
+  "A rollback in staging does not stop the rollout in production",
   webHosts(3).map((host, i) => ({ ...host, tags: { env: i < 2 ? "production" : "staging" } })),
   async (fleet) => {
     await fleet.rollOut("v1");

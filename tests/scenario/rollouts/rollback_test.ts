@@ -127,7 +127,7 @@ scenario(
   },
 );
 
-scenario("A rollback stops the running roll-out", webHosts(4), async (world, lb, ...hosts) => {
+scenario("A rollback stops the running rollout", webHosts(4), async (world, lb, ...hosts) => {
   await retain(world, "v1");
   const rollout = world.type(lb, "rollout -retain deploy v2");
   await untilPrinted(world, rollout, /w2: draining/);
@@ -138,7 +138,7 @@ scenario("A rollback stops the running roll-out", webHosts(4), async (world, lb,
 });
 
 scenario(
-  "-auto-rollback goes back before a waiting roll-out starts",
+  "-auto-rollback goes back before a waiting rollout starts",
   webHosts(3),
   async (world, lb, w1, w2) => {
     await retain(world, "v1");

@@ -5,7 +5,7 @@ import { CRASHES, retain, scenario, untilPrinted, webHosts } from "./fleets.ts";
 const AUTOMATIC = "rollout -auto-rollback -retain deploy v2";
 
 scenario(
-  "A roll-out and its automatic rollback have one result for each watcher",
+  "A rollout and its automatic rollback have one result for each watcher",
   webHosts(3),
   async (world, lb, w1, w2) => {
     await retain(world, "v1");
@@ -67,7 +67,7 @@ scenario(
 );
 
 scenario(
-  "A roll-out that the restart of its leader has cut is in the history",
+  "A rollout that the restart of its leader has cut is in the history",
   webHosts(3),
   async (world, lb) => {
     await retain(world, "v1");

@@ -33,7 +33,7 @@ for (
 }
 
 scenario(
-  "Roll-outs of different names for different hosts do not drain a service together",
+  "Rollouts of different names for different hosts do not drain a service together",
   webHosts(4, { handlers: [DEPLOY, CONFIGURE] }),
   async (world, lb, w1) => {
     const dns = watchDns(world, lb);
@@ -74,7 +74,7 @@ scenario("A leader that was paused without a rival goes on", webHosts(3), async 
 for (const [what, repair] of [["the same name", "deploy v1"], ["another name", "configure c1"]]) {
   const hosts = webHosts(3, { handlers: [DEPLOY, CONFIGURE] });
   scenario(
-    `A roll-out that waits for a spare host yields to a repair with ${what}`,
+    `A rollout that waits for a spare host yields to a repair with ${what}`,
     hosts,
     async (world, lb, w1, w2, w3) => {
       w3.application.stop();
@@ -89,7 +89,7 @@ for (const [what, repair] of [["the same name", "deploy v1"], ["another name", "
 }
 
 scenario(
-  "A roll-out that waits for a spare host yields to a repair of all hosts",
+  "A rollout that waits for a spare host yields to a repair of all hosts",
   webHosts(3),
   async (world, lb, _w1, w2, w3) => {
     w3.application.stop();
@@ -102,7 +102,7 @@ scenario(
   },
 );
 
-scenario("A long roll-out for other hosts does not make one give up", webHosts(6), async (world, lb, w1) => {
+scenario("A long rollout for other hosts does not make one give up", webHosts(6), async (world, lb, w1) => {
   world.release("v2", { runMs: 20_000 });
   const long = world.type(lb, "rollout -node=w1 -node=w2 -node=w3 -node=w4 deploy v2");
   await world.pass(1_000);

@@ -45,7 +45,7 @@ releaseScenario(
 );
 
 releaseScenario(
-  "A version that has crashed during its roll-out is no way back for that host",
+  "A version that has crashed during its rollout is no way back for that host",
   webHosts(2),
   async (fleet, w1) => {
     await fleet.retain("v1");

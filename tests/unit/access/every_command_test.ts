@@ -49,7 +49,7 @@ Deno.test("every RPC command reaches its handler only with its role or a higher 
   }
 });
 
-Deno.test("a request that stops a roll-out needs the role write, and the refusal says how to get it", () => {
+Deno.test("a request that stops a rollout needs the role write, and the refusal says how to get it", () => {
   const stop = request("rollout-progress", 3, (writer) => void writer.mapHeader(1).string("Stop").bool(true));
   match(
     outcome("guest", "rollout-progress", stop),

@@ -138,7 +138,7 @@ testHost("what has succeeded is not repeated for the same files, but for another
   ok(running !== await host.sh("realpath current"));
 });
 
-testHost("release runs only in a roll-out, also for a version that has run without it", async (host) => {
+testHost("release runs only in a rollout, also for a version that has run without it", async (host) => {
   for (const trigger of ["catch-up", "rollback", ""]) {
     await host.deploy(await host.pack(`by ${trigger}.`), trigger);
   }
@@ -216,7 +216,7 @@ testHost("the variables of .env reach each command as they are, except PORT", as
   equal(await host.sh("ls | grep -c '^run$' || true"), "0");
 });
 
-testHost("a roll-out must not lose .env, but a rollback and a catch-up may", async (host) => {
+testHost("a rollout must not lose .env, but a rollback and a catch-up may", async (host) => {
   const [secret, bare] = [await host.pack("v1", { env: "A=1" }), await host.pack("v2")];
   for (const trigger of ["rollback", "catch-up"]) {
     await host.deploy(secret);

@@ -45,7 +45,7 @@ Deno.test("TimeShare: time in which the process stands still is not charged", ()
   equal(share.waitMs, 15_000);
 });
 
-Deno.test("TimeShare: other threads, and a coarse count of processor time, do not change the charge", () => {
+Deno.test("TimeShare: other threads, and a coarse count of CPU time, do not change the charge", () => {
   for (const cpuPerWorkMs of [0, 50]) {
     let nowMs = 0;
     let cpuMs = 0;

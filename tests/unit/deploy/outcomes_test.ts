@@ -44,7 +44,7 @@ const NOT_BEGUN = { hosts: { a: "v1@10:led v2@20:led" }, known: "v3@30:led" };
 const CASES = [
   ["a failure on another host of the release", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { failedHosts: ["b"] })] }, FAILED],
   ["a failure in staging", { hosts: THREE, outcomes: [ended("failed", "v2", 30, { hosts: ["s"] })] }, "a v2"],
-  ["a roll-out that the user has stopped", { hosts: THREE, outcomes: [] }, "a v2"],
+  ["a rollout that the user has stopped", { hosts: THREE, outcomes: [] }, "a v2"],
   ["a success on the host that had failed", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { failedHosts: ["b"] }), ended("succeeded", "v2", 30, { hosts: ["b"] })] }, "a v2"],
   ["a success in staging after a failure in production", { hosts: THREE, outcomes: [ended("failed", "v2", 20, { failedHosts: ["b"] }), ended("succeeded", "v2", 30, { hosts: ["s"] })] }, FAILED],
   ["a success before the failure", { hosts: THREE, outcomes: [ended("succeeded", "v2", 15), ended("failed", "v2", 20)] }, FAILED],

@@ -69,7 +69,7 @@ const DECISIONS = [
   ["a catch-up after a release that was not retained", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1@11:catch-up" } }, "v1 since 30: a v2, b v2"],
   ["a catch-up before that release", { hosts: { a: "v1@10 v2@20 v1@30", b: ["v1@11:catch-up", { releases: [{ version: "v1", revision: at(30) }] }] } }, "v1 since 30: a v2"],
   ["a catch-up in production, after a release of its version in staging", { hosts: { a: "v1@10 bad@20", c: "v1@11:catch-up" }, known: "v3@30 v1@40", selected: ["a", "c"] }, "bad since 20: a v1"],
-  ["a roll-out of an older leader that one host reads as a rollback", { hosts: { a: "v1@10 v2@40", s: "v1@10 v2@20 v3@30:marked v2@40:rollback" }, heard: "v2@40" }, "v2 since 40: a v1"],
+  ["a rollout of an older leader that one host reads as a rollback", { hosts: { a: "v1@10 v2@40", s: "v1@10 v2@20 v3@30:marked v2@40:rollback" }, heard: "v2@40" }, "v2 since 40: a v1"],
   ["a named set", { hosts: { a: "v1+ab@10 v1+cd@20" }, word: "ab" }, "v1+cd since 10: a v1+ab"],
   ["a target that was not started", { hosts: { a: "v1@10", b: ["", { isSaved: false, releases: [{ version: "v2", revision: at(20) }] }] }, known: "v2@20", targets: ["b"] }, "v2 since 20: "],
   ["an older host that has had the version before", { hosts: { a: "v1@10 v2@20 v1@30", b: "v1 v2 v1" } }, "v1 since 30: a v2, b v2"],

@@ -66,9 +66,9 @@ const CATCH_UP = runRequest("catch-up", 2);
 
 const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>, string, EventHandler?])[] =
   [
-    ["a roll-out after a newer run", runRequest("rollout", 3), ran(4), "skip"],
-    ["a roll-out beside a newer one", runRequest("rollout", 3), { openRevisions: [revisionAt(4)] }, "skip"],
-    ["a roll-out before the values are known", runRequest("rollout", 3), { knowsValues: false }, "run"],
+    ["a rollout after a newer run", runRequest("rollout", 3), ran(4), "skip"],
+    ["a rollout beside a newer one", runRequest("rollout", 3), { openRevisions: [revisionAt(4)] }, "skip"],
+    ["a rollout before the values are known", runRequest("rollout", 3), { knowsValues: false }, "run"],
     ["an event that does not coalesce", runRequest("event", 0), ran(4), "run"],
     ["an event before the values are known", runRequest("event", 3), { knowsValues: false }, "wait"],
     ["the same without `retained`", runRequest("event", 3), { knowsValues: false }, "run", PLAIN],
@@ -98,7 +98,7 @@ const VERDICTS: readonly (readonly [string, RunRequest, Partial<DeploymentState>
     ],
     ["a catch-up on a canary", CATCH_UP, ran(3), "skip"],
     ["a catch-up on a current host", CATCH_UP, ran(2), "skip"],
-    ["a catch-up after a failed roll-out", CATCH_UP, ran(2, { state: "failed" }), "skip"],
+    ["a catch-up after a failed rollout", CATCH_UP, ran(2, { state: "failed" }), "skip"],
     ["a failed catch-up", CATCH_UP, failed(0), "run"],
     ["a catch-up that has used up `retries`", CATCH_UP, failed(10), "skip"],
     ["a catch-up beside an event", CATCH_UP, { hasEvents: true }, "wait"],

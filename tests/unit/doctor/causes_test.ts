@@ -53,7 +53,7 @@ Deno.test("diagnose() advises to open a port only on links on which the other pr
   deepEqual(findings.map(({ advice }) => advice.startsWith("Open UDP port 7946")), [false, true]);
 });
 
-Deno.test("diagnose() advises no slower profile for hosts that lack processor time", () => {
+Deno.test("diagnose() advises no slower profile for hosts that lack CPU time", () => {
   const slowWith = (paused: string, lengthMs: number) => {
     const standstills = [{ atMs: NOW_MS - 20_000, lengthMs }];
     const { self, others, answeredBy } = factsOf(NAMES, "a", {});
