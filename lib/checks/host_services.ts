@@ -116,8 +116,8 @@ export class HostServices {
   }
 
   /** Why one of these targets is failing, or "" if none is. */
-  failureOf(targets: readonly string[]): string {
-    return this.#checks?.failureOf(targets) ?? "";
+  failureOf(targets: readonly string[], counts?: (check: string) => boolean): string {
+    return this.#checks?.failureOf(targets, counts) ?? "";
   }
 
   /** See {@linkcode ServiceChecks.explain}. */

@@ -227,10 +227,19 @@ export class ServiceChecks {
     ];
   }
 
-  /** Why a required check for these services is failing, or why a hold marks them as failing. Otherwise "". */
-  failureOf(targets: readonly string[]): string {
+  /** The names of the checks for these services that are not passing, even if the services are drained. */
+  notPassing(targets: readonly string[]): string[] {
+    return this.#checksOf(targets).filter(({ spec, state }) => !spec.mayFail && state.status !== "passing")
+      .map(({ spec }) => spec.name);
+  }
+
+  /**
+   * Why a required check for these services is failing, or why a hold marks them as failing. Otherwise "".
+   * @param counts selects the checks by name.
+   */
+  failureOf(targets: readonly string[], counts = (_check: string) => true): string {
     const checks = this.#checks.filter(({ spec }) => this.#isRequiredFor(spec, targets));
-    const [failing] = this.#failing(targets);
+    const failing = this.#failing(targets).find(({ spec }) => counts(spec.name));
     if (failing !== undefined) return `the check '${failing.spec.name}' fails: ${failing.state.reason}`;
     const holds = checks.flatMap(({ spec }) => [...spec.tags]).map((tag) => this.#drains.holdOf(...tag));
     return holds.find((hold) => hold?.failure)?.failure ?? "";

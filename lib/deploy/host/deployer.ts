@@ -97,7 +97,8 @@ export class Deployer {
     if (this.#isClosed || roster.state !== "alive") return;
     this.#noteServing();
     this.#host.files.review((value) => this.#needsFiles(value));
-    if (this.holds.length === 0) this.monitor.noteRelapses();
+    const watchMs = this.holds.length === 0 ? this.monitor.noteRelapses() : Infinity;
+    if (watchMs < Infinity) clock.arm(this.#timer, watchMs);
     const waiting = retained.table.values.filter(({ name }) => this.monitor.notePass(records.of(name)));
     void this.#publishHolds();
     if (this.#catchingUp.length === 0) return;
@@ -109,7 +110,7 @@ export class Deployer {
       ...values.map((value) => this.#catchUp(value)),
       waiting.length > 0 ? LATE_CHECKS_MS : Infinity,
     );
-    if (waitMs < Infinity) clock.arm(this.#timer, waitMs);
+    if (waitMs < watchMs) clock.arm(this.#timer, waitMs);
   }
 
   /** Opens a run for a plain event, if the event is a deployment. @returns an entry for each handler's queue. */
@@ -354,7 +355,7 @@ export class Deployer {
       `${subjectOf(run.request)} ${requesterText(run.request)} is starting on this host`,
     );
     const failure = await this.#stepsOf(run).deploy({ ...limits, find, isUnused });
-    await this.#end(run, failure, limits.observeMs);
+    await this.#end(run, failure, limits);
   }
 
   /**
@@ -375,13 +376,13 @@ export class Deployer {
       recorded,
     );
     void this.#stepsOf(run).resume(restart, clock.wallMs() - changedAtMs)
-      .then((failure) => this.#end(run, failure, restart.observeMs));
+      .then((failure) => this.#end(run, failure, restart));
   }
 
   /**
    * Ends a rollout or catch-up. The leader sees the result only after the new holds are sent and the record is saved.
    */
-  async #end(run: Run, failure: Failure | undefined, observeMs: number): Promise<void> {
+  async #end(run: Run, failure: Failure | undefined, limits: RunLimits): Promise<void> {
     const { records } = this.#host;
     if (this.#isClosed) return;
     if (failure === undefined && run.files.set === undefined) {
@@ -397,7 +398,7 @@ export class Deployer {
       await settle();
       return this.#log(LogLevel.info, `${subject} was skipped on this host because of only_if`);
     }
-    if (failure === undefined) this.monitor.observe(run, observeMs);
+    if (failure === undefined) this.monitor.observe(run, limits);
     else if (run.id !== undefined && !run.hasKeptVersion) void this.explanations.fetch(run);
     await run.end(failure, settle);
     if (failure === undefined) this.#log(LogLevel.info, `${subject} succeeded on this host`);

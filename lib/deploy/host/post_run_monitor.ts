@@ -2,8 +2,10 @@
  * Keeps watching this host's health checks after a deployment finishes. Updates the deployment's result if a check
  * later fails or recovers.
  */
+import { formatGoDuration } from "../../base/go_duration.ts";
 import { versionIn } from "../model/entry.ts";
-import { causeOf, type Failure, relapseOf } from "../model/failure.ts";
+import { causeOf, checkTimeoutText, type Failure, failureOf, relapseOf } from "../model/failure.ts";
+import type { RunLimits } from "../model/limits.ts";
 import { identityOf, isCompatible } from "../model/version_identity.ts";
 import { begunRuns, type NameRecord, type RecordedRun } from "../records/record.ts";
 import { countedChecks, countedServices } from "./counted_checks.ts";
@@ -13,13 +15,23 @@ import type { Host } from "./host.ts";
 import type { HostState } from "./host_state.ts";
 import { withoutCheck } from "./lost_services.ts";
 import type { Run } from "./run.ts";
+import { CHECK_PAUSE_MS } from "./service_returns.ts";
+
+/** The state of a successful run's health checks. Times are monotonic. */
+interface Watch {
+  readonly limits: RunLimits;
+  readonly endedMs: number;
+  /** The checks that have not passed since the run. A run doesn't wait for a service that an operator has drained. */
+  readonly starting: Set<string>;
+  /** When each check that was starting first passed. Its observation period begins then. */
+  readonly passedMs: Map<string, number>;
+}
 
 export class PostRunMonitor {
   readonly #host: Host;
   readonly #state: HostState;
   readonly #explanations: Explanations;
-  /** When each successful run's observation period ends. Until then, a failing health check fails the run. */
-  readonly #observedUntilMs = new WeakMap<Run, number>();
+  readonly #watches = new WeakMap<Run, Watch>();
 
   constructor(host: Host, state: HostState, explanations: Explanations) {
     this.#host = host;
@@ -27,28 +39,68 @@ export class PostRunMonitor {
     this.#explanations = explanations;
   }
 
-  /** Runs a successful run's health checks more often for `forMs`, so that a failure is detected within that period. */
-  observe(run: Run, forMs: number): void {
-    this.#observedUntilMs.set(run, this.#host.clock.nowMs() + forMs);
-    this.#host.services.observe(run.scope.checks, forMs);
+  /** Starts watching a successful run. Its health checks run more often, so that a change is detected in time. */
+  observe(run: Run, limits: RunLimits): void {
+    const { clock, services } = this.#host;
+    const { checks } = run.scope;
+    const starting = new Set(services.checks?.notPassing(checks));
+    this.#watches.set(run, { limits, endedMs: clock.nowMs(), starting, passedMs: new Map() });
+    services.observe(checks, limits.observeMs + (starting.size > 0 ? limits.checkMs : 0));
   }
 
   /**
    * Marks a run under observation as failed if its health checks are failing. This keeps `-skip-current` from skipping
    * a host whose version crashed, and keeps rollbacks from returning to that version.
+   * @returns how soon to call this again, even if no check changes.
    */
-  noteRelapses(): void {
-    const { clock, records, services } = this.#host;
-    const { runs } = this.#state;
-    const busy = services.namesOf(runs.nonEventRuns.flatMap(({ scope }) => scope.checks));
-    const isObserved = (run: Run) =>
-      run.phase === "ok" && clock.nowMs() < (this.#observedUntilMs.get(run) ?? -Infinity);
-    for (const run of runs.ended.filter(isObserved)) {
-      const failure = services.failureOf(run.scope.checks);
-      const isHidden = services.namesOf(run.scope.checks).some((service) => busy.includes(service));
-      const isLast = begunRuns(records.of(run.request.name)).at(-1)?.id === run.id;
-      if (failure !== "" && !isHidden && isLast) this.fail(run.request.name, relapseOf(failure));
+  noteRelapses(): number {
+    const { clock, services } = this.#host;
+    const busy = services.namesOf(this.#state.runs.nonEventRuns.flatMap(({ scope }) => scope.checks));
+    let dueMs = Infinity;
+    for (const { run, watch } of this.#watched) {
+      if (services.namesOf(run.scope.checks).some((service) => busy.includes(service))) continue;
+      // The phase becomes `ok` only after the result is saved.
+      const failure = run.phase === "ok" ? this.#judge(run.scope.checks, watch) : undefined;
+      if (failure !== undefined) this.fail(run.request.name, failure);
+      else if (watch.starting.size > 0) dueMs = Math.min(dueMs, watch.endedMs + watch.limits.checkMs);
     }
+    return Math.max(CHECK_PAUSE_MS, dueMs - clock.nowMs());
+  }
+
+  /** The services that still have time to pass their checks after a run. */
+  get startingServices(): string[] {
+    const starting = this.#watched.flatMap(({ watch }) => [...watch.starting]);
+    const specs = this.#host.services.checks?.specs ?? [];
+    return specs.flatMap(({ name, tags }) => starting.includes(name) ? [...tags.keys()] : []);
+  }
+
+  get #watched(): { run: Run; watch: Watch }[] {
+    const { clock, records } = this.#host;
+    return this.#state.runs.ended.flatMap((run) => {
+      const watch = this.#watches.get(run);
+      if (watch === undefined || run.phase === "failed" || isOver(watch, clock.nowMs())) return [];
+      return begunRuns(records.of(run.request.name)).at(-1)?.id === run.id ? { run, watch } : [];
+    });
+  }
+
+  /** A check that has passed fails the run at once. A check that is still starting gets `-check-timeout`. */
+  #judge(targets: readonly string[], { limits, endedMs, starting, passedMs }: Watch): Failure | undefined {
+    const { clock, services } = this.#host;
+    const nowMs = clock.nowMs();
+    for (const check of starting.difference(new Set(services.checks?.notPassing(targets)))) {
+      starting.delete(check);
+      passedMs.set(check, nowMs);
+    }
+    const isObserved = (check: string) =>
+      !starting.has(check) && nowMs < (passedMs.get(check) ?? endedMs) + limits.observeMs;
+    const relapse = services.failureOf(targets, isObserved);
+    if (relapse !== "") return relapseOf(relapse);
+    if (nowMs < endedMs + limits.checkMs) return undefined;
+    const overdue = services.failureOf(targets, (check) => starting.has(check));
+    starting.clear();
+    return overdue === ""
+      ? undefined
+      : failureOf(checkTimeoutText(formatGoDuration(limits.checkMs), overdue), "checks");
   }
 
   /** Changes the result of an event's last run from success to failure. */
@@ -109,4 +161,8 @@ export class PostRunMonitor {
     const own = identityOf({ version, files: run.files?.id });
     return isCompatible(own, identityOf({ ...versionIn(value), ...files.retainedOf(name) }));
   }
+}
+
+function isOver({ limits, endedMs, starting, passedMs }: Watch, nowMs: number): boolean {
+  return starting.size === 0 && nowMs >= Math.max(endedMs, ...passedMs.values()) + limits.observeMs;
 }

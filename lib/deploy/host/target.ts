@@ -156,7 +156,7 @@ export class RolloutTarget {
     "isFailing" | "failure" | "drained" | "drains" | "checks" | "failedServices" | "held" | "busy" | "tags"
   > {
     const { services } = this.#host;
-    const { holds } = this.#deployer;
+    const { holds, monitor } = this.#deployer;
     const { runs } = this.#state;
     const failure = serviceFailure(this.#host, name, handlers);
     const checks = countedServices(services, checkedBy(handlers));
@@ -172,7 +172,7 @@ export class RolloutTarget {
       checks,
       ...hasFailed && { failedServices: [...checks, ...lostServices(this.#host, name, handlers)] },
       held: services.namesOf([...waiting, ...runs.nonEventRuns.flatMap(({ scope }) => scope.drains)]),
-      busy: [...services.namesOf(proving), ...withoutCheck(services, proving)],
+      busy: [...services.namesOf(proving), ...withoutCheck(services, proving), ...monitor.startingServices],
       tags: Object.fromEntries(services.deploymentTags),
     };
   }

@@ -1,0 +1,81 @@
+/** `serf drain && serf rollout && serf drain -off`. The rollout doesn't wait for the drained service to start. */
+import { deepEqual, equal, match } from "../../support/assert.ts";
+import { diagnosis } from "../doctor/visits.ts";
+import { untilPrinted, webHosts } from "./fleets.ts";
+import { releaseScenario } from "./releases.ts";
+
+const OK = /^deploy +v2 +w1 +\d+ \w+ ago, by ci on lb\. Retained$/;
+
+async function drain({ world }, host, isOn) {
+  await world.run(host, isOn ? "drain" : "drain -off");
+  host.drained.get("web").set(isOn, world.nowMs);
+}
+
+async function drainAndRollOut(fleet, host, behavior) {
+  await fleet.retain("v1");
+  await drain(fleet, host, true);
+  fleet.world.release("v2", behavior);
+  await fleet.rollOut("v2", "-retain", "-observe=10s", "-check-timeout=60s");
+}
+
+async function deployedAfter({ world, lb }, ms) {
+  await world.pass(ms);
+  return (await world.run(lb, "deployed")).output;
+}
+
+for (const startMs of [5_000, 50_000]) {
+  releaseScenario(`A drained service may take ${startMs} ms to start`, webHosts(1), async (fleet, w1) => {
+    await drainAndRollOut(fleet, w1, { startMs });
+    await drain(fleet, w1, false);
+    match(await deployedAfter(fleet, 90_000), OK);
+    deepEqual((await diagnosis(fleet.world)).findings, []);
+  });
+}
+
+releaseScenario(
+  "A drained service that never starts fails after -check-timeout",
+  webHosts(1),
+  async (fleet, w1) => {
+    await drainAndRollOut(fleet, w1, { startMs: 600_000 });
+    await drain(fleet, w1, false);
+    match(await deployedAfter(fleet, 50_000), OK);
+    match(await deployedAfter(fleet, 12_000), /FAILED[^]*after 1m0s, the check/);
+  },
+);
+
+for (const startMs of [100, 20_000]) {
+  releaseScenario(
+    `A drained service that starts after ${startMs} ms and crashes fails at once`,
+    webHosts(1),
+    async (fleet, w1) => {
+      await drainAndRollOut(fleet, w1, { startMs, crashMs: 6_000 });
+      await drain(fleet, w1, false);
+      match(await deployedAfter(fleet, startMs + 10_000), /FAILED[^]*passed at first/);
+    },
+  );
+}
+
+releaseScenario(
+  "A service that stays drained past -check-timeout does not fail the run",
+  webHosts(1),
+  async (fleet, w1) => {
+    await drainAndRollOut(fleet, w1, { startMs: 100_000 });
+    await fleet.world.pass(90_000);
+    await drain(fleet, w1, false);
+    match(await deployedAfter(fleet, 30_000), OK);
+  },
+);
+
+releaseScenario(
+  "A drain may end while the rollout continues on other hosts",
+  webHosts(3),
+  async (fleet, w1) => {
+    await fleet.retain("v1");
+    await drain(fleet, w1, true);
+    fleet.world.release("v2", { startMs: 20_000 });
+    const command = fleet.begin("v2", "-observe=10s", "-check-timeout=60s");
+    await untilPrinted(fleet.world, command, /w1 +ok/);
+    await drain(fleet, w1, false);
+    equal((await fleet.finish(command)).exitCode, 0, command.output);
+  },
+);
