@@ -168,8 +168,7 @@ export class AgentHistory {
    */
   onCheck(change: CheckChange, name: string, reason: string): void {
     if (change !== "check-failed" && change !== "check-passed") this.#journal.add(change, name);
-    // Ignore the command's output when grouping failures, because it may differ on every run.
-    else this.#tally.count(change, name, reason, reason.split(": ")[0]);
+    else this.#tally.count(change, name, reason, variantOf(reason));
   }
 
   /** Records that the agent missed events from `sender` or failed to deliver them. */
@@ -283,4 +282,13 @@ function openProblems(past: readonly Entry[]): Map<string, Problem> {
     else problems.delete(problemId(code, text));
   }
   return problems;
+}
+
+/**
+ * Returns the key for grouping a check's failures. It omits the words with digits from the command's output, because
+ * times, IDs and measurements differ on every run.
+ */
+function variantOf(reason: string): string {
+  const [cause, ...output] = reason.split(": ");
+  return [cause, ...output.join(" ").split(/\s+/).filter((word) => !/\d/.test(word))].join(" ");
 }

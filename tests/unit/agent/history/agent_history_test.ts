@@ -203,3 +203,19 @@ Deno.test("AgentHistory: the reason of a failure reaches other agents, and is no
     ["failed", "", "c reported it, and nothing refuted that for 6.0 s"],
   ]);
 });
+
+Deno.test("AgentHistory: a check's failures share an entry only if their reasons differ in nothing but numbers", () => {
+  const { history } = create();
+  const reasons = [
+    "not deployed yet",
+    "request 3f9a took 12 ms",
+    "request b7 took 9 ms",
+    "the process does not run",
+  ];
+  for (const reason of reasons) history.onCheck("check-failed", "worker", `exit status 1: ${reason}`);
+  deepEqual(history.partOf(ALL).entries.map(({ count, detail }) => `${count} ${detail}`), [
+    "1 exit status 1: not deployed yet",
+    "2 exit status 1: request 3f9a took 12 ms",
+    "1 exit status 1: the process does not run",
+  ]);
+});
