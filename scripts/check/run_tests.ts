@@ -116,7 +116,11 @@ if (files.length === 0) throw new RangeError("name a folder or a file with tests
 if (!Number.isInteger(jobs) || jobs < 1) throw new RangeError(`--jobs: ${values.jobs} is no number of files`);
 const isIsolated = jobs > 1 && !values["host-network"] && canIsolate();
 const run = (file: string) => runFile(file, isIsolated ? ISOLATED : [], values.filter);
+// The files of one run share their downloads (tests/systems/downloads.ts).
+const cache = await Deno.makeTempDir({ prefix: "serf-test-cache-" });
+Deno.env.set("SERF_TEST_CACHE", cache);
 const failed = await runAll(files, isIsolated || values["host-network"] ? jobs : 1, run);
+await Deno.remove(cache, { recursive: true });
 failed.forEach(print);
 for (const command of failed.flatMap(({ file, output }) => repeatFile(file, isIsolated ? jobs : 1, output))) {
   console.log(`repeat: ${command}`);

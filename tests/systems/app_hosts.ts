@@ -3,7 +3,7 @@ import { equal, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { INSTALL, testServices } from "./service.ts";
-import { downloadWithDependencies } from "./tutorial_hosts.ts";
+import { downloadWithDependencies } from "./downloads.ts";
 
 export const ROOT = "/var/lib/serf-apps/shop";
 export const ROLLOUT = "cd /root; serf rollout -retain -observe=0 -file=app.tar.gz";

@@ -5,7 +5,8 @@ import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { failure, pack, startStrictAgent } from "./app_hosts.ts";
 import { testServices } from "./service.ts";
-import { downloadWithDependencies, Reader } from "./tutorial_hosts.ts";
+import { Reader } from "./tutorial_hosts.ts";
+import { downloadWithDependencies } from "./downloads.ts";
 
 const [ADD_SHOP, _PROCFILE, DEPLOY, LOGS, ADD_BLOG, HTTPS, KEEP_ASSETS, STICKY, ...OTHERS] = codeBlocks(
   await readDocument("docs/apps.md"),

@@ -8,7 +8,7 @@ import { packDebian } from "../../scripts/build/debian_package.ts";
 import { readReleaseFiles } from "../../scripts/build/release_archive.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { RELEASE } from "../../lib/version.ts";
-import { downloadPackage } from "./service.ts";
+import { downloadPackage } from "./downloads.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
 /** The service's configuration. */

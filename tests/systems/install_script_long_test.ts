@@ -11,7 +11,8 @@ import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { installRpm, ourRpm } from "./rpm_hosts.ts";
 import { packReleased, testServices } from "./service.ts";
-import { atTerminal, downloadWithDependencies } from "./tutorial_hosts.ts";
+import { atTerminal } from "./tutorial_hosts.ts";
+import { downloadWithDependencies } from "./downloads.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
 const URL = "http://127.0.0.1:8000";

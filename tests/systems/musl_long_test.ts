@@ -5,7 +5,7 @@ import { equal, match } from "../support/assert.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { inFolder, shell } from "../support/installation.ts";
 import { addBase, BASE, build, buildOurs, Container } from "./container.ts";
-import { downloadPackage } from "./service.ts";
+import { downloadPackage } from "./downloads.ts";
 
 const MAKE_ROOT = `
   mkdir -p root/bin root/lib root/etc root/tmp config

@@ -4,7 +4,7 @@ import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
 import { INSTALL, testServices } from "./service.ts";
-import { downloadWithDependencies } from "./tutorial_hosts.ts";
+import { downloadWithDependencies } from "./downloads.ts";
 
 const BLOCKS = codeBlocks(await readDocument("docs/service.md"));
 const DROP_IN = "/etc/systemd/system/serf.service.d/test.conf";

@@ -8,8 +8,8 @@ import { equal, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { installRpm, ourRpm } from "./rpm_hosts.ts";
-import { downloadPackage, testServices } from "./service.ts";
-import { downloadWithDependencies } from "./tutorial_hosts.ts";
+import { testServices } from "./service.ts";
+import { downloadPackage, downloadWithDependencies } from "./downloads.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
 const UNITS = "/etc/systemd/system";

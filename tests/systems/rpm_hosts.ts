@@ -6,7 +6,7 @@ import { ROOT } from "../../scripts/support/root.ts";
 import { packRpm, rpmName } from "../../scripts/build/rpm_package.ts";
 import { equal } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
-import { downloadWithDependencies } from "./tutorial_hosts.ts";
+import { downloadWithDependencies } from "./downloads.ts";
 
 const TARGET = "x86_64-unknown-linux-gnu";
 const BASE = `Name: base

@@ -1,7 +1,4 @@
 /** A booted Debian in which a test can install the Debian package. */
-import { dirname } from "node:path";
-import { runCommand } from "../lab/agents.ts";
-import { ok } from "../support/assert.ts";
 import { existing, OURS, THEIRS } from "../lab/binaries.ts";
 import { BootedDebian } from "../support/booted_debian.ts";
 import { DEBIAN_ROOT } from "../support/foreign_system.ts";
@@ -69,15 +66,6 @@ export async function packReleased(version: keyof typeof RELEASES, path: string)
   const { readReleaseFiles } = await import(`file://${scripts}/release_archive.ts`);
   const files = await readReleaseFiles(root, TARGET, releasedSerf(RELEASES[version]));
   await Deno.writeFile(path, await packDebian(root, version, TARGET, files, "none"));
-}
-
-/** Downloads one of Debian's packages to this path. The booted systems reach no package server. */
-export async function downloadPackage(name: string, path: string): Promise<void> {
-  const download = `apt-get download ${name}`;
-  const script = `(${download} || { apt-get update && ${download}; }) && mv ${name}_*.deb ${path}`;
-  const options = { cwd: dirname(path), env: Deno.env.toObject(), timeoutMs: 60_000 };
-  const { code, stdout, stderr } = await runCommand("/bin/sh", ["-c", script], options);
-  ok(code === 0, `Debian's package cannot be downloaded: ${stdout}${stderr}`);
 }
 
 /** Installs the package on a host that has only a public address. @returns the output of apt. */

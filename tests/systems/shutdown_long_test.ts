@@ -4,7 +4,8 @@ import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { example } from "../support/discovery_examples.ts";
 import { codeBlocks, readDocument } from "../support/documents.ts";
-import { downloadPackage, testServices } from "./service.ts";
+import { testServices } from "./service.ts";
+import { downloadPackage } from "./downloads.ts";
 
 const PAGE = await readDocument("docs/service.md");
 const ORDER = codeBlocks(PAGE).find(({ text }) => text.includes("Before=serf.service"))!.text;

@@ -1,5 +1,5 @@
 /** The three hosts of docs/tutorial.md. The first line of a block of code names those on which it runs. */
-import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
+import { eventually, PATIENCE_MS } from "../lab/agents.ts";
 import { RELEASE } from "../../lib/version.ts";
 import { installScript } from "../../scripts/build/install_script.ts";
 import { sumsOf } from "../../scripts/build/release_archive.ts";
@@ -8,7 +8,7 @@ import { deepEqual, match, ok } from "../support/assert.ts";
 import type { BootedDebian } from "../support/booted_debian.ts";
 import { quoted } from "../support/bridged_hosts.ts";
 import { type CodeBlock, prints } from "../support/documents.ts";
-import { DEBIAN_ROOT } from "../support/foreign_system.ts";
+import { downloadWithDependencies } from "./downloads.ts";
 
 const NAMES = ["lb", "web1", "web2"];
 /** Each host serves the files of the release to itself. */
@@ -88,23 +88,6 @@ export async function serveRelease(hosts: readonly BootedDebian[], shared: strin
   for (const [name, bytes] of files) await Deno.writeFile(`${shared}/release/${name}`, bytes);
   await Deno.writeTextFile(`${shared}/release/SHA256SUMS`, sumsOf(files));
   for (const host of hosts) await host.run("busybox httpd -p 127.0.0.1:8000 -h /shared/release");
-}
-
-/** Downloads packages of the booted systems' own release, with the dependencies that these lack, into a new folder. */
-export async function downloadWithDependencies(names: string, folder: string): Promise<void> {
-  // The lists go into that folder too, because other tests use the same root.
-  const apt =
-    `chroot ${DEBIAN_ROOT} apt-get -qq -o Debug::NoLocking=1 -o Dir::State::lists=/mnt/lists -o Dir::Cache=/mnt -o Dir::Cache::archives=/mnt`;
-  const script =
-    `mkdir -p ${folder}/lists && mount --bind ${folder} ${DEBIAN_ROOT}/mnt && mount --rbind /dev ${DEBIAN_ROOT}/dev &&
-    ${apt} update && ${apt} install --download-only --no-install-recommends ${names}`;
-  const options = { env: Deno.env.toObject(), timeoutMs: 180_000 };
-  const { code, stdout, stderr } = await runCommand(
-    "/usr/bin/unshare",
-    ["--mount", "sh", "-c", script],
-    options,
-  );
-  ok(code === 0, `Debian's packages cannot be downloaded: ${stdout}${stderr}`);
 }
 
 export async function untilServed(lb: BootedDebian, ...pages: string[]): Promise<void> {
