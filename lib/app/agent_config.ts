@@ -87,6 +87,13 @@ export function processArguments(
   });
 }
 
+/** True if the user has declared that another program listens on behalf of the process. */
+export function hasProxy(app: App, { name }: Process, present: JsonObject): boolean {
+  return listIn(present["checks"]).filter(isObject).some((check) =>
+    hasTag(check, serviceOf(app.name, name)) && isAddressCheck(check, app) && hasFlag(check, PROXY_FLAG)
+  );
+}
+
 /** Sorts the items that use a `serf app` script first, because a user-defined check can have the same tag. */
 function generatedFirst(items: readonly unknown[]): JsonObject[] {
   const isGenerated = (item: JsonObject) => Number(JSON.stringify(item).includes(SCRIPTS_PARENT));

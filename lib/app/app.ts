@@ -158,6 +158,16 @@ export function killedLink(root: string, process: string): string {
   return `${root}/killed-${process}`;
 }
 
+/** This link is created when a process exits in order to be restarted. Its target is systemd's ID for that run. */
+export function recycledLink(root: string, process: string): string {
+  return `${root}/recycled-${process}`;
+}
+
+/** systemd creates this directory when the process starts, and normally removes it when the process exits. */
+export function runtimeDirectory(app: string, process: string): string {
+  return `/run/${RUNTIME_PARENT}/${serviceOf(app, process)}`;
+}
+
 export function socketPath(app: string, step: Step): string {
   return `/run/${RUNTIME_PARENT}/${app}.${step}`;
 }

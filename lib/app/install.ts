@@ -4,7 +4,7 @@
 import { attempt } from "../base/attempt.ts";
 import { decodeFirstValue, isObject, type JsonObject } from "../base/go_json.ts";
 import type { Platform } from "../platform/platform.ts";
-import { configPath, configText, processArguments } from "./agent_config.ts";
+import { configPath, configText, hasProxy, processArguments } from "./agent_config.ts";
 import {
   type App,
   AppError,
@@ -16,12 +16,13 @@ import {
   userOf,
 } from "./app.ts";
 import { homeOf, provideUser } from "./app_user.ts";
+import { AT_LOCALHOST, LISTENERS_FUNCTION } from "./listeners.ts";
 import { NEEDRESTART_DIRECTORY, needrestartFile, oneOffUnitName } from "./one_off.ts";
-import { scriptsOf } from "./scripts.ts";
+import { PROXY_FLAG, scriptsOf } from "./scripts.ts";
 import { outputOf } from "./shell.ts";
 import { type AgentService, processUnitName, readUnit, type UnitFacts, unitsOf } from "./units.ts";
 
-type Host = Pick<Platform, "files" | "runScript" | "listeningPorts">;
+type Host = Pick<Platform, "files" | "runScript">;
 
 interface PresentUnit extends UnitFacts {
   readonly name: string;
@@ -94,7 +95,7 @@ export async function findAgentService(unit: string, host: Host): Promise<AgentS
 export async function addApp(app: App, agent: AgentService, host: Host): Promise<string | undefined> {
   const own = ownUnits(app.name, host);
   await checkNames(app, agent, own, host);
-  await checkPorts(app, host);
+  await checkPorts(app, agent, host);
   const files = filesOf(app, agent, host);
   const paths = new Set([...files.map(({ path }) => path), ...own.map(({ path }) => path)]);
   const earlier = [...paths].flatMap((path) => readFile(path, host) ?? []);
@@ -246,15 +247,30 @@ async function checkNames(
   if (config !== undefined && !config.includes(scriptDirectory(app.name))) throw taken(`a file ${path}`);
 }
 
-/** Rejects ports that another program is using, because it would answer the application's health check. */
-async function checkPorts(app: App, host: Host): Promise<void> {
+/** Rejects a port if another program would answer the health check, or keep the process from listening. */
+async function checkPorts(app: App, agent: AgentService, host: Host): Promise<void> {
   const present = presentUnits(host);
-  const listening = await host.listeningPorts();
-  for (const port of app.processes.flatMap(({ port }) => port ?? [])) {
+  const path = configPath(app.name, agent.unit);
+  for (const process of app.processes) {
+    const { name, port, isLocal } = process;
     const owner = present.find((unit) => unit.port === port)?.app;
-    if (owner === app.name || owner === undefined && !listening?.has(port)) continue;
-    const user = owner === undefined ? "Another program" : `The application ${owner}`;
-    throw new AppError(`${user} is already using port ${port}. Choose another port`);
+    if (port === undefined || owner === app.name) continue;
+    if (owner !== undefined) {
+      throw new AppError(`The application ${owner} is already using port ${port}. Choose another port`);
+    }
+    if (hasProxy(app, process, readConfig(path, host))) continue;
+    const isUsed = async (filter: string) =>
+      await outputOf(`${LISTENERS_FUNCTION}; listeners ${port} | ${filter} || true`, host) !== "";
+    const taken = `Another program is already using port ${port}`;
+    if (await isUsed(AT_LOCALHOST)) {
+      throw new AppError(
+        `${taken}. Stop it, or choose another port. If it is a proxy for ${name}, stop it while you add the ` +
+          `application, and then add ${PROXY_FLAG} to the address check in ${path}`,
+      );
+    }
+    if (!isLocal && await isUsed("cat")) {
+      throw new AppError(`${taken} on one address. Choose another port, or use ${name}=127.0.0.1:${port}`);
+    }
   }
 }
 

@@ -11,6 +11,9 @@ export const LISTENERS_FUNCTION = `listeners() {
   done
 }`;
 
+/** Filters the output of `listeners` for the sockets that accept connections to 127.0.0.1. Fails if there are none. */
+export const AT_LOCALHOST = "grep -E '^(0{32}|(0{16}FFFF0000)?(0{8}|0100007F)) '";
+
 /**
  * Defines `listeners` and `reach PORT`. `reach` prints `public` or `loopback`, or nothing if no process is listening.
  *

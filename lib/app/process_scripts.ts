@@ -2,12 +2,27 @@
  * Generates the shell scripts that start and stop an application process. The scripts run as the application's user and
  * take the process name as an argument.
  */
-import { killedLink, stateDirectory, UNIT_DIRECTORY } from "./app.ts";
+import {
+  killedLink,
+  recycledLink,
+  runtimeDirectory,
+  STATE_PARENT,
+  stateDirectory,
+  UNIT_DIRECTORY,
+  userOf,
+} from "./app.ts";
 import { LISTENERS_FUNCTION } from "./listeners.ts";
+import { CLOSED_FUNCTION } from "./shell.ts";
 
 /** The prefixes of the lines that the `start` script adds to a process's log. */
 export const STARTED_MARK = "serf: starting ";
 export const EXITED_MARK = "serf: exited with code ";
+
+/** A process that exits with code 0 after running this long is recycling itself, as PHP queue workers do. */
+const RECYCLE_UPTIME_S_MIN = 30;
+
+/** A drop-in may have replaced `PATH` with the application's own directory. */
+const FIND_TOOLS = "command -v setsid >/dev/null || PATH=$PATH:/usr/bin:/bin";
 
 /** A unit's `KillSignal` can be in either list, although the signals in the second usually request a reload. */
 const STOP_SIGNALS = "TERM INT QUIT";
@@ -27,13 +42,32 @@ export function processScripts(app: string): Record<string, string> {
   return { start: startScript(app), stop: stopScript(app), stopped: stoppedScript(app) };
 }
 
-function startScript(app: string): string {
-  return `version=$(readlink -f ${stateDirectory(app)}/current)
-started=$RUNTIME_DIRECTORY/started
+/** Sets `$version`, or exits if the installed files are unusable. */
+function findVersion(app: string): string {
+  return `${CLOSED_FUNCTION}
+if closed=$(first_closed ${STATE_PARENT} "$root" "$root/versions" "$root/current" "$root/current/app" "$root/current/run"); then
+  echo "serf: permission denied: the user $(id -un) cannot enter $closed." \\
+    "The process must run as ${
+    userOf(app)
+  }, which must own its files. Check User= in: systemctl cat ${app}-$1"
+  exit 1
+fi
+version=$(readlink -f "$root/current")
 if [ ! -d "$version/app" ] || [ ! -d "$version/run" ]; then
   echo "serf: the installed files of this version are missing. To install them again, run: serf rollout -node=HOST ${app} VERSION"
   exit 1
-fi
+fi`;
+}
+
+function startScript(app: string): string {
+  return `${FIND_TOOLS}
+root=${stateDirectory(app)}
+# A drop-in can add runtime directories, replace this one, or preserve its files from the previous run.
+run=${runtimeDirectory(app, "$1")}
+test -d "$run" || run=\${RUNTIME_DIRECTORY%%:*}
+started=$run/started
+rm -f "$started" "$run/foreign" "$run/uid" "$run/output"
+${findVersion(app)}
 printf '${STARTED_MARK}%s in %s\\n' "$(cat "$version/label")" "$version/app"
 if [ ! -e "$version/run/$1" ]; then
   echo "serf: the Procfile of this version has no process $1"
@@ -47,12 +81,12 @@ fi
 ${LISTENERS_FUNCTION}
 if [ -n "\${PORT-}" ] && [ -z "\${LISTEN_FDS-}" ]; then
   foreign=$(listeners "$PORT" | cut -d ' ' -f 2)
-  test -z "$foreign" || ln -s "$foreign" "$RUNTIME_DIRECTORY/foreign"
+  test -z "$foreign" || ln -s "$foreign" "$run/foreign"
   uid=$(id -u)
-  test "$uid" = 0 || ln -s "$uid" "$RUNTIME_DIRECTORY/uid"
+  test "$uid" = 0 || ln -s "$uid" "$run/uid"
 fi
 # The journal is a socket, which no process can open as /dev/stdout. cat ends after the last process that writes.
-output=$RUNTIME_DIRECTORY/output
+output=$run/output
 if mkfifo -m 600 "$output"; then
   (trap '' ${STOP_SIGNALS} ${OTHER_SIGNALS}; exec cat <"$output") &
   exec >"$output"
@@ -61,8 +95,16 @@ fi
 trap 'while kill -0 "-$(cat "$started")"; do sleep 0.1; done; exit 0' ${STOP_SIGNALS}
 trap : ${OTHER_SIGNALS}
 exec 2>/dev/null
-setsid sh -c 'exec 2>&1; echo $$ >"$0" && exec sh "$1"' "$started" "$version/run/$1"
+# A program uses systemd's sockets and watchdog only if these variables have its own process ID.
+# shellcheck disable=SC2016
+setsid sh -c 'exec 2>&1
+  test -z "\${LISTEN_PID-}" || LISTEN_PID=$$
+  test -z "\${WATCHDOG_PID-}" || WATCHDOG_PID=$$
+  echo $$ >"$0" && exec sh "$1"' "$started" "$version/run/$1"
 code=$?
+if [ "$code" = 0 ] && [ -n "$(find "$started" ! -newermt '${RECYCLE_UPTIME_S_MIN} seconds ago')" ]; then
+  ln -sfT "$INVOCATION_ID" "${recycledLink("$root", "$1")}"
+fi
 echo "${EXITED_MARK}$code"
 exit "$code"
 `;
@@ -76,12 +118,14 @@ exit "$code"
  */
 function stopScript(app: string): string {
   return `exec 2>/dev/null
+${FIND_TOOLS}
 unit=${app}-$1.service
 group=$(grep -m 1 "/$unit$" /proc/$$/cgroup)
 ${FIND_SIGNAL}
 # Succeeds if the process runs, and sets parent.
 runs() {
   read -r stat <"/proc/$1/stat" || return
+  # shellcheck disable=SC2086 # Split the fields.
   set -- \${stat##*) }
   parent=$2
   test "$1" != Z
@@ -95,30 +139,37 @@ stop() {
   test $((0x0$ignored >> (signal - 1) & 1)) = 0 || kill "$1"
 }
 
-# The script start then takes the end of the process for a stop.
-kill "$MAINPID"
+# Tell the start script that this is a stop. If the unit's user has changed since the start, only systemd can send signals.
+test -z "$MAINPID" || kill "$MAINPID" || exit 0
 signalled=
 while :; do
-  members= writers= readers=
+  members='' writers='' readers=''
+  # shellcheck disable=SC2013 # Each line is one word.
   for pid in $(grep -lxF "$group" /proc/[0-9]*/cgroup | cut -d / -f 3); do
     has " $$ $MAINPID" "$pid" || ! runs "$pid" || members="$members $pid"
   done
   test -n "$members" || exit 0
   for pid in $members; do
-    runs "$pid" && ! has "$members" "$parent" || continue
+    if ! runs "$pid" || has "$members" "$parent"; then continue; fi
     if test -p "/proc/$pid/fd/0"; then readers="$readers $pid"; else writers="$writers $pid"; fi
   done
   for pid in \${writers:-$readers}; do
     has "$signalled" "$pid" || { stop "$pid"; signalled="$signalled $pid"; }
   done
   # A search of /proc is expensive, so the next one waits until a process has ended.
+  # shellcheck disable=SC2086
   while all_run $members; do sleep 0.1; done
 done
 `;
 }
 
 function stoppedScript(app: string): string {
-  return `test "$SERVICE_RESULT" = timeout || exit 0
+  return `${FIND_TOOLS}
+rm -f "${runtimeDirectory(app, "$1")}/started"
+# A stop or an early exit ends the grace period that the previous run earned.
+recycled=${recycledLink(stateDirectory(app), "$1")}
+test ! -L "$recycled" || test "$(readlink "$recycled")" = "$INVOCATION_ID" || rm -f "$recycled"
+test "$SERVICE_RESULT" = timeout || exit 0
 echo "serf: killed, because it has not stopped in time"
 ln -sfn "$INVOCATION_ID" "${killedLink(stateDirectory(app), "$1")}"
 `;

@@ -2,9 +2,20 @@
 import { restartNotice } from "../base/restart_notice.ts";
 import { TAKEN_PORT_TEXT } from "../base/taken_port.ts";
 import { NOT_RUNNING_TEXT, SHORT_UPTIME_TEXT, UPTIME_S_MIN } from "../base/worker_start.ts";
-import { type App, killedLink, publicLink, publicPortOf, RUNTIME_PARENT, stateDirectory } from "./app.ts";
-import { REACH_FUNCTION } from "./listeners.ts";
+import {
+  type App,
+  killedLink,
+  publicLink,
+  publicPortOf,
+  recycledLink,
+  RUNTIME_PARENT,
+  runtimeDirectory,
+  STATE_PARENT,
+  stateDirectory,
+} from "./app.ts";
+import { AT_LOCALHOST, REACH_FUNCTION } from "./listeners.ts";
 import { processScripts } from "./process_scripts.ts";
+import { CLOSED_FUNCTION } from "./shell.ts";
 
 /** Tells the `address` script that the process is meant to listen only on loopback. */
 export const LOCAL_FLAG = "-l";
@@ -13,6 +24,8 @@ export const PROXY_FLAG = "-proxy";
 
 /** How long to wait for a process to start listening. This only affects the note about listening on loopback. */
 const LISTEN_S_MAX = 30;
+/** How long a worker's check keeps passing after it recycles itself. Covers the restart delay and the minimum uptime. */
+const RECYCLE_GRACE_S = 10;
 
 /**
  * Returns the text of each script, keyed by name. Each handler is a separate script that takes no arguments, because
@@ -26,7 +39,7 @@ export function scriptsOf(app: App, program: string): Map<string, string> {
     prepare: call("prepare"),
     switch: call("switch"),
     logs: call("logs"),
-    explain: `test -L ${stateDirectory(name)}/current || exec echo "not deployed yet"\n${call('logs "$1"')}`,
+    explain: `${mayBeDeployed(name)} || exec echo "not deployed yet"\n${call('logs "$1"')}`,
     check: checkScript(name),
     address: addressScript(name),
     restart: restartScript(app),
@@ -37,14 +50,31 @@ export function scriptsOf(app: App, program: string): Map<string, string> {
   return new Map(Object.entries(bodies).map(([name, body]) => [name, header + body]));
 }
 
+/** Defines `first_closed`, and ends with a command that fails if the host certainly has no version. */
+function mayBeDeployed(app: string): string {
+  const root = stateDirectory(app);
+  return `${CLOSED_FUNCTION}\ntest -L ${root}/current || first_closed ${STATE_PARENT} ${root} >/dev/null`;
+}
+
+/** Returns a worker's health check. It is the worker's only check, so it fails if it cannot tell. */
 function checkScript(app: string): string {
-  return `test -L ${stateDirectory(app)}/current || { echo "not deployed yet"; exit 1; }
+  return `${mayBeDeployed(app)} || { echo "not deployed yet"; exit 1; }
+run=${runtimeDirectory(app, "$1")}
+if first_closed /run/${RUNTIME_PARENT} "$run" >/dev/null; then
+  echo "permission denied: the agent cannot enter the unit's directory in /run/${RUNTIME_PARENT}. Use RuntimeDirectoryMode=0751 or 0755"
+  exit 1
+fi
+# The application can replace these files, so this neither follows a link nor enters a directory.
+matches() { file=$1; shift; test -n "$(find -P "$file" -maxdepth 0 "$@" 2>/dev/null)"; }
 # The file exists while the process runs. It is from the future if the clock was set back.
-started=/run/${RUNTIME_PARENT}/${app}-$1/started
-# The application can replace it, so this neither follows a link nor enters a directory.
-is_started() { test -n "$(find -P "$started" -maxdepth 0 -type f "$@" 2>/dev/null)"; }
-is_started || { echo "${NOT_RUNNING_TEXT}"; exit 1; }
-is_started '(' ! -newermt '${UPTIME_S_MIN} seconds ago' -o -newermt now ')' && exit
+matches "$run/started" -type f '(' ! -newermt '${UPTIME_S_MIN} seconds ago' -o -newermt now ')' && exit
+if matches "${
+    recycledLink(stateDirectory(app), "$1")
+  }" -type l -newermt '${RECYCLE_GRACE_S} seconds ago' ! -newermt now; then
+  # No script runs if the unit is stopped while it waits to restart, so ask systemd. Without D-Bus, there is no answer.
+  case $(timeout 1 systemctl is-active "${app}-$1" 2>/dev/null) in inactive | failed) ;; *) exit 0 ;; esac
+fi
+matches "$run/started" -type f || { echo "${NOT_RUNNING_TEXT}"; exit 1; }
 echo "${SHORT_UPTIME_TEXT}"
 exit 1
 `;
@@ -57,13 +87,23 @@ exit 1
  */
 function addressScript(app: string): string {
   return `${REACH_FUNCTION}
-run=/run/${RUNTIME_PARENT}/${app}-$1
+${CLOSED_FUNCTION}
+run=${runtimeDirectory(app, "$1")}
 is_running() { test ! -L "$run/started" && test -f "$run/started"; }
-# Succeeds if sockets accept connections to 127.0.0.1, and the process has opened none of them.
+# With PrivateUsers=yes, the agent sees the sockets of most users as nobody's.
+sees_user() {
+  test -e /proc/self/uid_map || return 0
+  while read -r first _ count; do
+    test "$1" -ge "$first" && test "$1" -lt $((first + count)) && return
+  done </proc/self/uid_map 2>/dev/null
+}
+# Succeeds if sockets accept connections to 127.0.0.1, and the process has certainly opened none of them.
 is_taken() {
-  sockets=$(listeners "$1" | grep -E '^(0{32}|(0{16}FFFF0000)?(0{8}|0100007F)) ') || return
+  sockets=$(listeners "$1" | ${AT_LOCALHOST}) || return
+  first_closed /run/${RUNTIME_PARENT} "$run" >/dev/null && return 1
   is_running || return 0
   uid=$(readlink "$run/uid")
+  sees_user "$uid" || uid=
   foreign=$(test ! -L "$run/foreign" || readlink "$run/foreign")
   ! echo "$sockets" | while read -r _ inode owner; do
     test "$owner" != "\${uid:-$owner}" || echo "$inode"
@@ -100,7 +140,8 @@ function restartScript({ name: app, processes }: App): string {
   return `${REACH_FUNCTION}
 note_loopback() {
   for _ in $(seq ${2 * LISTEN_S_MAX}); do
-    test -z "$(reach "$2")" && systemctl is-active --quiet "${app}-$1" || break
+    test -z "$(reach "$2")" || break
+    systemctl is-active --quiet "${app}-$1" || break
     sleep 0.5
   done
   test "$(reach "$2")" != loopback || echo "$1 listens only on loopback, so no other host can connect"
@@ -109,6 +150,8 @@ restart() {
   killed=$(readlink "${killedLink(root, "$1")}")
   # In the usual order, it would wait for an agent that stops, and that agent for its handler.
   systemctl restart --job-mode=ignore-dependencies "${app}-$1" || return
+  # The new process has to prove itself, even if the old one had just recycled itself.
+  rm -f "${recycledLink(root, "$1")}"
   echo "${restartNotice(`${app}-$1`)}"
   systemctl is-enabled --quiet "${app}-$1" ||
     echo "$1 is disabled, but was started. To remove it, repeat 'serf app add' without it"
@@ -117,7 +160,7 @@ restart() {
   }")" = "$killed" || echo "$1 has not stopped in time, and was killed"
   test -z "$2" || test -L "${publicLink(root, "$1")}" || note_loopback "$@"
 }
-jobs= code=0
+jobs='' code=0
 ${restarts.join("\n")}
 for job in $jobs; do wait "$job" || code=1; done
 exit "$code"

@@ -20,3 +20,11 @@ export async function outputOf(command: string, platform: Pick<Platform, "runScr
   if (failure === undefined) return output;
   throw new AppError(`'${command}' failed: ${output === "" ? failure : output}`);
 }
+
+/**
+ * Defines `first_closed DIRECTORY...`, which prints the first directory that this user cannot enter, and fails if there
+ * is none. Inside such a directory, `test` reports every file as missing.
+ */
+export const CLOSED_FUNCTION = `first_closed() {
+  for directory; do test -d "$directory" && test ! -e "$directory/." && echo "$directory" && return; done
+}`;

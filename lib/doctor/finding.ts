@@ -86,7 +86,7 @@ export type FindingCode = typeof FINDING_CODES[number];
 const FINDING = objectOf({
   code: described(
     TEXT as Schema<FindingCode>,
-    "The code never changes. docs/troubleshooting.md explains each one.",
+    "The code never changes. docs/reference/findings.md explains each one.",
   ),
   severity: oneOf("error", "warning"),
   /** One sentence that names the hosts and addresses. */

@@ -2,6 +2,7 @@
 
 # Candidates that begin with $2, among the words of $1.
 _serf_words() {
+  # shellcheck disable=SC2207 # The bash on macOS has no mapfile.
   COMPREPLY=($(compgen -W "$1" -- "$2"))
 }
 
@@ -231,7 +232,7 @@ _serf_value() {
 }
 
 _serf() {
-  local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} command= i
+  local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} command='' i
   COMPREPLY=()
   # bash takes "-flag=value" for three words.
   if [[ $current == "=" ]]; then

@@ -18,7 +18,9 @@ testServices("the guides work one after another on the same hosts", 3, async (ho
   await prepare(hosts, shared);
   const [lb, ...webs] = hosts;
   const site = { hosts, lb, webs, reader: new Reader(hosts) };
-  for (const step of [install, addApplications, sign, backUp, loseAllHosts, restore, rollBack]) {
+  for (
+    const step of [install, addApplications, sign, backUp, loseAllHosts, restore, rollBack, restoreOnlyHost]
+  ) {
     if (!await test.step(step.name, () => step(site))) throw new Error(`${step.name} has failed`);
   }
 });
@@ -134,4 +136,30 @@ async function restore(site) {
 async function rollBack(site) {
   match(await site.lb.run("serf rollback -observe=0 shop"), /^Done: 2 ok\. Retained$/m);
   await expectVersion(site, "v1", "first");
+}
+
+/** Only web1 runs the blog. */
+async function restoreOnlyHost(site) {
+  const { lb, webs: [host] } = site;
+  await pack(lb, { Procfile: WEB, health: "", "index.html": "second blog" });
+  await lb.run(`${ROLLOUT} -retain -file=.env blog b2`);
+  await host.run("rm /root/serf-*.tar.gz");
+  await runBlock(host, "service", 'tar -czf "$BACKUP"');
+  await host.run(
+    `set -e; systemctl stop serf; serf app remove blog; serf app remove shop; apt-get purge -y serf
+    rm -rf /etc/serf /var/lib/serf /var/lib/serf-apps`,
+  );
+  await lb.run("rm -rf /var/lib/serf/snapshot.files; systemctl restart serf");
+  await runBlock(host, "install", "apt-get install ./serf_");
+  const backup = "BACKUP=$(ls serf-*.tar.gz)";
+  await runBlock(host, "service", "var/lib/serf/keyring.json &&", backup);
+  await host.run("serf app add blog && serf app add shop");
+  await lb.untilSucceeds(`serf doctor -format=json | grep -F "Restore an application's only host"`);
+  await expectVersion(site, "v1", "first");
+  await runBlock(host, "service", "var/lib/serf/snapshot.files", backup);
+  await lb.untilSucceeds("serf app status blog | grep -E 'web1 +b2 +ok +web +passing'");
+  equal(await host.run("busybox wget -qO- http://127.0.0.1:8081"), "second blog");
+  equal(await host.run("serf app run blog printenv DATABASE_PASSWORD"), "s3cret#1\n");
+  await expectVersion(site, "v1", "first");
+  await lb.untilSucceeds("! serf doctor -format=json | grep files-missing");
 }

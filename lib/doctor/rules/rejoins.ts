@@ -1,6 +1,7 @@
 /** Reports an agent that is alone after a restart, because it cannot reach any of the members in its snapshot. */
 import { shellCommand } from "../../base/shell_command.ts";
 import type { RejoinFault } from "../../report/report.ts";
+import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex } from "../report_index.ts";
 
@@ -21,7 +22,7 @@ export function rejoins(facts: ReportIndex): Finding[] {
       evidence: [error],
       advice:
         "The agent keeps trying. Check the network, and start the agents on those hosts. If they are gone for " +
-        `good, dismiss this warning on ${name}: ${dismissal(rejoinFault)}.`,
+        advise`good, dismiss this warning on ${name}: ` + `${dismissal(rejoinFault)}.`,
       members: [name],
     }];
   });

@@ -29,7 +29,8 @@ export function takenPortRemedy({ reports }: ReportIndex, { checks, run }: HostF
     culprit: "host",
     reasons: [],
     advice: advise`Find that program with \`ss -ltnp sport = :${String(port)}\` on ${names}, and stop it. ` +
-      "If it has a systemd unit, disable that too." + (run === undefined ? "" : " Then repeat the rollout."),
+      "If it has a systemd unit, disable that too." + (run === undefined ? "" : " Then repeat the rollout.") +
+      " If the program is a proxy for the application, add `-proxy` to the check's command instead, and reload the agent.",
   };
 }
 

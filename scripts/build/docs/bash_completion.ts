@@ -6,6 +6,7 @@ import { type CommandDoc, GENERATED } from "./command_docs.ts";
 const MACHINERY = `
 # Candidates that begin with $2, among the words of $1.
 _serf_words() {
+  # shellcheck disable=SC2207 # The bash on macOS has no mapfile.
   COMPREPLY=($(compgen -W "$1" -- "$2"))
 }
 
@@ -34,7 +35,7 @@ _serf_value() {
 }
 
 _serf() {
-  local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD - 1]} command= i
+  local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD - 1]} command='' i
   COMPREPLY=()
   # bash takes "-flag=value" for three words.
   if [[ $current == "=" ]]; then

@@ -64,3 +64,17 @@ Deno.test("doctor: a version that `prepare` has refused is a note, unless anothe
   match(remarks[0].text, /`deploy v2` was refused on b.*Roll out a fixed version/);
   deepEqual(examine(fleet("v2", { b })).findings.map(({ code }) => code), ["rollout-failed"]);
 });
+
+Deno.test("doctor: a taken port is blamed on the other program, even right after a release", () => {
+  const failing = (name, reason) => ({
+    ...{ name, reason, kind: "command", tags: { web: "80" }, status: "failing" },
+    ...{ sinceMs: NOW_MS - 50_000, delayMs: 0, runs: 9, failures: 9 },
+  });
+  const serviceChecks = [
+    failing("web", "status 404"),
+    failing("web address", "exit status 1: another program is listening on its port"),
+  ];
+  const { findings } = examine(fleet("v2", { b: { serviceChecks } }));
+  deepEqual(findings.map(({ members }) => members), [["b"]]);
+  match(findings[0].advice, /^Find that program with `ss -ltnp sport = :80` on b, .* add `-proxy`/);
+});
