@@ -6,6 +6,7 @@ import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
 import { attempt } from "../base/attempt.ts";
 import { NO_BYTES } from "../base/bytes.ts";
+import { mentionsFullDisk } from "../base/error_kinds.ts";
 import { errorText } from "../base/error_text.ts";
 import { MOUNT_TABLE_PATH, mountPointsIn } from "../base/mount_table.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -36,7 +37,6 @@ interface Work extends StepContext {
 
 /** How many characters to keep from the end of a command's output, to find the cause of a failure. */
 const TAIL_LENGTH_MAX = 1_000;
-const DISK_FULL = /no space left|quota exceeded|wrote only \d+ of/i;
 /** The summary lines that tar prints after an error. They don't identify the cause. */
 const TAR_SUMMARY =
   /Exiting with failure status|Error is not recoverable|Child (?:returned|died)|Skipping to next/;
@@ -107,7 +107,7 @@ async function receiveArchive(path: string, bytes: number, context: StepContext)
   } catch (error) {
     await removeTree(path, context);
     await caller.skipRest();
-    throw DISK_FULL.test(errorText(error)) ? new AppError(diskFullText(path)) : error;
+    throw mentionsFullDisk(errorText(error)) ? new AppError(diskFullText(path)) : error;
   }
 }
 
@@ -138,7 +138,7 @@ async function unpack(path: string, work: Work): Promise<void> {
   // restored that directory's permissions, which may be read-only.
   const tar = "LC_ALL=C tar --delay-directory-restore -xf archive -C app";
   await run("tar", `cd ${quote(path)} && mkdir app && ${tar} && rm archive`, work, (lines) => {
-    if (lines.some((line) => DISK_FULL.test(line))) return diskFullText(path);
+    if (lines.some(mentionsFullDisk)) return diskFullText(path);
     const missing = /(\w+): Cannot exec/.exec(lines.join("\n"))?.[1];
     if (missing !== undefined) {
       return `${missing} is not installed on this host. Install it, or compress with gzip`;

@@ -4,6 +4,7 @@
  */
 import { type Address, joinHostPort, parseIp, sameIp } from "../base/address.ts";
 import { attempt } from "../base/attempt.ts";
+import { isConnectionRefused } from "../base/error_kinds.ts";
 import { portsOf, type ServiceCopy } from "../base/service_copy.ts";
 import { isLoopback } from "../base/special_addresses.ts";
 import type { ClosedCopy } from "../report/service_checks.ts";
@@ -38,7 +39,7 @@ export async function findClosedCopies(
     if (checked === undefined || isAdvertised(checked.host)) return [];
     const faultAt = (host: string) => connectionFault({ host, port: checked.port }, CONNECT_MS, platform);
     // Also connect to the check's address, to rule out a service that exited after its last check.
-    const isClosed = (await faultAt(advertised.host)).includes("refused") &&
+    const isClosed = isConnectionRefused(await faultAt(advertised.host)) &&
       await faultAt(checked.host) === "";
     return isClosed ? [{ service, address: joinHostPort(advertised.host, checked.port) }] : [];
   };

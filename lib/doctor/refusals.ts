@@ -3,6 +3,7 @@
  * config options differ. The evidence comes from the agents' reports and error replies.
  */
 import { joinHostPort, parseIp } from "../base/address.ts";
+import { isEncryptionMismatch, isEncryptionMissing } from "../base/error_kinds.ts";
 import type { RefusalReason } from "../base/member_observer.ts";
 import { findCulprits } from "./culprits.ts";
 import type { AgentReport } from "../report/report.ts";
@@ -76,14 +77,14 @@ function reportedBy(
  * HashiCorp's agents send the same error texts.
  */
 function errorReplies(facts: ReportIndex): RefusedLink[] {
-  return facts.tests.filter(({ tcpError }) => /^remote error: .*crypt/i.test(tcpError)).map((
+  return facts.tests.filter(({ tcpError }) => isEncryptionMismatch(tcpError)).map((
     { from, to, tcpError },
   ) => ({
     by: to,
     from,
     address: facts.addressOf(from),
     isStranger: false,
-    reason: tcpError.includes("is not encrypted") ? "plain" : "key",
+    reason: isEncryptionMissing(tcpError) ? "plain" : "key",
     evidence: `${to} replied to a ping from ${from}: ${tcpError}.`,
   }));
 }

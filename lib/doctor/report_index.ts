@@ -2,6 +2,7 @@
 import { type Explanation, NOTHING_EXPLAINED, withExplanation } from "./conclusion.ts";
 import type { Facts } from "./finding.ts";
 import type { LinkState } from "./culprits.ts";
+import { isConnectionRefused } from "../base/error_kinds.ts";
 import { median } from "../base/median.ts";
 import { type PingedLink, pingedLinksOf } from "./pinged_links.ts";
 import type { AgentReport, LinkTest, MemberReport } from "../report/report.ts";
@@ -17,10 +18,6 @@ export interface TestedLink extends LinkTest {
   readonly from: string;
   /** The UDP ping's round-trip time or, if the ping was not answered, the median across all links. */
   readonly roundTripMs: number;
-}
-
-export function isRefused({ tcpError }: LinkTest): boolean {
-  return /refused/.test(tcpError);
 }
 
 /** True if the TCP ping went unanswered, or the UDP pings of at least one size did. */
@@ -121,7 +118,7 @@ export class ReportIndex {
 
   /** True if connections to the member's port are refused, meaning that the host is up but the agent is not running. */
   isRefusing(name: string): boolean {
-    return this.tests.some((test) => test.to === name && isRefused(test));
+    return this.tests.some((test) => test.to === name && isConnectionRefused(test.tcpError));
   }
 
   /** Returns the tests that are not yet explained and don't involve a faulty member. */

@@ -1,9 +1,9 @@
 /** Lists what a diagnosis was unable to check, so that "No problems found" does not give false confidence. */
-import { isRejected } from "./rules/link_results.ts";
 import { uncheckedEncryption } from "./rules/open_encryption.ts";
 import type { Diagnosis, Facts, Finding, Remark } from "./finding.ts";
 import type { AgentReport } from "../report/report.ts";
 import { stateIn } from "../report/service_state.ts";
+import { isRejectedByPeer } from "../base/error_kinds.ts";
 import { listNames } from "../base/human_text.ts";
 
 /** The first version that reports slow disks and failed reloads. */
@@ -25,7 +25,9 @@ export function overdueAgents(
   const explained = new Set([...findings, ...restarts].flatMap(({ members }) => members));
   if (findings.some(({ members }) => members.includes(self.name))) {
     // An overloaded agent can close a connection too, but it still answers over UDP.
-    for (const test of self.checks) if (isRejected(test) && test.udpMs === undefined) explained.add(test.to);
+    for (const test of self.checks) {
+      if (isRejectedByPeer(test.tcpError) && test.udpMs === undefined) explained.add(test.to);
+    }
   }
   const isAlive = (name: string) =>
     self.members.some((each) => each.name === name && each.status === "alive");

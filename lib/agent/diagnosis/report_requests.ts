@@ -1,6 +1,6 @@
 /** Sends the report requests for one diagnosis and records any errors. */
+import { isConnectionRefused } from "../../base/error_kinds.ts";
 import type { AgentReport, LinkTest } from "../../report/report.ts";
-import { isRefusal } from "../../doctor/rules/failed_requests.ts";
 import type { Peers } from "./peers.ts";
 
 export class ReportRequests {
@@ -43,7 +43,7 @@ export class ReportRequests {
    */
   async repeatRefused(tests: readonly LinkTest[]): Promise<void> {
     const unclear = tests.filter(({ to, tcpMs }) =>
-      tcpMs !== undefined && isRefusal(this.#errors.get(to)?.at(-1))
+      tcpMs !== undefined && isConnectionRefused(this.#errors.get(to)?.at(-1) ?? "")
     );
     await Promise.all(unclear.map(({ to }) => this.ask(to, [])));
   }

@@ -1,6 +1,7 @@
 /**
  * Implements `serf doctor -service`, which connects to a service's instances from this host, just as a client would.
  */
+import { isConnectionRefused } from "../../base/error_kinds.ts";
 import { advise } from "../../doctor/advice.ts";
 import type { Diagnosis, Finding } from "../../doctor/finding.ts";
 import type { MemberReport } from "../../report/report.ts";
@@ -68,7 +69,7 @@ function unreachableCopy(service: string, { member, address, port }: ListedCopy,
     severity: "warning",
     text: unreachableCopyText(service, member, `${address}:${port}`),
     evidence: [`From this host: ${fault}.`],
-    advice: fault.includes("refused")
+    advice: isConnectionRefused(fault)
       ? advise`Configure the service to listen on TCP port ${port!} of ${address}. If it already does, a firewall is rejecting the connections.`
       : advise`Open TCP port ${port!} in the firewalls between this host and ${member}. If it is already open, the service is overloaded or the route is broken.`,
     members: [member],

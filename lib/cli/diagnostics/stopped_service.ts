@@ -1,4 +1,5 @@
 /** Looks for a config error that keeps this host's systemd service from starting. */
+import { isPermissionDenied } from "../../base/error_kinds.ts";
 import {
   configDirectory,
   DEFAULT_CLUSTER,
@@ -22,6 +23,6 @@ export async function showConfigError({ flags, platform }: CommandContext<Platfo
   files.refusePipes();
   const fault = await findFirstFault([directory], platform);
   // The service's user may well have access where this user does not.
-  if (fault === undefined || /permission denied/i.test(fault.text)) return;
+  if (fault === undefined || isPermissionDenied(fault.text)) return;
   ui.err(`The service's configuration has an error: ${findingText(fault)}\n`);
 }

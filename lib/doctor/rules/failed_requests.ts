@@ -4,21 +4,13 @@ import { blaming, type Conclusion, membersOf } from "../conclusion.ts";
 import type { Finding } from "../finding.ts";
 import { linksWith } from "../pinged_links.ts";
 import { hasResent, isFaulty, type ReportIndex, type TestedLink } from "../report_index.ts";
+import { isConnectionRefused, isReadTimeout } from "../../base/error_kinds.ts";
 import { listNames } from "../../base/human_text.ts";
 import { answersLate } from "./late_answers.ts";
 import { overTcp } from "./link_results.ts";
 
 /** A report counts as failing after this many requests in a row have timed out. */
 export const TIMEOUTS_MIN = 3;
-
-/** True if the request connected, but timed out before the whole answer arrived. */
-export function isStalled(error: string): boolean {
-  return /^(?:read|i\/o).*timeout$/.test(error);
-}
-
-export function isRefusal(error: string | undefined): boolean {
-  return /refused/.test(error ?? "");
-}
 
 /** The members that this agent reached over TCP but whose report requests failed, each with its test and errors. */
 function failedRequests(facts: ReportIndex): { test: TestedLink; errors: readonly string[] }[] {
@@ -38,7 +30,7 @@ function failedRequests(facts: ReportIndex): { test: TestedLink; errors: readonl
 export function endedMeanwhile(facts: ReportIndex): Conclusion {
   const left = facts.self.members.filter(({ status }) => status === "left").map(({ name }) => name);
   const ended = failedRequests(facts).filter(({ test, errors }) =>
-    !left.includes(test.to) && isRefusal(errors.at(-1))
+    !left.includes(test.to) && isConnectionRefused(errors.at(-1) ?? "")
   );
   const findings = ended.map(({ test: { from, to }, errors }): Finding => ({
     code: "process-ended",
@@ -63,7 +55,7 @@ export function failingReports(facts: ReportIndex): Conclusion {
     !isFaulty(test) && !hasResent(test) && !answersLate(facts, test.to) &&
     linksWith(linksWith(facts.pingedLinks, test.from), test.to).every(({ lost }) => lost.length === 0);
   const names = failedRequests(facts).filter(({ test, errors }) =>
-    errors.length >= TIMEOUTS_MIN && errors.every(isStalled) && isSound(test)
+    errors.length >= TIMEOUTS_MIN && errors.every(isReadTimeout) && isSound(test)
   ).map(({ test }) => test.to).sort();
   // If no report at all arrives, the cause is probably the path to this host.
   if (names.length > 1 && facts.reports.length === 1) {

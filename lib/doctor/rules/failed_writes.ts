@@ -5,6 +5,7 @@ import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";
 import type { ReportIndex } from "../report_index.ts";
 import type { FailedWrite } from "../../report/slow_write.ts";
+import { isOutOfSpace } from "../../base/error_kinds.ts";
 import { durationText, listNames } from "../../base/human_text.ts";
 import { unexcusedChecks } from "./services.ts";
 
@@ -19,7 +20,7 @@ export function failedWrites(facts: ReportIndex): Finding[] {
     const writes = untoldWrites(report);
     if (writes.length === 0) return [];
     const errors = [...new Set(writes.map(({ error }) => error))];
-    const isForSpace = errors.every((error) => /space|quota/.test(error));
+    const isForSpace = errors.every(isOutOfSpace);
     if (isForSpace && isToldAsCause(facts, report) && !writes.some(({ isUnused }) => isUnused)) return [];
     const remedy = isForSpace
       ? "Free up space on that disk."

@@ -9,12 +9,6 @@ import { durationText, listNames } from "../../base/human_text.ts";
 export const overUdp = ({ udpMs }: TestedLink): boolean => udpMs !== undefined;
 export const overTcp = ({ tcpMs }: TestedLink): boolean => tcpMs !== undefined;
 export const overAny = (test: TestedLink): boolean => overUdp(test) || overTcp(test);
-/** True if the peer accepted the TCP connection, then closed it or sent something other than an ack. */
-export const isRejected = ({ tcpError }: Pick<TestedLink, "tcpError">): boolean =>
-  /EOF$|reset by peer|broken pipe|^remote error|^Unexpected msgType|crypt/.test(tcpError);
-/** True if the host accepted the TCP connection but never replied. */
-export const isUnanswered = (test: TestedLink): boolean =>
-  /^(read|i\/o)/.test(test.tcpError) && !isRejected(test);
 
 export function stuckProcess(facts: ReportIndex, name: string, evidence: readonly string[]): Finding {
   return {
@@ -42,9 +36,4 @@ export function testEvidence(facts: ReportIndex, name: string, by?: string): str
   });
   return Array.from(byResult, ([result, tests]) => `${listNames(tests.map(({ from }) => from))} ${result}`)
     .slice(0, 3);
-}
-
-/** True if the TCP ping timed out. */
-export function hasTimedOut({ tcpError }: TestedLink): boolean {
-  return tcpError.includes("i/o timeout");
 }

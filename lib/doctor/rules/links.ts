@@ -4,9 +4,10 @@ import { advise } from "../advice.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { type Culprits, findCulprits, findOneWayCulprits, type LinkState } from "../culprits.ts";
 import type { Finding } from "../finding.ts";
-import { hasTimedOut, isUnanswered, overTcp, overUdp, stuckProcess, testEvidence } from "./link_results.ts";
+import { overTcp, overUdp, stuckProcess, testEvidence } from "./link_results.ts";
 import { FILES_ADVICE } from "./local_faults.ts";
 import { silentByChance, timedOutByChance } from "./silence.ts";
+import { isTimeout, isUnanswered } from "../../base/error_kinds.ts";
 import { median } from "../../base/median.ts";
 import { listNames, portOf } from "../../base/human_text.ts";
 
@@ -64,7 +65,7 @@ function receivesOnlyReplies(facts: ReportIndex, name: string): boolean {
   // Empty if the host never received the request for its report.
   const own = facts.tests.filter(({ from }) => from === name);
   return !facts.explained.lossyMembers.has(name) && tests.some(overUdp) && !tests.every(overUdp) &&
-    tests.every((test) => !overTcp(test) && hasTimedOut(test)) &&
+    tests.every((test) => !overTcp(test) && isTimeout(test.tcpError)) &&
     (own.length === 0 || own.some(({ tcpMs }) => tcpMs !== undefined));
 }
 
@@ -111,7 +112,7 @@ export function blockedTcp(facts: ReportIndex): Conclusion {
   const connectedMs = median(facts.tests.filter(overTcp).map(({ roundTripMs }) => roundTripMs));
   const isTooSlow = ({ to, udpMs = slow.get(to) ?? 0 }: TestedLink) =>
     udpMs >= Math.max(TCP_ROUND_TRIP_MS_MAX, EVENNESS * connectedMs);
-  const isOk = (test: TestedLink) => overTcp(test) || hasTimedOut(test) && isTooSlow(test);
+  const isOk = (test: TestedLink) => overTcp(test) || isTimeout(test.tcpError) && isTooSlow(test);
   const links = facts.steadyTests(isOk).map((test) => ({
     from: test.from,
     to: test.to,
@@ -123,7 +124,7 @@ export function blockedTcp(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
   const accepting = new Set(tests.filter(overTcp).map(({ to }) => to));
   const opening = new Set(
-    tests.filter((test) => overTcp(test) || isUnanswered(test)).map(({ from }) => from),
+    tests.filter((test) => overTcp(test) || isUnanswered(test.tcpError)).map(({ from }) => from),
   );
   const without = (names: Culprits, good: ReadonlySet<string>) =>
     new Map([...names].filter(([name]) => !good.has(name)));
@@ -133,7 +134,7 @@ export function blockedTcp(facts: ReportIndex): Conclusion {
   // A link is not reported as blocked if the host accepted the connection, or if packet loss can explain the timeout.
   const mayBeOpen = ({ from, to }: LinkState) =>
     facts.tests.some((test) =>
-      test.from === from && test.to === to && (isUnanswered(test) || timedOutByChance(facts, test))
+      test.from === from && test.to === to && (isUnanswered(test.tcpError) || timedOutByChance(facts, test))
     );
   return {
     findings: [
@@ -149,8 +150,10 @@ function acceptsNoTcp(facts: ReportIndex, name: string, canConnect: boolean): Fi
   const tests = facts.tests.filter(({ to }) => to === name);
   // If most agents get a prompt answer over UDP, the process is running.
   const prompt = tests.filter(({ udpMs = Infinity }) => udpMs < PROMPT_MS);
-  if (tests.every(isUnanswered) && prompt.length > tests.length / 2) return noFiles(facts, name);
-  return tests.some(isUnanswered)
+  if (tests.every((test) => isUnanswered(test.tcpError)) && prompt.length > tests.length / 2) {
+    return noFiles(facts, name);
+  }
+  return tests.some((test) => isUnanswered(test.tcpError))
     ? stuckProcess(facts, name, testEvidence(facts, name))
     : closedForTcp(facts, name, canConnect);
 }

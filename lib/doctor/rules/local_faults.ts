@@ -5,6 +5,7 @@
 import type { Conclusion } from "../conclusion.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import type { FindingCode } from "../finding.ts";
+import { isNetworkUnreachable, isOutOfFileDescriptors } from "../../base/error_kinds.ts";
 import { listNames } from "../../base/human_text.ts";
 
 export const FILES_ADVICE =
@@ -12,23 +13,21 @@ export const FILES_ADVICE =
 
 interface LocalFault {
   readonly code: FindingCode;
-  readonly pattern: RegExp;
+  readonly matches: (error: string) => boolean;
   readonly text: (host: string, peers: string) => string;
   readonly advice: string;
 }
 
-const NO_ROUTE = /network is unreachable/i;
-
 const FAULTS: readonly LocalFault[] = [
   {
     code: "files-exhausted",
-    pattern: /too many open files/i,
+    matches: isOutOfFileDescriptors,
     text: (host) => `The agent on ${host} has no file descriptors left, so it cannot open connections.`,
     advice: FILES_ADVICE,
   },
   {
     code: "route-missing",
-    pattern: NO_ROUTE,
+    matches: isNetworkUnreachable,
     text: (host, peers) => `${host} has no route to ${peers}: its network is unreachable.`,
     advice:
       "Fix the netmask or the routes on that host: `ip address`, `ip route`. If only one member cannot be reached, first " +
@@ -40,7 +39,7 @@ const FAULTS: readonly LocalFault[] = [
 export function localFaults(facts: ReportIndex): Conclusion {
   const nowhere = membersWithoutRoute(facts);
   const hosts = FAULTS.flatMap((fault) => {
-    const failed = facts.tests.filter(({ to, tcpError }) => fault.pattern.test(tcpError) && !nowhere.has(to));
+    const failed = facts.tests.filter(({ to, tcpError }) => fault.matches(tcpError) && !nowhere.has(to));
     return Array.from(Map.groupBy(failed, ({ from }) => from), ([name, tests]) => ({ fault, name, tests }));
   });
   const cutOff = hosts.filter(({ fault, name, tests }) =>
@@ -64,7 +63,7 @@ function membersWithoutRoute({ tests }: ReportIndex): ReadonlySet<string> {
   const reached = new Set(
     tests.filter(({ udpMs, tcpMs }) => udpMs !== undefined || tcpMs !== undefined).map(({ to }) => to),
   );
-  const failed = tests.filter(({ to, tcpError }) => NO_ROUTE.test(tcpError) && !reached.has(to));
+  const failed = tests.filter(({ to, tcpError }) => isNetworkUnreachable(tcpError) && !reached.has(to));
   const agents = Map.groupBy(failed, ({ to }) => to);
   return new Set([...agents].filter(([, { length }]) => length > 1).map(([name]) => name));
 }

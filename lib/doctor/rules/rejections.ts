@@ -3,8 +3,9 @@ import { type Conclusion, membersOf } from "../conclusion.ts";
 import { advise } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
+import { isRejectedByPeer } from "../../base/error_kinds.ts";
 import { listNames } from "../../base/human_text.ts";
-import { isRejected, overAny, overTcp, overUdp, testEvidence } from "./link_results.ts";
+import { overAny, overTcp, overUdp, testEvidence } from "./link_results.ts";
 
 /**
  * Closing a connection is a form of reply, so later rules, which look for firewalls and stopped processes, ignore these
@@ -12,7 +13,7 @@ import { isRejected, overAny, overTcp, overUdp, testEvidence } from "./link_resu
  */
 export function rejections(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
-  const rejected = tests.filter(isRejected);
+  const rejected = tests.filter((test) => isRejectedByPeer(test.tcpError));
   // An agent with too many connections closes some of them. That is a problem only if it accepts none.
   const lasting = rejected.filter((test) =>
     !overUdp(test) || !tests.some((other) => other.to === test.to && overTcp(other))

@@ -1,8 +1,9 @@
 /** Decides whether a connectivity test failed because the link is blocked, or may have failed by chance. */
+import { isTimeout } from "../../base/error_kinds.ts";
 import type { ReportIndex, TestedLink } from "../report_index.ts";
 import { leastAgeS, linksByMember, linksWith, type PingedLink } from "../pinged_links.ts";
 import { lateMembers } from "./late_answers.ts";
-import { hasTimedOut, overUdp } from "./link_results.ts";
+import { overUdp } from "./link_results.ts";
 
 /** An observation is attributed to chance only if its probability is at least this high. */
 export const CHANCE_MIN = 0.0001;
@@ -47,7 +48,7 @@ export function silentByChance(facts: ReportIndex): ReadonlySet<TestedLink> {
 
 /** True if a TCP connection timed out on a link where UDP works but pings were lost recently. */
 export function timedOutByChance(facts: ReportIndex, test: TestedLink): boolean {
-  if (!overUdp(test) || !hasTimedOut(test)) return false;
+  if (!overUdp(test) || !isTimeout(test.tcpError)) return false;
   const between = linksWith(linksWith(facts.pingedLinks, test.from), test.to);
   return between.some(({ lost }) => leastAgeS(lost) < RECENT_S);
 }

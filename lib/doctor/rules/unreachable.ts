@@ -3,9 +3,10 @@ import { blaming, type Conclusion } from "../conclusion.ts";
 import { advise, removalAdvice, terminationAdvice } from "../advice.ts";
 import type { Finding } from "../finding.ts";
 import type { AgentReport } from "../../report/report.ts";
-import { isRefused, type ReportIndex } from "../report_index.ts";
+import type { ReportIndex } from "../report_index.ts";
+import { isConnectionRefused, isUnanswered } from "../../base/error_kinds.ts";
 import { durationText, listNames, portOf } from "../../base/human_text.ts";
-import { isUnanswered, overAny, stuckProcess, testEvidence } from "./link_results.ts";
+import { overAny, stuckProcess, testEvidence } from "./link_results.ts";
 
 /** In a network partition, the members on the other side are declared failed within this time of each other. */
 const TOGETHER_MS = 30_000;
@@ -16,7 +17,9 @@ export function unreachable(facts: ReportIndex): Conclusion {
   const tests = facts.unexplainedTests();
   const targets = [...new Set(tests.map(({ to }) => to))];
   const silent = targets.filter((name) => !tests.some((test) => test.to === name && overAny(test)));
-  const ended = silent.filter((name) => tests.some((test) => test.to === name && isRefused(test)));
+  const ended = silent.filter((name) =>
+    tests.some((test) => test.to === name && isConnectionRefused(test.tcpError))
+  );
   const reached = targets.filter((name) => !silent.includes(name) && name !== self.name);
   // If this host cannot reach anyone, the problem is probably local, so don't blame other members.
   const known = reached.length === 0
@@ -42,7 +45,7 @@ export function unreachable(facts: ReportIndex): Conclusion {
 /** True if the host accepted connections or its own pings arrive, which rules out a network partition. */
 function hasOwnCause(facts: ReportIndex, name: string): boolean {
   return facts.hearersOf(name).length > 0 ||
-    facts.tests.some((test) => test.to === name && isUnanswered(test));
+    facts.tests.some((test) => test.to === name && isUnanswered(test.tcpError));
 }
 
 /** A network partition makes all members behind it fail at once. Failures at different times have different causes. */
@@ -128,7 +131,7 @@ function lostHost(facts: ReportIndex, name: string): Finding {
   const host = facts.describe(name);
   const port = portOf(facts.addressOf(name));
   // A host that accepts connections receives packets, so its firewall is not the cause.
-  const isStuck = facts.tests.some((test) => test.to === name && isUnanswered(test));
+  const isStuck = facts.tests.some((test) => test.to === name && isUnanswered(test.tcpError));
   if (hearers.length > 0 && !isStuck) {
     return {
       code: "inbound-blocked",
