@@ -19,6 +19,9 @@ export type OptionType =
   | "checks"
   | "map";
 
+/** The oldest version of HashiCorp's agent that options are compared with. */
+export const OLDEST_HASHICORP_VERSION = "0.9.4";
+
 /** Describes one agent option. See agent_options.ts for the full list. */
 export interface AgentOption {
   /** The config file key. A dot indicates nesting, as in `mdns.interface`. Undefined for flag-only options. */
@@ -41,9 +44,9 @@ export interface AgentOption {
   readonly secret?: true;
   /**
    * The version of HashiCorp's agent that introduced this option, or false if only this implementation has the option.
-   * Omitted if the option already existed in 0.9.4.
+   * Older options use {@linkcode OLDEST_HASHICORP_VERSION}. `serf validate -rollback` relies on this field.
    */
-  readonly since?: string | false;
+  readonly since: string | false;
   /**
    * The help text. For flags, this text appears in `serf agent -h`, so refer to other options by their flag names where
    * possible.

@@ -8,13 +8,14 @@ import { SERF_DEFAULTS } from "../../serf/option_defaults.ts";
 import { type AgentOption, option } from "./agent_option.ts";
 import { ACCESS } from "./access_options.ts";
 import { DNS } from "./dns_options.ts";
+import { ENCRYPTION } from "./encryption_options.ts";
 import { JOINING } from "./joining_options.ts";
 import { OBSERVING } from "./observing_options.ts";
 import { PACKET_SIZE_MAX, PACKET_SIZE_MIN } from "../../base/packet_sizes.ts";
 
 const NODE = {
   nodeName: option(
-    { key: "node_name", flag: "node", hint: "=hostname", type: "text" },
+    { key: "node_name", flag: "node", hint: "=hostname", type: "text", since: "0.9.4" },
     "The name of this node. It must be unique in the cluster. The default is the hostname.",
   ),
   cluster: option(
@@ -26,13 +27,20 @@ const NODE = {
       "keys.",
   ),
   tags: option(
-    { key: "tags", flag: "tag", hint: " key=value", type: "map", reload: true },
+    { key: "tags", flag: "tag", hint: " key=value", type: "map", reload: true, since: "0.9.4" },
     "A tag that describes this node, for example its role or datacenter. Tags are visible to all members, " +
       "and 'serf members' and 'serf query' can select nodes by tag. A node's tags are limited to 512 bytes " +
       "in total.",
   ),
   tagsFile: option(
-    { key: "tags_file", flag: "tags-file", hint: "=/path/to/file", type: "text", values: "file" },
+    {
+      key: "tags_file",
+      flag: "tags-file",
+      hint: "=/path/to/file",
+      type: "text",
+      values: "file",
+      since: "0.9.4",
+    },
     'A file that stores the tags as JSON, such as \'{"role": "web"}\'. The agent reads the file at ' +
       "startup, and 'serf tags' updates or creates it. You can't combine this option with -tag or -role.",
   ),
@@ -42,24 +50,24 @@ const NODE = {
       "connection or runs a command. The agent publishes a check's tags only while the check passes.",
   ),
   role: option(
-    { key: "role", flag: "role", hint: "=foo", type: "text", reload: true },
+    { key: "role", flag: "role", hint: "=foo", type: "text", reload: true, since: "0.9.4" },
     "The role of this node. Deprecated: use '-tag role=foo'.",
   ),
 };
 
 const NETWORK = {
   bind: option(
-    { key: "bind", flag: "bind", hint: "=0.0.0.0:7946", type: "text", default: "0.0.0.0" },
+    { key: "bind", flag: "bind", hint: "=0.0.0.0:7946", type: "text", default: "0.0.0.0", since: "0.9.4" },
     "The address where the agent listens for UDP and TCP traffic from other agents. The default port is " +
       "7946. Write an IPv6 address as [::1] or [::1]:7946.",
   ),
   interfaceName: option(
-    { key: "interface", flag: "iface", type: "text" },
+    { key: "interface", flag: "iface", type: "text", since: "0.9.4" },
     "The network interface to listen on. Use this option if you know the interface's name but not its " +
       "address. If you also set -bind, the bind address must belong to this interface.",
   ),
   advertise: option(
-    { key: "advertise", flag: "advertise", hint: "=0.0.0.0", type: "text" },
+    { key: "advertise", flag: "advertise", hint: "=0.0.0.0", type: "text", since: "0.9.4" },
     "The address that other members use to reach this node, such as 10.0.0.5 or 10.0.0.5:7946. Set it if " +
       "they can't reach the default address, for example because of NAT. The default is the -bind address. " +
       "If that address is 0.0.0.0, the agent chooses one of this host's private addresses, preferring the " +
@@ -67,13 +75,20 @@ const NETWORK = {
       "The port defaults to the -bind port if the address belongs to this host, and to 7946 otherwise.",
   ),
   rpcAddr: option(
-    { key: "rpc_addr", flag: "rpc-addr", hint: "=127.0.0.1:7373", type: "text", default: "127.0.0.1:7373" },
+    {
+      key: "rpc_addr",
+      flag: "rpc-addr",
+      hint: "=127.0.0.1:7373",
+      type: "text",
+      default: "127.0.0.1:7373",
+      since: "0.9.4",
+    },
     "The address where the agent listens for commands such as 'serf members'. Write 'host:port', or " +
       "'unix:/path/to/socket' for a Unix socket. If you change the address, use -rpc-addr or SERF_RPC_ADDR " +
       "to pass it to those commands. 'serf agent' itself ignores SERF_RPC_ADDR.",
   ),
   rpcAuth: option(
-    { key: "rpc_auth", type: "text", reload: true, secret: true },
+    { key: "rpc_auth", type: "text", reload: true, secret: true, since: "0.9.4" },
     "The token that clients must send. It grants access to every command. If you set neither a token nor " +
       "'token_dir', any client that can reach 'rpc_addr' can run every command. The token is sent " +
       "unencrypted over TCP, so set 'rpc_addr' to a loopback address or a Unix socket. To connect from " +
@@ -107,13 +122,14 @@ const NETWORK = {
       type: "text",
       default: "lan",
       values: ["lan", "wan", "local"],
+      since: "0.9.4",
     },
     "Controls how often members exchange messages (gossip) and how quickly they detect failures. Use 'lan' " +
       "on a local network, 'wan' over the Internet, and 'local' for tests on one machine. The default is " +
       "'lan'.",
   ),
   protocol: option(
-    { key: "protocol", flag: "protocol", hint: "=n", type: "positive", default: 5 },
+    { key: "protocol", flag: "protocol", hint: "=n", type: "positive", default: 5, since: "0.9.4" },
     "The Serf protocol version, from 2 to 5. The default is the latest. Use a lower version only while you " +
       "are upgrading a cluster from an old release.",
   ),
@@ -139,7 +155,7 @@ const NETWORK = {
       "few seconds longer.",
   ),
   disableCompression: option(
-    { flag: "disable-compression", type: "bool" },
+    { flag: "disable-compression", type: "bool", since: "0.9.4" },
     "Do not compress messages to other agents.",
   ),
 };
@@ -175,45 +191,27 @@ const TIMINGS = {
   ),
 };
 
-const ENCRYPTION = {
-  encryptKey: option(
-    { key: "encrypt_key", flag: "encrypt", hint: "=foo", type: "text", secret: true },
-    "The key that encrypts traffic between agents: 16, 24 or 32 bytes, encoded in base64. All members need " +
-      "the same key, which you can generate with 'serf keygen'. Every user on the host can see this flag's " +
-      "value. It is safer to use -keyring-file, or to set 'encrypt_key' in a config file.",
-  ),
-  encryptKeyFile: option(
-    { key: "encrypt_key_file", type: "text", since: false },
-    "A file that contains the value for 'encrypt_key'. By default, the agent uses the systemd credential " +
-      "named 'encrypt_key', if the service has one.",
-  ),
-  keyringFile: option(
-    { key: "keyring_file", flag: "keyring-file", type: "text", values: "file" },
-    "A file that stores the encryption keys as a JSON array, with the primary key first: " +
-      '\'["KEY1", "KEY2"]\'. Create the file before you start the agent. The agent reads it at startup, ' +
-      "and 'serf keys' updates it. You can't combine this option with -encrypt.",
-  ),
-  encryptVerifyIncoming: option(
-    { key: "encrypt_verify_incoming", type: "bool", default: true, reload: true, since: false },
-    "If false, the agent accepts unencrypted messages even though it has a key. Set this to false only " +
-      "while enabling encryption on a running cluster.",
-  ),
-  encryptVerifyOutgoing: option(
-    { key: "encrypt_verify_outgoing", type: "bool", default: true, reload: true, since: false },
-    "If false, the agent sends unencrypted messages even though it has a key. Set this to false only while " +
-      "enabling encryption on a running cluster.",
-  ),
-};
-
 // Keep the duration options below in this order, so that errors match those from HashiCorp's agent. If a file has
 // several invalid durations, decodeConfig() reports only the one that comes first in this table.
 const MEMBERS = {
   reconnectIntervalMs: option(
-    { key: "reconnect_interval", type: "duration", default: SERF_DEFAULTS.reconnectIntervalMs, reload: true },
+    {
+      key: "reconnect_interval",
+      type: "duration",
+      default: SERF_DEFAULTS.reconnectIntervalMs,
+      reload: true,
+      since: "0.9.4",
+    },
     "The time between attempts to reconnect to failed members. Each attempt contacts one member.",
   ),
   reconnectTimeoutMs: option(
-    { key: "reconnect_timeout", type: "duration", default: SERF_DEFAULTS.reconnectTimeoutMs, reload: true },
+    {
+      key: "reconnect_timeout",
+      type: "duration",
+      default: SERF_DEFAULTS.reconnectTimeoutMs,
+      reload: true,
+      since: "0.9.4",
+    },
     "How long a failed member stays in the member list. After that, the agent removes the member and " +
       "stops trying to reconnect to it.",
   ),
@@ -224,11 +222,17 @@ const MEMBERS = {
       "own configuration.",
   ),
   tombstoneTimeoutMs: option(
-    { key: "tombstone_timeout", type: "duration", default: SERF_DEFAULTS.tombstoneTimeoutMs, reload: true },
+    {
+      key: "tombstone_timeout",
+      type: "duration",
+      default: SERF_DEFAULTS.tombstoneTimeoutMs,
+      reload: true,
+      since: "0.9.4",
+    },
     "How long a member stays in the member list after it leaves the cluster.",
   ),
   disableNameResolution: option(
-    { key: "disable_name_resolution", type: "bool", reload: true },
+    { key: "disable_name_resolution", type: "bool", reload: true, since: "0.9.4" },
     "Keep this agent running even if another node has the same name. By default, the members vote on which " +
       "of the two nodes must shut down. Despite its name, this option has nothing to do with DNS.",
   ),
@@ -236,12 +240,12 @@ const MEMBERS = {
 
 const LEAVING = {
   leaveOnTerminate: option(
-    { key: "leave_on_terminate", type: "bool", reload: true },
+    { key: "leave_on_terminate", type: "bool", reload: true, since: "0.9.4" },
     "Leave the cluster gracefully on SIGTERM. By default, the agent exits immediately, and the other " +
       "members report it as failed.",
   ),
   skipLeaveOnInterrupt: option(
-    { key: "skip_leave_on_interrupt", type: "bool", reload: true },
+    { key: "skip_leave_on_interrupt", type: "bool", reload: true, since: "0.9.4" },
     "Exit immediately on SIGINT (Ctrl-C). By default, the agent leaves the cluster first.",
   ),
   broadcastTimeoutMs: option(
@@ -252,12 +256,20 @@ const LEAVING = {
       type: "duration",
       default: SERF_DEFAULTS.broadcastTimeoutMs,
       reload: true,
+      since: "0.9.4",
     },
     "The maximum time to wait for a change to be sent to other members. The timeout applies when the agent " +
       "leaves, and when you run 'serf force-leave' or 'serf tags'. The minimum is 1s.",
   ),
   snapshotPath: option(
-    { key: "snapshot_path", flag: "snapshot", hint: "=path/to/file", type: "text", values: "file" },
+    {
+      key: "snapshot_path",
+      flag: "snapshot",
+      hint: "=path/to/file",
+      type: "text",
+      values: "file",
+      since: "0.9.4",
+    },
     "A file where the agent records which members are alive and when the latest events occurred. After a " +
       "restart, the agent rejoins those members, unless it had left the cluster (see -rejoin). The file " +
       "also keeps handlers from running again for old events.",
@@ -275,7 +287,7 @@ const LEAVING = {
       "most 2 MB. Without this option, the agent loses its history when it stops.",
   ),
   rejoinAfterLeave: option(
-    { key: "rejoin_after_leave", flag: "rejoin", type: "bool" },
+    { key: "rejoin_after_leave", flag: "rejoin", type: "bool", since: "0.9.4" },
     "At startup, rejoin the members listed in the snapshot, even if this node had left the cluster. " +
       "Requires -snapshot.",
   ),
@@ -283,7 +295,14 @@ const LEAVING = {
 
 const EVENTS = {
   eventHandlers: option(
-    { key: "event_handlers", flag: "event-handler", hint: "=foo", type: "handlers", reload: true },
+    {
+      key: "event_handlers",
+      flag: "event-handler",
+      hint: "=foo",
+      type: "handlers",
+      reload: true,
+      since: "0.9.4",
+    },
     "A command to run when events arrive. Write it as '[FILTERS=]COMMAND', for example " +
       "'user:deploy=/opt/deploy.sh'. FILTERS is a comma-separated list of 'member-join', 'member-leave', " +
       "'member-failed', 'member-update', 'member-reap', 'user', 'user:NAME', 'query', 'query:NAME' or '*'. " +
@@ -299,6 +318,7 @@ const EVENTS = {
       unit: "bytes",
       default: SERF_DEFAULTS.userEventBytesMax,
       reload: true,
+      since: "0.9.4",
     },
     "The maximum size of a user event that this agent sends, including its name and payload. You can " +
       "raise the limit to 9216. Events larger than about 1300 bytes are sent to every member over TCP.",
@@ -333,6 +353,7 @@ const EVENTS = {
       unit: "bytes",
       default: SERF_DEFAULTS.queryBytesMax,
       reload: true,
+      since: "0.9.4",
     },
     "The maximum size of a query that this agent sends. You can raise the limit to 61440. Queries larger " +
       "than about 1300 bytes are sent to every member over TCP.",
@@ -344,6 +365,7 @@ const EVENTS = {
       unit: "bytes",
       default: SERF_DEFAULTS.responseBytesMax,
       reload: true,
+      since: "0.9.4",
     },
     "The maximum size of a query response that this agent sends over UDP. Larger responses, up to 60 KiB, " +
       "are sent over TCP. HashiCorp's agents can't receive responses over TCP, so raise the limit if they " +
@@ -354,11 +376,11 @@ const EVENTS = {
 /** Options that the agent accepts, but does not use. */
 export const WITHOUT_EFFECT = {
   disableCoordinates: option(
-    { key: "disable_coordinates", type: "bool" },
+    { key: "disable_coordinates", type: "bool", since: "0.9.4" },
     "Has no effect. The agent always computes network coordinates.",
   ),
   enableCompression: option(
-    { key: "enable_compression", type: "bool" },
+    { key: "enable_compression", type: "bool", since: "0.9.4" },
     "Has no effect. To turn off compression, use -disable-compression.",
   ),
   validateNodeNames: option({ key: "validate_node_names", type: "bool", since: "0.10.1" }, "Has no effect."),

@@ -3,16 +3,16 @@ import { option } from "./agent_option.ts";
 
 export const JOINING = {
   startJoin: option(
-    { key: "start_join", flag: "join", hint: "=addr", type: "list" },
+    { key: "start_join", flag: "join", hint: "=addr", type: "list", since: "0.9.4" },
     "The IP address or DNS name of a member to join at startup, such as 10.0.0.1 or web1.example.com:7946. " +
       "If the agent can't join any member, it exits.",
   ),
   replayOnJoin: option(
-    { key: "replay_on_join", flag: "replay", type: "bool" },
+    { key: "replay_on_join", flag: "replay", type: "bool", since: "0.9.4" },
     "Also run event handlers for recent user events (see 'serf event') that were sent before this node joined.",
   ),
   retryJoin: option(
-    { key: "retry_join", flag: "retry-join", hint: "=addr", type: "list" },
+    { key: "retry_join", flag: "retry-join", hint: "=addr", type: "list", since: "0.9.4" },
     "Works like -join, except that the agent keeps running and retries until it has joined. Use this " +
       "option if all your hosts might boot at the same time. An address can be a DNS name, including an " +
       "SRV name such as '_serf._tcp.example.com'. On each attempt, the agent resolves the name again and " +
@@ -38,6 +38,7 @@ export const JOINING = {
     hint: "=30s",
     type: "duration",
     default: 30_000,
+    since: "0.9.4",
   }, "The time between -retry-join attempts. The minimum is 1s."),
   retryMaxAttempts: option({
     key: "retry_max_attempts",
@@ -45,6 +46,7 @@ export const JOINING = {
     hint: "=0",
     type: "int",
     unit: "retries",
+    since: "0.9.4",
   }, "The retry limit for -retry-join. If every attempt fails, the agent exits. 0 means no limit."),
   preferFamily: option(
     { key: "prefer_family", type: "text", since: false },
@@ -52,7 +54,7 @@ export const JOINING = {
       "family, the agent contacts only those. By default, it contacts all addresses.",
   ),
   discover: option(
-    { key: "discover", flag: "discover", hint: "=cluster", type: "text" },
+    { key: "discover", flag: "discover", hint: "=cluster", type: "text", since: "0.9.4" },
     "A name for the cluster. Agents with the same cluster name use mDNS to find and join each other on the " +
       "local network.",
   ),

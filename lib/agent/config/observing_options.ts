@@ -10,6 +10,7 @@ export const OBSERVING = {
     default: "INFO",
     values: ["trace", "debug", "info", "warn", "err"],
     reload: true,
+    since: "0.9.4",
   }, "The lowest level to log: trace, debug, info, warn or err."),
   logFormat: option(
     { key: "log_format", type: "text", default: "text", since: false },
@@ -17,19 +18,19 @@ export const OBSERVING = {
       "fields 'time', 'level' and 'message'.",
   ),
   enableSyslog: option(
-    { key: "enable_syslog", flag: "syslog", type: "bool" },
+    { key: "enable_syslog", flag: "syslog", type: "bool", since: "0.9.4" },
     "Also send the log to syslog.",
   ),
   syslogFacility: option(
-    { key: "syslog_facility", type: "text", default: "LOCAL0" },
+    { key: "syslog_facility", type: "text", default: "LOCAL0", since: "0.9.4" },
     "The syslog facility, such as 'DAEMON' or one of 'LOCAL0' through 'LOCAL7'.",
   ),
   statsiteAddr: option(
-    { key: "statsite_addr", type: "text" },
+    { key: "statsite_addr", type: "text", since: "0.9.4" },
     "The 'host:port' of a statsite server. The agent sends its metrics to this server over TCP.",
   ),
   statsdAddr: option(
-    { key: "statsd_addr", type: "text" },
+    { key: "statsd_addr", type: "text", since: "0.9.4" },
     "The 'host:port' of a statsd server. The agent sends its metrics to this server over UDP.",
   ),
   diagnosisIntervalMs: option(

@@ -1,5 +1,5 @@
 /** Warns about options that HashiCorp's Serf would ignore or reject, for users who may want to switch back to it. */
-import type { AgentOption } from "../../agent/config/agent_option.ts";
+import { type AgentOption, OLDEST_HASHICORP_VERSION } from "../../agent/config/agent_option.ts";
 import { AGENT_OPTIONS, type OptionField } from "../../agent/config/agent_options.ts";
 import { SRV_NAME } from "../../agent/resolver.ts";
 import { unixPath } from "../../base/host_port.ts";
@@ -35,8 +35,9 @@ export function findRollbackFault(setting: Setting, settings: readonly Setting[]
   if (field === "retryJoin" && SRV_NAME.test(`${value}`)) {
     return "HashiCorp's agent cannot resolve this name. Replace it with addresses before a rollback";
   }
-  if (!file.endsWith(".json") || since === undefined && !hasOwnForm(field, value)) return undefined;
-  const versions = typeof since === "string" ? ` before ${since}` : "";
+  const isInAllVersions = since === OLDEST_HASHICORP_VERSION;
+  if (!file.endsWith(".json") || isInAllVersions && !hasOwnForm(field, value)) return undefined;
+  const versions = since === false || isInAllVersions ? "" : ` before ${since}`;
   const cure = protectionCure(setting, settings) ?? "Remove it before a rollback";
   return `HashiCorp's agent${versions} will not start with this setting. ${cure}`;
 }

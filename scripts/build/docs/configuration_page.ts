@@ -1,5 +1,9 @@
 /** Generates docs/configuration.md from the agent's table of options. */
-import type { AgentOption, OptionType } from "../../../lib/agent/config/agent_option.ts";
+import {
+  type AgentOption,
+  OLDEST_HASHICORP_VERSION,
+  type OptionType,
+} from "../../../lib/agent/config/agent_option.ts";
 import { OPTION_GROUPS } from "../../../lib/agent/config/agent_options.ts";
 import { formatGoDuration } from "../../../lib/base/go_duration.ts";
 import { HANDLER_KEYS } from "../../../lib/agent/config/handler_spec.ts";
@@ -138,7 +142,9 @@ function entry(field: string, option: AgentOption): string {
     ...(option.range === undefined ? [] : [`Range: ${option.range.join(" to ")}`]),
     ...(flag === undefined || key === undefined ? [] : [`Flag: \`-${flag}\``]),
     ...(reload ? ["Reload: yes"] : []),
-    ...(since === undefined ? [] : [`HashiCorp's Serf: ${since === false ? "no" : `since ${since}`}`]),
+    ...(since === OLDEST_HASHICORP_VERSION
+      ? []
+      : [`HashiCorp's Serf: ${since === false ? "no" : `since ${since}`}`]),
   ];
   const texts = [`### \`${nameOf(option)}\``, about, ...(note === undefined ? [] : [note])];
   return `${texts.join("\n\n")}\n\n${facts.join(". ")}.\n`;
