@@ -153,11 +153,12 @@ function separateLogLines(previous: string, text: string): string {
   return (last + text).replace(/(?<=.) {4}\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d \[/g, "\n$&").slice(last.length);
 }
 
-function kill(child: Deno.ChildProcess, signal: Deno.Signal): void {
+/** Unlike `child.kill`, does not throw if the process already exited. In cleanup code, that would hide the real error. */
+export function kill(child: Deno.ChildProcess, signal: Deno.Signal): void {
   try {
     child.kill(signal);
   } catch {
-    // The agent has already ended.
+    // The process already exited.
   }
 }
 

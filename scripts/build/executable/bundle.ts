@@ -47,11 +47,10 @@ const PACKAGE_PATH = /"[^"\n]*\/npm\/[^"\/\n]+\/([^"\n]+)"\(/g;
  * Writes the scripts, the file that starts them, and the dashboard into `directory`.
  *
  * @param root the project's directory.
- * @param directory the directory for the scripts. Its old contents are removed first.
+ * @param directory the directory for the scripts. It must be empty, or not exist yet.
  * @throws {BuildError} when bundling fails, or when the bundler's output does not have the expected form.
  */
 export async function bundle(root: string, directory: string): Promise<void> {
-  await Deno.remove(directory, { recursive: true }).catch(() => {});
   const parts = `${directory}/parts`;
   // esbuild cannot find the npm packages. So `deno bundle` runs first, and esbuild makes the scripts from its output.
   await writeParts(

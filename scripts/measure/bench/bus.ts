@@ -1,6 +1,6 @@
 /** Processes that carry events, with one client at each: a cluster of agents, or a full mesh of NATS servers. */
 import { Buffer } from "node:buffer";
-import { eventually, PATIENCE_MS } from "../../../tests/lab/agents.ts";
+import { eventually, kill, PATIENCE_MS } from "../../../tests/lab/agents.ts";
 import { existing } from "../../../tests/lab/binaries.ts";
 import { createPlatform } from "../../../lib/platform/deno_platform.ts";
 import type { StreamConnection } from "../../../lib/platform/platform.ts";
@@ -115,7 +115,7 @@ async function openMesh(network: string, size: number, onEvent: OnEvent): Promis
       (await Promise.all(servers.map(({ pid }) => cpuMicros(pid)))).reduce((a, b) => a + b) / size,
     async stop() {
       for (const client of clients) client.close();
-      for (const server of servers) server.kill("SIGKILL");
+      for (const server of servers) kill(server, "SIGKILL");
       await Promise.all(servers.map(({ status }) => status));
     },
   };

@@ -1,5 +1,5 @@
 /** Measures memory, start time and file size of our executable and HashiCorp's. */
-import { type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
+import { kill, type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
 import { obtainFallbackRuntime } from "../../build/executable/denort.ts";
 import { ROOT } from "../../support/root.ts";
 import { injectMembers } from "./inject.ts";
@@ -40,7 +40,7 @@ function startEmpty(side: Side): Pick<RunningAgent, "pid" | "kill"> {
   return {
     pid: child.pid,
     kill: async () => {
-      child.kill("SIGKILL");
+      kill(child, "SIGKILL");
       await child.status;
     },
   };

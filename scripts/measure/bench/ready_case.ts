@@ -1,6 +1,6 @@
 /** Measures how long an agent needs from its start until it answers, and how much CPU time this takes. */
 import { cpuMicros } from "./measure.ts";
-import { eventually } from "../../../tests/lab/agents.ts";
+import { eventually, kill } from "../../../tests/lab/agents.ts";
 import { figure, type Group, type Meter, type Side } from "./meter.ts";
 import { pingBytes } from "./ping_flood.ts";
 import { HANDSHAKE } from "./rpc_rate.ts";
@@ -39,7 +39,7 @@ async function startOnce({ binary, network }: Side): Promise<[number, number]> {
     await Promise.all([shakeHands(host), ping(host)]);
     return [performance.now() - startMs, await cpuMicros(child.pid) / 1_000];
   } finally {
-    child.kill("SIGKILL");
+    kill(child, "SIGKILL");
     await child.status;
   }
 }
