@@ -1,30 +1,11 @@
 /** Fakes for the tests of Serf's parts. */
 import { Address } from "../../../lib/base/address.ts";
-import type { Random } from "../../../lib/base/ports.ts";
 import type { BroadcastSink } from "../../../lib/memberlist/state/broadcast_queue.ts";
 import { type LocalNode, NodeState, NodeStatus } from "../../../lib/memberlist/state/node_state.ts";
 import type { MemberEvent } from "../../../lib/serf/members/member.ts";
 import type { MemberRecord, MemberTable } from "../../../lib/serf/members/member_table.ts";
 
 export { RecordingLogger } from "../recording_logger.ts";
-
-/** Returns given values in order. */
-export class ScriptedRandom implements Random {
-  /** @param values the next results of `uniform()`. The last one repeats. */
-  constructor(readonly values: number[]) {}
-
-  uniform(): number {
-    return this.values.length > 1 ? this.values.shift()! : this.values[0]!;
-  }
-
-  below(bound: number): number {
-    return Math.floor(this.uniform() * bound);
-  }
-
-  fill(bytes: Uint8Array): void {
-    bytes.fill(0);
-  }
-}
 
 /** A node as memberlist reports it. Tests can change the record. */
 export function makeNode(
