@@ -19,7 +19,15 @@ export function seeds(small: number, full: number): number[] {
   return Array.from({ length: sized(small, full) }, (_, index) => index + 1);
 }
 
-/** Registers a test that has no small size. Its file keeps a cheaper test of the same code. */
+/**
+ * Registers a test that has no small size. Its file keeps a cheaper test of the same code. If the file is run directly,
+ * the test is listed as skipped. The suites omit it instead, because CI treats a skipped test as a failure.
+ */
 export function longTest(name: string, run: () => void | Promise<void>): void {
-  if (isFull) Deno.test(name, run);
+  if (isFull) {
+    Deno.test(name, run);
+  } else if (!Deno.mainModule.includes("/tests/suites/")) {
+    const command = "deno test -A --no-check tests/full_size_long_test.ts --filter TITLE";
+    Deno.test.ignore(`${name} (skipped: to run this long test, use \`${command}\`)`, run);
+  }
 }
