@@ -1,21 +1,11 @@
 /** The library as users have it: npm installs its archive in a project, where the programs of docs/library.md run. */
-import { ok } from "../support/assert.ts";
 import { THEIRS } from "../lab/binaries.ts";
 import { ROOT } from "../../scripts/support/root.ts";
+import { testContents } from "./contents.ts";
 import { testApi, testExamples } from "./library_api.ts";
 import { PACKAGES, testPrograms } from "./library_programs.ts";
 import * as loaders from "./loaders.ts";
 import { inProject, installArchive, LIBRARY_PROGRAMS as PROGRAMS, oldDeno, run } from "./project.ts";
-
-/** The limit for the library's code, with RE2. An import of the whole agent would exceed it. */
-const LIBRARY_BYTES_MAX = 700_000;
-/** The limit for npm's archive, which also has the command `serf` and the dashboard. docs/install.md has its size. */
-const ARCHIVE_BYTES_MAX = 830_000;
-
-async function checkSize(path: string, bytesMax: number): Promise<void> {
-  const { size } = await Deno.stat(path);
-  ok(size < bytesMax, `${path} has ${size} bytes`);
-}
 
 Deno.test("deno.json has a valid entry for JSR", async () => {
   await run(ROOT, Deno.execPath(), "publish", "--dry-run", "--allow-dirty");
@@ -27,8 +17,7 @@ Deno.test({
   fn: (t) =>
     inProject("docs/library.md", PROGRAMS, async (folder) => {
       const archive = await installArchive(folder, ...PACKAGES);
-      await checkSize(archive, ARCHIVE_BYTES_MAX);
-      await checkSize(`${folder}/node_modules/serf-agent/dist/npm/library.cjs`, LIBRARY_BYTES_MAX);
+      await t.step("it contains only the expected files and modules", () => testContents(folder, archive));
       const tools = await loaders.installTools(folder);
       await t.step("publint and attw find no fault", () => loaders.testLinters(folder, tools, archive));
       await t.step("Jest loads it", () => loaders.testJest(folder, tools));
