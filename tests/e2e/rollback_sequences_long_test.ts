@@ -1,4 +1,7 @@
-/** Some rows of tests/scenario/rollouts/rows.ts on real agents. */
+/**
+ * Replays three rows of tests/scenario/rollouts/rows.ts on real agents, to show that the simulator is faithful. Each uses
+ * something that it imitates: files, a failing `prepare` command, or a handler that sets a tag. New cases go in rows.ts.
+ */
 import { eventually, PATIENCE_MS, runCommand } from "../lab/agents.ts";
 import { testOurs } from "../lab/binaries.ts";
 import { deepEqual, equal, match } from "../support/assert.ts";
@@ -8,7 +11,7 @@ const NETWORK = "127.188.1";
 
 /**
  * The handler notes its version with the content of its files, and sets the tag `version`. Files in the host's directory
- * plant the faults: `fail` for the next run, after which the check fails, `broken-V` for a version, and `nobuild`.
+ * plant the faults: `fail` for the next run, after which the check fails, and `nobuild` for `prepare`.
  */
 function webConfig({ directory, address }: ServiceHost, binary: string, keys: object) {
   const command = [
@@ -16,7 +19,7 @@ function webConfig({ directory, address }: ServiceHost, binary: string, keys: ob
     'echo "$version${SERF_FILES:+($(cat "$SERF_FILES/app"),$(cat "$SERF_FILES/env"))}" >> ran',
     `${binary} tags -rpc-addr=${address}:7373 -set "version=$version"`,
     "if test -e fail; then mv fail sick; exit 1; fi",
-    'test ! -e "broken-$version" && rm -f sick',
+    "rm -f sick",
   ].join("\n");
   const prepare = `test ! -e ${directory}/nobuild`;
   return {
@@ -36,15 +39,14 @@ class Fleet {
 
   async boot(): Promise<void> {
     await this.#leader.boot(this.binary, { event_handlers: [] });
-    for (const name of ["a", "b"]) await this.join(name);
+    for (const name of ["a", "b"]) await this.#join(name);
   }
 
-  async join(name: string): Promise<ServiceHost> {
+  async #join(name: string): Promise<void> {
     const host = this.add(name);
     const count = this.hosts.push(host);
     await host.boot(this.binary, webConfig(host, await Deno.realPath(this.binary), this.keys));
     await this.untilShown(new RegExp(`${count} of ${count}`), "services");
-    return host;
   }
 
   untilShown(pattern: RegExp, command: string, ...args: string[]): Promise<unknown> {
@@ -113,24 +115,6 @@ testFleet(
     await fleet.assertRetained("v2");
   },
 );
-
-testFleet("a new host that fails takes no healthy host back", {}, async (fleet) => {
-  for (const version of ["v1", "v2"]) await fleet.type(`rollout deploy ${version}`);
-  plant("fail", await fleet.join("c"));
-  await fleet.type("rollout -skip-current -auto-rollback deploy v2", 1);
-  await fleet.assertRuns("v1 v2", "v1 v2", "v2");
-});
-
-testFleet("-auto-rollback does not finish an earlier rollback that has failed", {}, async (fleet, a, b) => {
-  for (const version of ["v1", "v2"]) await fleet.type(`rollout -retain deploy ${version}`);
-  plant("broken-v1", a, b);
-  await fleet.type("rollback deploy", 1);
-  await fleet.type("rollout -node=a deploy v2");
-  plant("fail", a);
-  await fleet.type("rollout -retain -auto-rollback deploy v3", 1);
-  await fleet.assertRuns("v1 v2 v1 v2 v3 v2", "v1 v2");
-  await fleet.assertRetained("v2");
-});
 
 testFleet(
   "a rollback after a release that no host has begun refuses, and advises",
