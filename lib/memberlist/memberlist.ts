@@ -75,6 +75,8 @@ export interface LocalEndpoint {
 export class Memberlist implements TransportSink {
   /** The encryption keys, or undefined if encryption is off. Key changes take effect with the next packet. */
   readonly keyring: Keyring | undefined;
+  /** True if this node can tell its own cluster from another one. */
+  readonly hasKeyOrLabel: boolean;
   /** Pings a node by name. Unlike pings requested with {@linkcode repair}, these are not rate-limited. */
   readonly pinger: Pick<Pinger, "ping">;
   readonly linkTests: LinkTests;
@@ -111,6 +113,7 @@ export class Memberlist implements TransportSink {
     this.#engine = engine;
     const label = new Label(options.label);
     this.keyring = keyring;
+    this.hasKeyOrLabel = keyring !== undefined || options.label !== "";
     const frames = new StreamFrames({ label, compression: options.compression, keyring, random, observer });
     const sender = new PacketSender(engine, label, keyring);
     const membership = new Membership(engine, sender);

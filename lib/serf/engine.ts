@@ -30,6 +30,7 @@ export type MemberlistCalls = Pick<
   | "aliveCount"
   | "checkNamesake"
   | "gossipLong"
+  | "hasKeyOrLabel"
   | "leave"
   | "liveNode"
   | "local"
@@ -51,8 +52,6 @@ export interface SerfEngine extends SerfPorts {
   readonly localName: string;
   /** The encryption keys, or undefined if encryption is off. */
   readonly keyring: Keyring | undefined;
-  /** True if this node can tell its own cluster from another one, and therefore cannot join the wrong cluster. */
-  readonly hasKeyOrLabel: boolean;
   /** Supplies the warning to report after a key is removed. See {@linkcode KeyManager.warningOnRemoval}. */
   warningOnRemoval?: (key: Uint8Array, done: (warning: string) => void) => void;
   /** Called when a node that is not in the member table is reported to have left. The snapshot may still list it. */
@@ -109,7 +108,6 @@ export function createEngine(
     options,
     localName,
     keyring,
-    hasKeyOrLabel: keyring !== undefined || options.memberlist.label !== "",
     memberlist,
     metrics,
     state: "alive",

@@ -96,11 +96,6 @@ export class Serf {
     return this.#engine.state;
   }
 
-  /** See {@linkcode OwnedEngine.hasKeyOrLabel}. */
-  get hasKeyOrLabel(): boolean {
-    return this.#engine.hasKeyOrLabel;
-  }
-
   /**
    * Starts the node as a single-member cluster, then tries to rejoin any peers listed in the snapshot. Call once.
    * @param onRejoined called after each successful rejoin, and when no peers are left to try. Never called after

@@ -96,7 +96,7 @@ export class StartJoins implements Fallbacks {
     const { serf } = this.#agent;
     const guesses: MemberRecord[] = [];
     const isCandidate = ({ name, status }: MemberRecord) =>
-      name !== serf.localMember().name && (serf.hasKeyOrLabel || status !== MemberStatus.left);
+      name !== serf.localMember().name && (serf.memberlist.hasKeyOrLabel || status !== MemberStatus.left);
     sampleInto([...serf.members()], GUESSES_MAX, this.#random, isCandidate, guesses);
     return guesses.map(({ name }) => name);
   }
@@ -104,7 +104,7 @@ export class StartJoins implements Fallbacks {
   /** Returns true if the member's address may be retried. Otherwise, logs the reason once. */
   #admit(member: Sighting): boolean {
     const { serf, logger } = this.#agent;
-    if (!member.hasLeft || serf.hasKeyOrLabel) return true;
+    if (!member.hasLeft || serf.memberlist.hasKeyOrLabel) return true;
     if (this.#logged.has(member)) return false;
     this.#logged.add(member);
     logger.log(

@@ -52,7 +52,7 @@ export class MissingMembers {
    * @returns their names.
    */
   forgetExpired(): string[] {
-    if (this.#engine.hasKeyOrLabel) return [];
+    if (this.#engine.memberlist.hasKeyOrLabel) return [];
     const { clock, table } = this.#engine;
     const oldestMs = clock.nowMs() + this.#wallOffsetMs - this.timeoutMs;
     const names: string[] = [];
