@@ -37,11 +37,11 @@ export async function connectWithFoundToken(
   const before = findToken(host);
   const client = await connect(before);
   if (tokenDirectory(host) === undefined) return client;
-  // An agent that is still starting may not have written the token file yet. The file is always written before the
-  // agent answers a login, so wait for that answer and then reread the file.
+  // An agent that is still starting may not have finished writing its files. They are always complete before the
+  // agent answers a login, so wait for that answer and then reread them.
   const refusal = await loginResult(client, canceled);
   const after = findToken(host);
-  const isRenewed = after?.token !== before?.token;
+  const isRenewed = after?.token !== before?.token || after?.address !== before?.address;
   if (canceled?.aborted || !isRenewed && refusal !== RpcErrorText.invalidToken) return client;
   client.close();
   // If the token file changed, retry with the new token. Otherwise, the file is left over from an agent that was

@@ -24,6 +24,7 @@ async function startingAgent({ acceptsItsTokens = true } = {}) {
   return {
     platform,
     server,
+    directory,
     async start(): Promise<void> {
       await directory.publish(ADDRESS);
       server.start();
@@ -58,6 +59,18 @@ Deno.test("a client that connects before the agent has written its files gets th
   await settle();
   await agent.start();
   equal(await login, true);
+});
+
+Deno.test("a client that finds a file created but not yet filled gets the token", async () => {
+  for (const name of ["address", "admin.token"]) {
+    const agent = await startingAgent();
+    await agent.directory.publish(ADDRESS);
+    agent.platform.files.set(`/run/serf/${name}`, "");
+    const login = agent.logsInWithToken();
+    await settle();
+    await agent.start();
+    equal(await login, true, name);
+  }
 });
 
 Deno.test("the files of a killed agent do not lock clients out of the next one", async () => {
