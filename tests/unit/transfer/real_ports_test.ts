@@ -117,3 +117,11 @@ Deno.test("files: an input notices that its file was written, but not that anoth
   equal(await hasChangedBy(() => Deno.rename(`${path}.new`, path)), false);
   await Deno.remove(directory, { recursive: true });
 });
+
+Deno.test("files: small and large pieces get the right hash, even as views into a larger buffer", async () => {
+  const buffer = new Uint8Array(PIECE_BYTES + 10).map((_, at) => at % 251);
+  for (const length of [0, 8_192, 8_193, PIECE_BYTES]) {
+    const view = buffer.subarray(3, 3 + length);
+    deepEqual([...await ports.crypto.sha256(view)], [...await IMMEDIATE_CRYPTO.sha256(view)]);
+  }
+});
