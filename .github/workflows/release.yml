@@ -35,6 +35,10 @@ jobs:
       DEBEMAIL: ${{ vars.DEBEMAIL || format('{0}@users.noreply.github.com', github.repository_owner) }}
     steps:
       - uses: actions/checkout@v6
+      - uses: denoland/setup-deno@v2
+        with:
+          # The executables contain this runtime. To choose another one, set the repository variable.
+          deno-version: ${{ vars.RELEASE_DENO_VERSION || '2.9.6' }}
       - name: The tag is the version, and the changelog has its date
         run: |
           grep -F "RELEASE = \"${GITHUB_REF_NAME#v}\"" lib/version.ts
@@ -42,10 +46,10 @@ jobs:
       - if: runner.os == 'Linux'
         run: sudo apt-get update -qq && sudo apt-get install -y rpm
       - name: Build, pack
-        run: npx -y deno@2.9.6 task release --no-fallback "$TARGET"
+        run: deno task release --no-fallback "$TARGET"
       - name: Test the engine
         run: >
-          npx -y deno@2.9.6 test --no-check --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
+          deno test --no-check --quiet --parallel --allow-all --ignore='tests/**/*_long_test.ts'
           tests/golden tests/scenario tests/unit/{base,wire,memberlist,serf}
       - name: An agent starts, answers and leaves; the start-up time of a command
         run: |
@@ -69,7 +73,7 @@ jobs:
         run: |
           (cd "$RUNNER_TEMP" && apt-get download serf && dpkg-deb --extract serf_*.deb hashicorp)
           export HASHICORP_SERF="$RUNNER_TEMP/hashicorp/usr/bin/serf"
-          SERF_BINARY="$PWD/dist/targets/$TARGET/serf" npx -y deno@2.9.6 task test:binary
+          SERF_BINARY="$PWD/dist/targets/$TARGET/serf" deno task test:binary
       - name: Build the container image
         if: runner.os == 'Linux'
         run: |
