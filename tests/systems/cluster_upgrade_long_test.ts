@@ -17,7 +17,7 @@ const SERVED =
   "for page in index.html password; do busybox wget -qO- http://127.0.0.1:8080/$page; echo; done | xargs";
 
 /** The releases that support signed applications. */
-const SIGNING = ["1.8.0"];
+const SIGNING = ["1.8.0", "1.9.0"];
 
 for (const released of ["1.6.0", "1.7.0", ...SIGNING]) {
   const isSigned = SIGNING.includes(released);
