@@ -36,7 +36,9 @@ export function memoryUsage(): MemoryUsage {
 export function memoryRoom(): MemoryRoom {
   const { getHeapStatistics } = process.getBuiltinModule("node:v8");
   const { heap_size_limit: limit, used_heap_size: used } = getHeapStatistics();
-  return { machineBytes: Deno.systemMemoryInfo().available, heapBytes: limit - used };
+  // On Windows, Deno reports 0 for `available`, and puts the available memory in `free`.
+  const { available, free } = Deno.systemMemoryInfo();
+  return { machineBytes: available || free || Infinity, heapBytes: limit - used };
 }
 
 /** See `Platform.collectGarbage`. Does nothing without the V8 flag `--expose-gc`. */

@@ -87,6 +87,8 @@ Deno.test({
     try {
       await makeCluster(one, two);
       await deploy(one, two);
+      const sim = await runCommand(serf, ["sim", "-nodes=5"], { timeoutMs: LIMIT_MS });
+      equal(sim.code, 0, sim.stdout + sim.stderr);
     } finally {
       for (const { agent } of [two, one]) await agent?.kill();
       for (const path of [outside, folder]) await Deno.remove(path, { recursive: true });

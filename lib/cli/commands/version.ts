@@ -10,9 +10,9 @@ export default {
   spec: { name: "version", args: "", about: [], flags: [] },
   help: "",
   run(_args, platform) {
-    platform.ui.out(`${RELEASE}\n`);
-    platform.ui.out(`Agent Protocol: ${PROTOCOL} (Understands back to: ${OLDEST_PROTOCOL})\n`);
-    platform.ui.out(`Commit: ${COMMIT}\n`);
+    const protocol = `Agent Protocol: ${PROTOCOL} (Understands back to: ${OLDEST_PROTOCOL})`;
+    // Write once. In `serf version | head -n1`, a second write could find the pipe closed.
+    platform.ui.out(`${RELEASE}\n${protocol}\nCommit: ${COMMIT}\n`);
     return Promise.resolve(0);
   },
 } satisfies Command;

@@ -9,6 +9,8 @@ import type { FileFinding, Setting } from "./file_faults.ts";
 const NAME = /(?:^|\.)[^\s,.]*[^\s,.0-9][^\s,.]*\.?$/;
 /** Matches several addresses in one string. */
 const SEVERAL = /\S[\s,]+\S/;
+/** Matches Consul's cloud auto-join syntax, such as `provider=aws tag_key=serf`. */
+const AUTO_JOIN = /(?:^|\s)provider=[\w"-]+(?:\s|$)/;
 
 /** Does not query DNS, because a name that is missing now may exist when the agent starts. */
 export async function findJoinFaults(
@@ -31,6 +33,9 @@ export async function findJoinFaults(
 }
 
 async function faultOf(address: string, platform: Platform): Promise<string | undefined> {
+  if (AUTO_JOIN.test(address)) {
+    return "Consul's cloud auto-join is not supported. Set 'join_command' to a command that prints the addresses";
+  }
   // Skip the optional `NODE/` prefix, because a node name can contain spaces.
   if (SEVERAL.test(address.slice(address.indexOf("/") + 1))) {
     return 'contains more than one address. Use a list: ["10.0.0.1", "10.0.0.2"]';

@@ -9,3 +9,9 @@ Deno.test("version prints the build and the protocols, and ignores its arguments
   equal(fake.stdout, `${RELEASE}\nAgent Protocol: 5 (Understands back to: 2)\nCommit: unknown\n`);
   equal(fake.stderr, "");
 });
+
+Deno.test("version writes once, so that `head -n1` cannot close the pipe in between", async () => {
+  let writes = 0;
+  await version.run([], { ui: { out: () => writes++ } });
+  equal(writes, 1);
+});

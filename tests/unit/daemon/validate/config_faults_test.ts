@@ -296,6 +296,14 @@ Deno.test("checkFiles() reports addresses that an agent can never join", async (
   deepEqual(await find('{"retry_join":["10.0.0.1, 10.0.0.2"]}'), [
     'W retry_join[0]: contains more than one address. Use a list: ["10.0.0.1", "10.0.0.2"]',
   ]);
+  for (
+    const text of ["provider=aws tag_key=serf", "label_selector=k8s.io/app provider=k8s", "provider=mdns"]
+  ) {
+    match(
+      `${await find(JSON.stringify({ retry_join: [text] }))}`,
+      /^W retry_join\[0\]: Consul's .* 'join_command'/,
+    );
+  }
   const valid = [
     "web1",
     "web1:7946",
