@@ -190,6 +190,7 @@ export class Deployer {
 
   close(): void {
     this.#isClosed = true;
+    this.monitor.stopWaiting();
     this.#host.clock.disarm(this.#timer);
     for (const run of this.#state.runs.all) run.close();
   }
@@ -337,6 +338,7 @@ export class Deployer {
   }
 
   #open(request: RunRequest, recorded?: RecordedRun): Run {
+    this.monitor.stopWaiting(request.name);
     const run = new Run(this.#host, this.#runOwner, request, recorded);
     this.#state.runs.add(run);
     return run;

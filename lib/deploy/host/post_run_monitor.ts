@@ -67,6 +67,21 @@ export class PostRunMonitor {
     return Math.max(CHECK_PAUSE_MS, dueMs - clock.nowMs());
   }
 
+  /**
+   * Fails a run whose checks have not passed yet, because the wait is being cut short. Otherwise, a version that never
+   * worked could become a rollback target.
+   * @param name the event for which another run is starting, or undefined if the agent is stopping.
+   */
+  stopWaiting(name?: string): void {
+    const { clock, services } = this.#host;
+    for (const { run: { request, scope }, watch } of this.#watched) {
+      if (name !== undefined && name !== request.name) continue;
+      const reason = services.failureOf(scope.checks, (check) => watch.starting.has(check));
+      const waitedMs = Math.round((clock.nowMs() - watch.endedMs) / 1_000) * 1_000;
+      if (reason !== "" && watch.starting.size > 0) this.fail(request.name, timeoutOf(waitedMs, reason));
+    }
+  }
+
   /** The services that still have time to pass their checks after a run. */
   get startingServices(): string[] {
     const starting = this.#watched.flatMap(({ watch }) => [...watch.starting]);
@@ -98,9 +113,7 @@ export class PostRunMonitor {
     if (nowMs < endedMs + limits.checkMs) return undefined;
     const overdue = services.failureOf(targets, (check) => starting.has(check));
     starting.clear();
-    return overdue === ""
-      ? undefined
-      : failureOf(checkTimeoutText(formatGoDuration(limits.checkMs), overdue), "checks");
+    return overdue === "" ? undefined : timeoutOf(limits.checkMs, overdue);
   }
 
   /** Changes the result of an event's last run from success to failure. */
@@ -161,6 +174,10 @@ export class PostRunMonitor {
     const own = identityOf({ version, files: run.files?.id });
     return isCompatible(own, identityOf({ ...versionIn(value), ...files.retainedOf(name) }));
   }
+}
+
+function timeoutOf(waitedMs: number, reason: string): Failure {
+  return failureOf(checkTimeoutText(formatGoDuration(waitedMs), reason), "checks");
 }
 
 function isOver({ limits, endedMs, starting, passedMs }: Watch, nowMs: number): boolean {

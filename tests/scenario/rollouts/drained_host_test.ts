@@ -79,3 +79,38 @@ releaseScenario(
     equal((await fleet.finish(command)).exitCode, 0, command.output);
   },
 );
+
+for (const restarts of [false, true]) {
+  releaseScenario(
+    `A version that never passed is no rollback target${restarts ? ", even after a restart" : ""}`,
+    webHosts(1),
+    async (fleet, w1) => {
+      await drainAndRollOut(fleet, w1, { startMs: 600_000 });
+      await drain(fleet, w1, false);
+      await fleet.world.pass(15_000);
+      if (restarts) {
+        w1.leave();
+        await fleet.world.reach(() => !w1.isUp);
+        await fleet.start(w1);
+      }
+      fleet.world.release("v3", { crashMs: 0 });
+      await fleet.finish(fleet.begin("v3", "-auto-rollback"));
+      deepEqual(w1.payloads, ["v1", "v2", "v3", "v1"]);
+    },
+  );
+}
+
+releaseScenario(
+  "A script may drain, deploy and undrain one host at a time",
+  webHosts(2),
+  async (fleet, ...hosts) => {
+    await fleet.retain("v1");
+    fleet.world.release("v2", { startMs: 20_000 });
+    for (const host of hosts) {
+      await drain(fleet, host, true);
+      await fleet.rollOut("v2", `-node=${host.name}`, "-observe=10s", "-check-timeout=60s");
+      await drain(fleet, host, false);
+    }
+    equal(/.*FAILED.*/.exec(await deployedAfter(fleet, 90_000)), null);
+  },
+);
