@@ -65,7 +65,7 @@ root=${stateDirectory(app)}
 # A drop-in can add runtime directories, replace this one, or preserve its files from the previous run.
 run=${runtimeDirectory(app, "$1")}
 test -d "$run" || run=\${RUNTIME_DIRECTORY%%:*}
-started=$run/started
+started=\${run:?the unit needs a RuntimeDirectory}/started
 rm -f "$started" "$run/foreign" "$run/uid" "$run/output"
 ${findVersion(app)}
 printf '${STARTED_MARK}%s in %s\\n' "$(cat "$version/label")" "$version/app"

@@ -89,6 +89,7 @@ function addressScript(app: string): string {
   return `${REACH_FUNCTION}
 ${CLOSED_FUNCTION}
 run=${runtimeDirectory(app, "$1")}
+unit=${app}-$1
 is_running() { test ! -L "$run/started" && test -f "$run/started"; }
 # With PrivateUsers=yes, the agent sees the sockets of most users as nobody's.
 sees_user() {
@@ -101,6 +102,8 @@ sees_user() {
 is_taken() {
   sockets=$(listeners "$1" | ${AT_LOCALHOST}) || return
   first_closed /run/${RUNTIME_PARENT} "$run" >/dev/null && return 1
+  # A drop-in can replace the runtime directory.
+  test ! -d "$run" && timeout 2 systemctl is-active --quiet "$unit" 2>/dev/null && return 1
   is_running || return 0
   uid=$(readlink "$run/uid")
   sees_user "$uid" || uid=

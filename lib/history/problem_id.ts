@@ -9,7 +9,7 @@ const SHORTENED_LIST = /(?:\S+, ){4}\S+ and # others/g;
 
 /** Builds an ID from a finding's code and words, ignoring what varies between diagnoses: numbers and name order. */
 export function problemId(code: string, text: string): string {
-  // Use only a prefix. Entries are truncated to 256 characters, so their last words vary with the numbers' length.
+  // Use only a prefix. Entries are truncated to 256 characters, so a longer number pushes the last words out.
   const words = text.replace(FIGURE, "#").replace(SHORTENED_LIST, "#").slice(0, 200).split(
     /[\s,:.]\s|\s|\.$/,
   );

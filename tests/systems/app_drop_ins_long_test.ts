@@ -27,6 +27,7 @@ const DROP_INS = [
   ],
   [{ "shop-web": "User=www-data" }, /permission denied: the user www-data cannot enter/],
   [both("Group=www-data; Environment=PATH=/opt/venv/bin; WorkingDirectory=/srv")],
+  [{ "shop-web": "RuntimeDirectory=; RuntimeDirectory=gunicorn" }],
   [both("RuntimeDirectoryPreserve=yes")],
   [
     { "shop-worker": "RuntimeDirectoryPreserve=yes; ExecStart=; ExecStart=/bin/false" },
