@@ -1,5 +1,8 @@
 /** Extracts the command name from the command-line arguments. */
 
+/** The flags of `serf app run`. Each takes a value, which can be the next argument. */
+const RUN_FLAG = /^--?(?:cluster|rpc-addr|rpc-auth)$/;
+
 export interface Invocation {
   /** The first argument that is not a flag; "" if all arguments are flags. */
   readonly name: string;
@@ -40,7 +43,9 @@ export function readInvocation(given: readonly string[]): Invocation {
 
 /** Splits off the arguments after `app run NAME`, which belong to another program, and puts `--` before them. */
 function splitOffCommand(args: readonly string[]): [own: readonly string[], foreign: readonly string[]] {
-  const [command, action, name] = args.flatMap((arg, index) => arg.startsWith("-") ? [] : index);
+  const [command, action, name] = args.flatMap((arg, index) =>
+    arg.startsWith("-") || RUN_FLAG.test(args[index - 1] ?? "") ? [] : index
+  );
   if (name === undefined || args[command!] !== "app" || args[action!] !== "run") return [args, []];
   const [own, foreign] = [args.slice(0, name + 1), args.slice(name + 1)];
   return [own, own.includes("--") || foreign[0] === "--" ? foreign : ["--", ...foreign]];

@@ -1,5 +1,5 @@
 /** Defines `serf app`, which manages applications. Its subcommands are implemented in lib/cli/app. */
-import { AppError } from "../../app/app.ts";
+import { AppError, parseAppName, processIn, serviceOf } from "../../app/app.ts";
 import { looksLikeFlag } from "../../base/shell_command.ts";
 import { nearestWord } from "../../base/spelling.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -132,17 +132,29 @@ export default defineCommand<Platform>({
   // The arguments of `run` belong to another program.
   const unknown = [app ?? "", ...name === "run" ? [] : args].find(looksLikeFlag);
   if (unknown !== undefined) throw unknownFlag(unknown, name, action);
-  if (app === undefined && name !== "status" || args.length > action.argsMax) throw new UsageFailure("");
+  if (app === undefined && name !== "status") throw new UsageFailure("");
   const stray = OWN_FLAGS.find((each) =>
     context.flags.get(each.name) !== undefined && !action.flags?.includes(each.name)
   );
   if (stray !== undefined) throw new CommandFailure(`-${stray.name} cannot be used with 'serf app ${name}'`);
   try {
+    if (args.length > action.argsMax) throw tooManyArguments(name, app!, args);
     return await action.run(context, app ?? "", args);
   } catch (error) {
     throw error instanceof AppError ? new CommandFailure(error.message, { cause: error }) : error;
   }
 });
+
+/** @throws {AppError} if the application name is invalid. */
+function tooManyArguments(action: string, app: string, args: readonly string[]): CommandFailure {
+  const units = args.map((process) => serviceOf(parseAppName(app), process));
+  const hint = action === "restart" && units.every((unit) => processIn(unit, app) !== undefined)
+    ? `Select hosts with -node. To restart a single process, run this on its host: sudo systemctl restart ${
+      units.join(" ")
+    }`
+    : "'serf app -h' shows the usage";
+  return new CommandFailure(`Too many arguments for 'serf app ${action}'. ${hint}`);
+}
 
 function unknownAction(word: string): CommandFailure {
   const nearest = nearestWord(word, PUBLIC_ACTIONS);

@@ -2,6 +2,7 @@
 import { runCli } from "../../../lib/cli/all_commands.ts";
 import { refuseLossOfHistory } from "../../../lib/cli/app/add_and_remove.ts";
 import { readInvocation } from "../../../lib/cli/invocation.ts";
+import { RPC_FLAGS } from "../../../lib/cli/rpc_options.ts";
 import { deepEqual, equal, match, throws } from "../../support/assert.ts";
 import { FakeAgent } from "./fake_agent.ts";
 
@@ -46,7 +47,7 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
     match(out, fault);
     match(out, /^.*\n$/);
   }
-  for (const args of [[], ["restart"], ["logs"], ["remove", "shop", "web"]]) {
+  for (const args of [[], ["restart"], ["logs"]]) {
     match((await run(new FakeAgent(), ...args)).out, /^Usage: serf app/);
   }
   match(
@@ -55,7 +56,7 @@ Deno.test("serf app add names the fault of its arguments in one line", async () 
   );
 });
 
-Deno.test("an unknown subcommand or flag gets one line with the nearest one", async () => {
+Deno.test("an unknown subcommand, flag or argument gets one line with a hint", async () => {
   const cases = [
     ["list", /^Unknown subcommand 'list'\. Did you mean 'serf app status'\?/],
     ["log shop", /Did you mean 'serf app logs'/],
@@ -64,6 +65,12 @@ Deno.test("an unknown subcommand or flag gets one line with the nearest one", as
     ["logs -f shop", /^Unknown flag -f for 'serf app logs'\. To follow/],
     ["logs shop --follow", /^Unknown flag --follow /],
     ["restart shop -nod=secret", /^Unknown flag -nod for 'serf app restart'\. Did you mean -node\?/],
+    ["restart shop worker", /^Too many arguments .* on its host: sudo systemctl restart shop-worker$/m],
+    ["restart shop web worker", /: sudo systemctl restart shop-web shop-worker$/m],
+    ["restart shop a;b", /^Too many arguments for 'serf app restart'\. 'serf app -h' /],
+    ["restart a;b web", /^Invalid application name/],
+    ["remove shop web", /^Too many arguments for 'serf app remove'\. /],
+    ["status shop web", /^Too many arguments for 'serf app status'\. /],
     ["run -it shop sh", /^Unknown flag -it /],
   ];
   for (const [line, message] of cases) {
@@ -107,6 +114,11 @@ Deno.test("the flags of serf app run end at the name of the application", () => 
     };
     deepEqual(readInvocation(["app", "run", "shop", ...foreign]), expected);
     deepEqual(readInvocation(["app", "run", "shop", "--", ...foreign]), expected);
+  }
+  for (const flag of RPC_FLAGS.flatMap(({ name }) => [`-${name}`, `--${name}`])) {
+    for (const own of [[flag, "x", "run", "shop"], ["run", flag, "x", flag, "run", "shop"]]) {
+      deepEqual(readInvocation(["app", ...own, "cmd", "-v"]).args, [...own, "--", "cmd", "-v"]);
+    }
   }
   equal(readInvocation(["app", "run", "-h", "shop"]).wantsHelp, true);
   equal(readInvocation(["app", "logs", "run", "-h"]).wantsHelp, true);
