@@ -7,7 +7,7 @@ import { compareBytewise } from "../../base/go_text.ts";
 import type { Deployed, Deployment, RunGroup } from "../../deploy/model/inventory.ts";
 import { type Condition, type ServiceState, stateOf } from "../../report/service_state.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
-import { CommandFailure } from "../command.ts";
+import { CommandFailure, orFail } from "../command.ts";
 import { orFailIfOlder } from "../newer_command.ts";
 
 export interface AppHost {
@@ -34,11 +34,17 @@ export async function askForApps(
     Promise.all([client.ask("deployed", { name, withHistory: false }), client.services("")]),
   );
   const { services } = stateOf(found);
-  const names = name === "" ? deployed.deployments.map((each) => each.name) : [name];
+  const names = name === "" ? await deployedNames(client, deployed) : [name];
   const apps = names.map((each) => ({ name: each, hosts: hostsOf(each, deployed, services) }))
     .filter(({ hosts }) => hosts.some(({ processes }) => processes.length > 0));
   if (name === "" || apps.length > 0) return { apps, deployed };
   throw new CommandFailure(`No application named ${name} found. 'serf app status' lists the applications`);
+}
+
+/** Only live hosts report deployments. If an application has none, its retained value or last rollout still names it. */
+async function deployedNames(client: RpcClient, { deployments, rollouts }: Deployed): Promise<string[]> {
+  const values = await orFail("Error querying agent", client.retained());
+  return [...new Set([...deployments, ...rollouts, ...values].map(({ name }) => name))].sort(compareBytewise);
 }
 
 function hostsOf(app: string, deployed: Deployed, services: readonly ServiceState[]): AppHost[] {

@@ -17,7 +17,8 @@ import { readRequest } from "../deploy/option_flags.ts";
 import { printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
 import { askForApps } from "./app_state.ts";
-import { commonRun, requireNoBadMark, requireRepair } from "./restart_guards.ts";
+import { commonRun, requireNoBadMark, requireRepair, rethrowForRestart } from "./restart_guards.ts";
+import { withRestartHints } from "./restart_hints.ts";
 
 const PLAN_ERROR = "Error planning the restart";
 
@@ -35,7 +36,7 @@ export function restart(context: CommandContext, name: string): Promise<number> 
     // Name the hosts explicitly. A host that joins or returns in the meantime may need a different version.
     const pinned = { "keep-files": true, node: [...selection.targets], tag: [] };
     const args = [name, decodeText(payload, 0, payload.length)];
-    const code = await leadRollout({ platform, flags: flags.with(pinned, args) });
+    const code = await leadRollout({ platform, flags: flags.with(pinned, args), reword: withRestartHints });
     for (const text of absentTexts(selection)) platform.ui.err(printable`${text}\n`);
     return code || planExitCode(selection);
   });
@@ -49,7 +50,8 @@ async function planRestart(
 ): Promise<{ run: RunGroup; selection: RolloutPlan }> {
   const request = { ...readRequest(context), name, dryRun: true };
   const preview = (run: RunGroup, changes = {}) =>
-    orFail(PLAN_ERROR, client.ask("rollout", { ...request, payload: payloadIn(run), ...changes }));
+    orFail(PLAN_ERROR, client.ask("rollout", { ...request, payload: payloadIn(run), ...changes }))
+      .catch(rethrowForRestart);
   const { apps: [app], deployed } = await askForApps(client, name);
   if (deployed.rollouts.some(({ end }) => end === undefined)) {
     throw new CommandFailure(
@@ -57,18 +59,39 @@ async function planRestart(
     );
   }
   const runs = app!.hosts.flatMap(({ run }) => run ?? []);
-  // Only the leader knows which hosts -tag selects, so ask it with a dry run. Any version whose files exist will do.
-  const sample = runs.find(({ isRetained }) => isRetained) ?? runs.toSorted((a, b) => b.ageMs - a.ageMs)[0];
-  if (sample === undefined) {
+  if (runs.length === 0) {
     throw new CommandFailure(`No reachable host has a version of ${name}. Deploy one with 'serf rollout'`);
   }
-  const selection = await preview(sample);
+  const selection = await findSelection(runs, preview);
   const run = commonRun(app!, selection);
   const pinned = { keepFiles: true, filterNodes: selection.targets, filterTags: new Map() };
   const plan = await preview(run, pinned);
   requireRepair(run, plan);
   requireNoBadMark(name, run, plan);
   return { run, selection };
+}
+
+/**
+ * Only the leader knows which hosts `-tag` selects, so ask it with a dry run of any running version. The leader may
+ * reject some: a plain rollout does not use files that were rolled back on any host, and `-keep-files` needs targets
+ * that share a version.
+ */
+async function findSelection(
+  runs: readonly RunGroup[],
+  preview: (run: RunGroup, changes: { keepFiles: boolean }) => Promise<RolloutPlan>,
+): Promise<RolloutPlan> {
+  const samples = new Map(runs.map((run) => [run.payload, run]));
+  let failure: unknown;
+  for (const keepFiles of [false, true]) {
+    for (const run of samples.values()) {
+      try {
+        return await preview(run, { keepFiles });
+      } catch (error) {
+        failure = error;
+      }
+    }
+  }
+  throw failure;
 }
 
 function payloadIn({ payload }: RunGroup): Uint8Array {

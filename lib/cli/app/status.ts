@@ -9,6 +9,9 @@ import { withClient } from "../rpc_options.ts";
 import { type AppHost, type AppState, askForApps } from "./app_state.ts";
 
 const HEADERS = ["APP", "HOST", "VERSION", "DEPLOYMENT", "PROCESS", "HEALTH"];
+const NONE_TEXT = "No applications found. Set one up with 'serf app add'";
+const NONE_REACHABLE_TEXT =
+  "No applications found on the reachable hosts. To see one whose hosts are down, use 'serf app status NAME'";
 
 /** @param name "" for all applications. */
 export function status(context: CommandContext, name: string): Promise<number> {
@@ -20,7 +23,7 @@ export function status(context: CommandContext, name: string): Promise<number> {
     if (format === "json") return ui.out(`${goJson({ apps: apps.map(appJson), down, silent, cut })}\n`);
     const rows = [HEADERS, ...apps.flatMap(rowsOf)].map((cells) => cells.map(nameCell).join("|"));
     if (apps.length > 0) ui.out(`${columnize(rows)}\n`);
-    else ui.err("No applications found. Set one up with 'serf app add'\n");
+    else ui.err(`${down.length + silent.length === 0 ? NONE_TEXT : NONE_REACHABLE_TEXT}\n`);
     for (const text of absentTexts({ down, silent, older: [] })) ui.err(printable`${text}\n`);
     if (cut.length > 0) {
       ui.err(printable`The list is incomplete for ${listNames(cut)}. Use 'serf app status NAME'\n`);

@@ -27,15 +27,20 @@ export interface Followed {
   readonly end: RolloutEnd | undefined;
 }
 
+export interface RolloutContext extends CommandContext {
+  /** Lets a command with fewer flags than `serf rollout` adapt the leader's hints. */
+  readonly reword?: (progress: RolloutProgress) => RolloutProgress;
+}
+
 export class RolloutFollower {
-  readonly #context: CommandContext;
+  readonly #context: RolloutContext;
   readonly #abandoned = Promise.withResolvers<undefined>();
   readonly #unlisteners: readonly (() => void)[];
   #client: RpcClient;
   #interrupts = 0;
 
   /** Call {@linkcode close} when done. */
-  constructor(context: CommandContext, client: RpcClient) {
+  constructor(context: RolloutContext, client: RpcClient) {
     this.#context = context;
     this.#client = client;
     this.#unlisteners = [
@@ -124,7 +129,8 @@ export class RolloutFollower {
     stop: boolean,
     screen: ProgressScreen,
   ): Promise<RolloutProgress> {
-    const ask = () => this.#client.ask("rollout-progress", { known, stop, id: plan.id });
+    const ask = () =>
+      this.#client.ask("rollout-progress", { known, stop, id: plan.id }).then(this.#context.reword);
     const fail = (cause: unknown) =>
       Promise.reject(
         new CommandFailure(`Lost contact with the rollout's agent: ${errorText(cause)}. ${LOST_TEXT}`, {

@@ -11,6 +11,7 @@ import {
   planExitCode,
 } from "../../deploy/model/outcome.ts";
 import type { RolloutPlan } from "../../deploy/model/progress.ts";
+import { levelOf, stateOf, textOf } from "../../report/service_state.ts";
 import type { RpcClient } from "../../rpc/rpc_client.ts";
 import { type CommandContext, CommandFailure, UsageFailure } from "../command.ts";
 import { nameAndPayload } from "../name_and_payload.ts";
@@ -18,7 +19,7 @@ import { orFailIfOlder } from "../newer_command.ts";
 import { goJson, type JsonValue, printable, readFormat } from "../output.ts";
 import { withClient } from "../rpc_options.ts";
 import { failureText, nothingLeftText, stillRetainedText, takingBackText } from "./advice_text.ts";
-import { type Followed, RolloutFollower } from "./follow_rollout.ts";
+import { type Followed, type RolloutContext, RolloutFollower } from "./follow_rollout.ts";
 import { checkOptions, readRequest, type SentRequest } from "./option_flags.ts";
 import { keptText, planLines, planWarnings } from "./rollout_text.ts";
 import { checkPayload } from "./mistakes.ts";
@@ -30,7 +31,7 @@ type Request = SentRequest & {
   readonly version?: string | undefined;
 };
 
-export async function leadRollout(context: CommandContext): Promise<number> {
+export async function leadRollout(context: RolloutContext): Promise<number> {
   const { flags } = context;
   readFormat(flags);
   const request = { ...await nameAndPayload(context, "event"), ...readRequest(context) };
@@ -43,7 +44,7 @@ export async function leadRollout(context: CommandContext): Promise<number> {
     await uploadFiles(context, client, files, request);
     const plan = await orFailIfOlder("Error planning the rollout", client.ask("rollout", request));
     checkOptions(request, capabilityOf(plan));
-    checkPlan(context, request, plan);
+    await checkPlan(context, client, request, plan);
     if (request.dryRun) return printPlan(context, plan);
     return await run(context, client, request, plan);
   });
@@ -60,7 +61,7 @@ export async function leadRollback(context: CommandContext): Promise<number> {
   const request = { ...readRequest(context), name, version };
   return await withClient(context, async (client) => {
     const plan = await orFailIfOlder("Error planning the rollback", client.ask("rollback", request));
-    checkPlan(context, request, plan);
+    await checkPlan(context, client, request, plan);
     const isDone = hasNothingToDo(plan);
     if (!isDone && !request.dryRun) return await run(context, client, request, plan);
     if (isText) ui.out(`${isDone ? nothingLeftText(plan) : takingBackText(plan.wayBack!)}\n`);
@@ -69,16 +70,33 @@ export async function leadRollback(context: CommandContext): Promise<number> {
 }
 
 /** Prints the plan's warnings. @throws {CommandFailure} if the plan has no targets. */
-function checkPlan({ platform: { ui } }: CommandContext, { name }: Request, plan: RolloutPlan): void {
+async function checkPlan(
+  { platform: { ui } }: CommandContext,
+  client: RpcClient,
+  { name }: Request,
+  plan: RolloutPlan,
+): Promise<void> {
   // If there are no targets, the only possible warning is that a filter matches no members.
   if (plan.targets.length === 0 && plan.warnings.length > 0) {
     throw new CommandFailure(printableLine(plan.warnings[0]!));
   }
-  for (const line of planWarnings(plan, name)) ui.err(`${line}\n`);
+  for (const line of planWarnings(plan, name, await outOfServiceText(client, plan))) ui.err(`${line}\n`);
   if (plan.targets.length > 0) return;
   const text = `No selected member has a handler for 'user:${name}'`;
   const advice = "Check the name. If you changed the handlers, reload the agents";
   throw new CommandFailure(printableLine([text, ...absentTexts(plan), advice].join(". ")));
+}
+
+/** Describes the hosts that have an interrupted service but are not serving it, as in `web2 is drained`. */
+async function outOfServiceText(client: RpcClient, { interrupted }: RolloutPlan): Promise<string> {
+  if (interrupted.length === 0) return "";
+  // This only improves a warning, so a failure must not stop the rollout.
+  const services = await client.services("").then((found) => stateOf(found).services, () => []);
+  const parts = services.filter(({ name }) => interrupted.includes(name)).flatMap(({ parts }) => {
+    const serving = new Set(parts.filter((part) => levelOf(part) === "ok").map(({ member }) => member));
+    return parts.filter(({ member }) => !serving.has(member));
+  });
+  return textOf([...new Map(parts.map((part) => [part.member, part])).values()]);
 }
 
 /** @returns the exit code. */
@@ -91,7 +109,7 @@ function printPlan({ flags, platform: { ui } }: CommandContext, plan: RolloutPla
 
 /** Follows the rollout until it ends, then follows its automatic rollback, if any. @returns the exit code. */
 async function run(
-  context: CommandContext,
+  context: RolloutContext,
   client: RpcClient,
   request: Request,
   plan: RolloutPlan,

@@ -48,12 +48,17 @@ export function keptText({ from, names }: NonNullable<RolloutPlan["kept"]>): str
   );
 }
 
-/** Returns the warnings to show before the first host starts deploying. */
-export function planWarnings(plan: RolloutPlan, name: string): string[] {
+/**
+ * Returns the warnings to show before the first host starts deploying.
+ * @param outOfService the other hosts of the interrupted services, as in `web2 is drained`; "" if there are none.
+ */
+export function planWarnings(plan: RolloutPlan, name: string, outOfService: string): string[] {
   const { withOnce, interrupted, failing, batch } = plan;
   const once = `Rollouts skip handlers that set 'once'. To run them on ${listNames(withOnce)}, send an event`;
   const secondHost = failing.length > 0
     ? "make sure that a second host is healthy"
+    : outOfService !== ""
+    ? `first bring another host back into service: ${outOfService}`
     : "run the service on a second host";
   const outage = `Warning: no host may be left to serve ${listNames(interrupted)} during a drain` +
     (failing.length > 0 ? ", unless a failing host recovers first" : "") +

@@ -1,12 +1,14 @@
 /** `serf app status` and `serf app restart`. The application is named `deploy`, and has the process `web`. */
+import { CONFIGURE } from "../../lab/rollouts/world/host_spec.ts";
 import { World } from "../../lab/rollouts/world/world.ts";
-import { deepEqual, equal, match } from "../../support/assert.ts";
-import { webHosts } from "./fleets.ts";
+import { deepEqual, equal, match, ok } from "../../support/assert.ts";
+import { untilPrinted, webHosts } from "./fleets.ts";
 import { Fleet, WITH_FILES } from "./releases.ts";
 
 /** The judge of the other scenarios does not know these commands. */
-async function start() {
-  const specs = webHosts(2, { ...WITH_FILES, copies: [{ service: "deploy-web", port: 8080 }] })
+async function start(count = 2) {
+  const handlers = [...WITH_FILES.handlers, CONFIGURE];
+  const specs = webHosts(count, { handlers, copies: [{ service: "deploy-web", port: 8080 }] })
     .map((spec) => ({ ...spec, tags: { zone: spec.name } }));
   const world = await new World([{ name: "lb", copies: [], handlers: [] }, ...specs]).start();
   const [lb, ...hosts] = world.hosts;
@@ -106,4 +108,80 @@ Deno.test("app restart does not clear the bad mark of a version that failed or w
     await run("app restart -dry-run -node=w1 deploy");
     await fleet.rollBack();
   }
+});
+
+Deno.test("app restart works on both groups after a rollback of one host", async () => {
+  const { fleet, run, refusal, release, histories } = await start();
+  for (const version of ["v1", "v2"]) await release(version, "-retain");
+  await fleet.rollBack("-node=w1");
+  await run("app restart -node=w1 deploy");
+  await run("app restart -tag zone=w2 deploy");
+  match(await refusal(), /^The hosts have different versions: v1 on w1; v2 on w2\./);
+  deepEqual(histories(), ["v1 v2 v1 v1", "v1 v2 v2"]);
+});
+
+Deno.test("app restart does not ask for files after a failed rollback", async () => {
+  const { fleet, hosts: [w1], refusal, release } = await start(1);
+  for (const version of ["v1", "v2"]) await release(version);
+  w1.handlerFault = "fails";
+  await fleet.rollBack();
+  match(await refusal(), /finish the rollout or rollback first$/);
+});
+
+Deno.test("app restart leaves out a host that starts to match after the checks", async () => {
+  const { fleet: { world, lb }, hosts: [, w2], release, histories } = await start();
+  await release("v1", "-retain");
+  await release("v2", "-node=w2");
+  // A rollout of another event holds the lease, so the restart plans again when its turn comes.
+  const other = world.type(lb, "rollout -observe=20s -node=w1 configure c1");
+  await untilPrinted(world, other, /: observing/);
+  const restart = world.type(lb, "app restart -tag zone=w1 deploy");
+  await untilPrinted(world, restart, /^Waiting for /m);
+  await world.run(w2, "tags -set zone=w1");
+  await world.finish(restart);
+  deepEqual([restart.exitCode, histories()], [0, ["v1 c1 v1", "v1 v2"]], restart.output);
+});
+
+Deno.test("app restart does not offer flags that it rejects", async () => {
+  const { fleet: { world, lb }, hosts: [w1], release } = await start();
+  await release("v1", "-retain");
+  const restart = world.type(lb, "app restart deploy");
+  await untilPrinted(world, restart, /w1: observing \(its checks must keep passing for \w+\)/);
+  await world.run(w1, "drain");
+  await world.finish(restart);
+  const { output } = restart;
+  match(output, /'serf rollout -keep-files' with -min-healthy=0/);
+  ok(!/-observe|-wait/.test(output), output);
+});
+
+Deno.test("The warning about downtime names a second host that is out of service", async () => {
+  const { fleet, hosts: [, w2], run, release } = await start();
+  await release("v1", "-retain");
+  await fleet.finish(fleet.world.type(w2, "drain"));
+  for (const line of ["app restart -dry-run deploy", "rollout -dry-run -node=w1 deploy v1"]) {
+    match(await run(line), /To avoid downtime, first bring another host back into service: w2 is drained$/m);
+  }
+  w2.killAgent();
+  await fleet.world.pass(30_000);
+  match(await run("app restart -dry-run deploy", 2), /back into service: w2 is down$/m);
+});
+
+for (const [stop, health, ...flags] of [["killAgent", "down", "-retain"], ["leave", "left"]]) {
+  Deno.test(`app status lists an application when the health of all its hosts is '${health}'`, async () => {
+    const { fleet, hosts: [w1], run, release } = await start(1);
+    await release("v1", ...flags);
+    // Only the retained value survives a restart of the leader.
+    if (flags.length > 0) await fleet.replaceLeader();
+    w1[stop]();
+    await fleet.world.pass(30_000);
+    match(await run("app status"), new RegExp(`^deploy +w1 +- +unknown +web +${health}$`, "m"));
+    equal(await run("app status -format=json"), await run("app status -format=json deploy"));
+  });
+}
+
+Deno.test("app status does not take a service's name as proof of an application", async () => {
+  const { fleet, hosts: [w1], run } = await start(1);
+  w1.killAgent();
+  await fleet.world.pass(30_000);
+  match(await run("app status"), /^No applications found on the reachable hosts\. .*'serf app status NAME'/);
 });
