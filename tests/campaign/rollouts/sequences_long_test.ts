@@ -3,6 +3,7 @@ import {
   allSequences,
   randomSequence,
   REFUSED_SHARE_MAX,
+  sequenceWithRestarts,
   Tally,
   withAdvice,
 } from "../../lab/rollouts/sequences/search.ts";
@@ -32,6 +33,14 @@ Deno.test("No random sequence of up to eight operations violates an invariant", 
   const tally = new Tally();
   for (let i = 0; i < 100; i++) {
     for (const verdict of await withAdvice(randomSequence(FIRST_SEED + i))) tally.add(verdict);
+  }
+  assertNoViolation(tally);
+});
+
+Deno.test("Restarts between the operations of the same sequences violate no invariant", async () => {
+  const tally = new Tally();
+  for (let i = 0; i < 100; i++) {
+    for (const verdict of await withAdvice(sequenceWithRestarts(FIRST_SEED + i))) tally.add(verdict);
   }
   assertNoViolation(tally);
 });

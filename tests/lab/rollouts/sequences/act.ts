@@ -69,7 +69,7 @@ export function liveHosts(state: FleetState): [string, HostState][] {
 
 /** The runs of a command: those that bring its payload, and those of a rollback, also an automatic one. */
 export function partsOf({ step, runs }: Act): { forward: Run[]; back: Run[] } {
-  if (!isOrder(step)) return { forward: [], back: [] };
+  if (!isOrder(step) || step.kind === "restart") return { forward: [], back: [] };
   const [first] = runs;
   const isForward = (run: Run) =>
     step.kind !== "rollback" && run.version.payload === step.payload &&

@@ -23,7 +23,8 @@ export function namesFiles(steps: readonly Step[]): boolean {
 }
 
 export function takesFiles(steps: readonly Step[]): boolean {
-  return namesFiles(steps) || steps.filter(isOrder).some(({ upto }) => upto === "0");
+  return namesFiles(steps) ||
+    steps.filter(isOrder).some(({ kind, upto }) => kind === "restart" || upto === "0");
 }
 
 /** @returns the leader, these hosts, and those that join later. */
@@ -40,9 +41,11 @@ export function specsFor(names: readonly string[], steps: readonly Step[]): Host
       { prepare: PREPARATION },
   };
   const [kept] = steps.flatMap((step) => step.kind === "keep" ? step.words : []);
+  // `serf app` recognizes an application by the names of its services.
+  const prefix = steps.some(({ kind }) => kind === "restart") ? `${NAME}-` : "";
   const hosts = [...names, ...late].map((name) => ({
     name,
-    copies: [name === STAGING ? WORKER : WEB],
+    copies: [name === STAGING ? WORKER : WEB].map((copy) => ({ ...copy, service: prefix + copy.service })),
     handlers: [handler],
     isLate: late.includes(name),
     options: { ...QUIET, ...kept && { files_versions_kept: Number(kept) } },

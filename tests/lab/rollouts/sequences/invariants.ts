@@ -14,7 +14,8 @@ import {
   type Version,
 } from "./act.ts";
 import { isOrder, type Order } from "./notation.ts";
-import { hasSelection, Past } from "./past.ts";
+import { hasSelection, isWrongFor, Past } from "./past.ts";
+import { restartsBadly } from "./restart_invariant.ts";
 
 type Findings = Generator<string, void>;
 type Invariant = (act: Act, order: Order, past: Past) => Findings;
@@ -64,6 +65,7 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
   "8 refused": refusesTheUsual,
   "9 named": missesNamedVersion,
   "11 repeat": breaksAnotherHost,
+  "12 restart": restartsBadly,
   "advice": advisesBadly,
 };
 
@@ -411,11 +413,6 @@ function isDoubtful(text: string, { before, selected }: Act, past: Past): boolea
     past.succeeded.has(text, host) || past.workedOn(host).some((each) => each.text === text);
   return having.length > 0 && having.every(([, { isWorking }]) => !isWorking) ||
     !selected.every(hasWorked);
-}
-
-function isWrongFor(text: string, host: string, past: Past): boolean {
-  return past.wasLeftOut(text, host) ||
-    [past.markedBad, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
 }
 
 /** What the host had before this rollout, and before each of its canaries. */

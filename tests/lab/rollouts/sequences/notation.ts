@@ -6,8 +6,10 @@
  * | `v2` | `serf rollout NAME v2` |
  * | `rb`, `rb v1` | `serf rollback NAME`, also with a version |
  * | `ev v2` | `serf event NAME v2` |
+ * | `restart` | `serf app restart NAME` |
  * | `paste` | the rollback that the last command suggested |
  * | `join c`, `down c`, `up c` | a new host joins; a host leaves; it returns |
+ * | `prune c` | `serf force-leave -prune c` |
  * | `lose a` | `a` loses its disk, and starts again |
  * | `nobuild a` | until `fix a`, `prepare` fails on `a` |
  * | `break v1` | from now on, each run of v1 fails |
@@ -37,6 +39,7 @@ const INCIDENTS = [
   "join",
   "down",
   "up",
+  "prune",
   "lose",
   "nobuild",
   "break",
@@ -52,9 +55,9 @@ const INCIDENTS = [
 export type Flag = typeof FLAGS[keyof typeof FLAGS];
 
 export interface Order extends Readonly<Partial<Record<typeof SETTINGS[number], string>>> {
-  readonly kind: "rollout" | "rollback" | "event";
+  readonly kind: "rollout" | "rollback" | "event" | "restart";
   readonly text: string;
-  /** Undefined for a rollback without a version. */
+  /** Undefined for a restart, and for a rollback without a version. */
   readonly payload: string | undefined;
   readonly flags: readonly Flag[];
   /** Empty without `-node`. */
@@ -90,6 +93,7 @@ export function parseStep(text: string): Step {
   const hasFlags = words.some((word) => word === "nobuild" || /^[A-Z]$|[=@]/.test(word));
   if (kind !== undefined && !hasFlags) return { kind, text, words };
   if (first === "ev") return orderOf("event", text, words[0], words.slice(1));
+  if (first === "restart") return orderOf("restart", text, undefined, words);
   if (first !== "rb") return orderOf("rollout", text, first, words);
   const hasVersion = /^[a-z0-9][^=]*$/.test(words[0] ?? "") && words[0] !== "nobuild";
   return orderOf("rollback", text, hasVersion ? words.shift() : undefined, words);

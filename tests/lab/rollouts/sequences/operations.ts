@@ -32,6 +32,9 @@ const OTHERS = [
 /** These differ from the others only in long sequences. */
 const RARE = ["rb v1", "break BEFORE; rb BEFORE"];
 
+/** These are added to finished sequences, so that a seed has the same operations with and without them. */
+export const RESTARTS = ["restart", "restart @a", "restart @b"];
+
 /** Each rollout with new code, with a new secret, and with neither. */
 const ALL_WITH_FILES = ["K app=#", "K env=e#", "K"].flatMap((files) =>
   ROLLOUTS.map((pattern) => pattern.replace(/NEW|SAME|BEFORE/, `$& ${files}`))

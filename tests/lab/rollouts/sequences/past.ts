@@ -138,6 +138,8 @@ export class Past {
 
   add(act: Act): void {
     const { step, runs, after } = act;
+    // Later commands must behave as if a restart had never happened.
+    if (step.kind === "restart") return;
     this.acts.push(act);
     for (const { version } of runs) if (!this.hasRun(version)) this.versions.push(version);
     for (const { host, version } of runs) this.#meantFor.add(version.text, [host]);
@@ -274,4 +276,9 @@ export function hasSelection({ nodes, tag }: Order): boolean {
 
 function scopeOf({ selected }: Act, order: Order): readonly string[] {
   return hasSelection(order) ? selected : [ALL];
+}
+
+export function isWrongFor(text: string, host: string, past: Past): boolean {
+  return past.wasLeftOut(text, host) ||
+    [past.markedBad, past.leftBehind, past.takenOff].some((sets) => sets.has(text, host));
 }

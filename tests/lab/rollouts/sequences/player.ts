@@ -225,6 +225,11 @@ export class Player {
       host.leave();
       await world.reach(() => !host.isUp);
     }
+    if (kind === "prune") {
+      await this.#finish(this.#type(this.#leader, ["force-leave", "-prune", subject]));
+      await world.pass(PROBE_MS);
+      this.#hosts.splice(this.#hosts.indexOf(host), 1);
+    }
     if (kind === "forget") {
       const live = this.#hosts.filter(({ isUp }) => isUp);
       this.#leader.rebuild();
@@ -254,9 +259,9 @@ export class Player {
 
 function wordsOf({ kind, flags, nodes, max, tag, upto, stop, crash }: Order): string[] {
   if (kind === "event") return [kind, ...flags];
+  const observe = `-observe=${upto === "1" || stop ? "5m" : crash === undefined ? "0s" : "10s"}`;
   return [
-    kind,
-    `-observe=${upto === "1" || stop ? "5m" : crash === undefined ? "0s" : "10s"}`,
+    ...kind === "restart" ? ["app", kind] : [kind, observe],
     ...flags,
     ...nodes.map((node) => `-node=${node}`),
     ...max === undefined ? [] : [`-max-failures=${max}`],

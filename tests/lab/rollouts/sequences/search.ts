@@ -1,7 +1,7 @@
 /** Finds violations: in all sequences of a length, or in random ones. */
 import { SeededRandom } from "../../../../lib/base/seeded_random.ts";
 import { NO_EARLIER_VERSION } from "./invariants.ts";
-import { FAMILIES, type Family, Prefix } from "./operations.ts";
+import { FAMILIES, type Family, Prefix, RESTARTS } from "./operations.ts";
 import { runTrial, type TrialOptions, type Verdict } from "./trial.ts";
 
 /** Gives the verdict on a sequence. It may know that from an earlier run. */
@@ -84,6 +84,13 @@ export function randomSequence(seed: number): string[] {
     prefix = prefix.followedBy(patterns[random.below(patterns.length)]!) ?? prefix;
   }
   return [...prefix.operations, "rb"];
+}
+
+/** The seed's {@linkcode randomSequence}, with a `serf app restart` between every two operations. */
+export function sequenceWithRestarts(seed: number): string[] {
+  const random = new SeededRandom(seed, "restarts");
+  return randomSequence(seed).flatMap((operation) => [RESTARTS[random.below(RESTARTS.length)]!, operation])
+    .slice(1);
 }
 
 /** The limit for {@linkcode Tally.refusedShare}. A rollback without an earlier version can only refuse. */
