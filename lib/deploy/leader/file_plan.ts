@@ -1,6 +1,5 @@
 /** Plans the file transfer for a rollout: which files to use, and which hosts need them. */
 import { listNames } from "../../base/human_text.ts";
-import { CHANGES } from "../file_sets/calls.ts";
 import { newestSet } from "../file_sets/set_policy.ts";
 import type { SetSearch } from "../file_sets/set_search.ts";
 import type { RolloutPlan } from "../model/progress.ts";
@@ -8,14 +7,7 @@ import { isRollback, type Settings } from "../model/request.ts";
 import { versionText } from "../model/run_text.ts";
 import type { VersionIdentity } from "../model/version_identity.ts";
 import type { HostFacts } from "../peers/calls.ts";
-import type { Cluster } from "../peers/cluster.ts";
-import { Refusal } from "../rollback/history.ts";
-
-/** The maximum number of hosts to ask which files a rollback would change. */
-const COMPARED_MAX = 8;
-
-export const KEEP_MORE_ADVICE =
-  "To keep more versions in the future, raise the agent's files_versions_kept option";
+import { FilesGone } from "../rollback/gone_files.ts";
 
 type Facts = ReadonlyMap<string, HostFacts>;
 
@@ -30,7 +22,7 @@ export function receiversOf({ targets, current, wayBack }: RolloutPlan, facts: F
 /**
  * Chooses the file set ID. A rollout that specifies no files uses the newest set for its payload, or "" if there is no
  * such set or no target accepts files.
- * @throws {Refusal} if a rollback needs a set that no live member still has.
+ * @throws {FilesGone} if a rollback needs a set that no live member still has.
  */
 export async function chooseFiles(
   search: SetSearch,
@@ -48,11 +40,7 @@ export async function chooseFiles(
   );
   for (const needed of [...receiversOf(plan, facts).length > 0 ? [settings] : [], ...others ?? []]) {
     if (needed.files === "" || await hasWholeSet(search, name, needed)) continue;
-    throw new Refusal(
-      `No live member has the files of ${
-        versionText(needed)
-      } any more, so it can only be restored by a rollout with -file. ${KEEP_MORE_ADVICE}`,
-    );
+    throw new FilesGone(needed);
   }
   return files;
 }
@@ -80,21 +68,6 @@ export function checkFilesExist(settings: Settings, plan: RolloutPlan, facts: Fa
     }. ` +
       "Start a host that has them, or roll out with -file",
   );
-}
-
-/** The names of the files that a rollback changes. Only the hosts can tell, because they have both sets. */
-export async function changedFiles(
-  { calls }: Cluster,
-  name: string,
-  destinations: ReadonlyMap<string, VersionIdentity>,
-  facts: Facts,
-): Promise<string[]> {
-  const asked = [...destinations.keys()].filter((member) => facts.get(member)?.takesFiles);
-  const replies = await calls.askEach(
-    asked.slice(0, COMPARED_MAX),
-    (member) => calls.ask(member, CHANGES, { name, id: destinations.get(member)!.files }),
-  );
-  return [...new Set(replies.values().flatMap(({ names }) => names))].sort();
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   presentVersions,
   whereWorkedText,
 } from "../rollback/alternatives.ts";
+import { FilesGone, goneFilesAdvice } from "../rollback/gone_files.ts";
 import { checkRoutes } from "../rollback/guard.ts";
 import { quoted, releasesOf, undoneBy } from "../rollback/history.ts";
 import { knownVersions } from "../rollback/named_version.ts";
@@ -20,7 +21,8 @@ import { rollbacksOf } from "../rollback/outcomes.ts";
 import { decideRetention, leftOutBy } from "../rollback/retention.ts";
 import { type Routes, routesOf } from "../rollback/routes.ts";
 import { markReleasesAfter } from "../rollback/scope.ts";
-import { hasWholeSet, KEEP_MORE_ADVICE } from "./file_plan.ts";
+import { changedFiles } from "./changed_files.ts";
+import { hasWholeSet } from "./file_plan.ts";
 import { payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
 import { fleetStateOf, type RollbackFacts } from "./rollback_facts.ts";
@@ -54,14 +56,15 @@ export class RollbackAdvice {
    */
   async afterRefusal(refusal: Error, named?: string): Promise<string> {
     const { history } = this.#facts;
-    const state = presentText(presentVersions(history));
+    const cause = refusal instanceof FilesGone ? [goneFilesAdvice(history, refusal.version)] : [];
+    const state = [...cause, presentText(presentVersions(history))].join(". ");
     const earlier = earlierVersions(history);
     const meant = earlier.filter((each) => each.version === named || meantBy(named ?? "", [each]).length > 0);
     const tried = meant.length > 0 ? meant : earlier;
     const found = await this.#firstPossible(tried);
     // Don't try an even older version to avoid moving a bystander, because that would skip a good version.
     const isSafe = found !== undefined && (meant.length > 0 || !movesBystander(history, found.routes));
-    const command = isSafe ? this.#commandText(found) : undefined;
+    const command = isSafe ? await this.#commandText(found) : undefined;
     if (history.unanswered.length > 0) {
       const unknown = `No answer from ${listNames(history.unanswered)}, so the version there is unknown`;
       return `${state}. ${unknown}. ${command ?? "Repeat the rollback later"}`;
@@ -74,7 +77,7 @@ export class RollbackAdvice {
       state,
       `Earlier versions: ${whereWorkedText(history, tried.slice(0, LISTED_MAX))}`,
       ...(await this.#lostFilesTexts(tried.slice(0, ASKED_MAX))).filter((text) =>
-        !refusal.message.includes(text)
+        !refusal.message.includes(text) && !cause.includes(text)
       ),
       "Serf cannot suggest one for all these hosts, so choose the hosts and the version yourself",
     ].join(". ");
@@ -90,7 +93,7 @@ export class RollbackAdvice {
     const wasAutomatic = last && rollbacksOf(history, last).some(({ kind }) => kind === "auto-rollback");
     if (!wasAutomatic || mark.to !== undefined || presentVersions(history).length !== 1) return undefined;
     const found = await this.#firstPossible(earlierVersions(history));
-    return found && this.#commandText(found);
+    return found && await this.#commandText(found);
   }
 
   /** The first of these versions that is safe to restore, and whose payload and files still exist. */
@@ -125,18 +128,26 @@ export class RollbackAdvice {
       : undefined;
   }
 
-  #commandText({ word }: Suggestion): string {
+  async #commandText({ word, routes }: Suggestion): Promise<string> {
     const { name, alsoNodes } = this.#settings;
     // The hosts' tags may have changed since the command selected them.
     const selection = alsoNodes ? { filterNodes: alsoNodes, filterTags: {} } : this.#settings;
     const command = rollbackToCommand(name, selection, word);
-    return `To go to ${quoted({ version: word, files: "" })}, run: ${command}`;
+    const version = quoted({ version: word, files: "" });
+    const changed = await changedFiles(this.#leader, this.#facts.history, routes.destinations);
+    const effect = changed.length === 0
+      ? ""
+      : `Restoring ${version} would change these files: ${changed.join(", ")}. `;
+    return `${effect}To go to ${version}, run: ${command}`;
   }
 
   async #lostFilesTexts(versions: readonly VersionIdentity[]): Promise<string[]> {
     const found = await Promise.all(versions.map((version) => this.#hasFilesOf(version)));
-    const lost = versions.filter((_, index) => !found[index]).map(quoted);
-    return lost.length === 0 ? [] : [`No live member has the files of ${listNames(lost)}`, KEEP_MORE_ADVICE];
+    const lost = versions.filter((_, index) => !found[index]);
+    const advice = new Set(lost.map((version) => goneFilesAdvice(this.#facts.history, version)));
+    return lost.length === 0
+      ? []
+      : [`No live member has the files of ${listNames(lost.map(quoted))}`, ...advice];
   }
 
   async #hasFilesOf(version: VersionIdentity): Promise<boolean> {

@@ -19,7 +19,7 @@ import { knownVersions } from "../rollback/named_version.ts";
 import { decideRetention, leftOutBy } from "../rollback/retention.ts";
 import { brokenByRollback, routesOf } from "../rollback/routes.ts";
 import { rollbackWarnings } from "../rollback/warnings.ts";
-import { changedFiles } from "./file_plan.ts";
+import { changedFiles } from "./changed_files.ts";
 import { Fleet } from "./fleet.ts";
 import { askHistory, payloadOf } from "./histories.ts";
 import type { LeaderContext } from "./leader_context.ts";
@@ -46,7 +46,7 @@ export async function planRollback(
 
   const facts = { fleet, members, history };
   const state = fleetStateOf(facts, identityOf(settings), isAutomatic);
-  const retention = decideRetention(history, routes, state);
+  const retention = decideRetention(history, routes, { ...state, hasStarted: until !== undefined });
   checkDestinations(history, mark, routes, leftOutBy(history, routes, retention), isAutomatic);
 
   const { retains, offered, warning } = retention;
@@ -54,7 +54,7 @@ export async function planRollback(
   const lastState = (name: string) => lastRunOf(history.hosts.get(name)!)?.state;
   const running = new Set([...routes.destinations.keys(), ...routes.stranded, ...offered]);
   const staying = targets.filter((name) => !running.has(name));
-  const changed = await changedFiles(leader.cluster, settings.name, routes.destinations, fleet.facts);
+  const changed = await changedFiles(leader, history, routes.destinations);
   const broken = brokenByRollback(history, mark, routes);
   const isDone = running.size === 0 && !retains && !isAutomatic;
   const advice = isDone && await new RollbackAdvice(leader, settings, facts).afterAutoRollback(mark);

@@ -21,6 +21,8 @@ export interface FleetState {
   readonly lastStamps: readonly number[];
   /** True for `-auto-rollback`. */
   readonly isAutomatic: boolean;
+  /** True once the rollback has acquired its lease. */
+  readonly hasStarted?: boolean;
 }
 
 export interface Retention {
@@ -71,15 +73,34 @@ export function leftOutBy(history: DeploymentHistory, routes: Routes, { retains 
 
 /**
  * A retained value that is rolled back must be replaced. A value that already has the main version must be renewed if
- * anything was deployed after it. Otherwise, a host that returns with the bad version would not catch up.
+ * anything else was deployed after it. Otherwise, a host that returns with the bad version would not catch up.
  */
-function isDue(
-  { value, hosts, others }: DeploymentHistory,
-  routes: Routes,
-  { lastStamps }: FleetState,
-): boolean {
+function isDue(history: DeploymentHistory, routes: Routes, fleet: FleetState): boolean {
   if (routes.value !== "main") return routes.value === "taken-back";
+  if (routes.destinations.size > 0) return true;
+  const { value, hosts, others } = history;
   const heard = [...hosts.values(), ...others].flatMap((member) => member.heard).map(({ stamp }) => stamp);
-  return routes.destinations.size > 0 ||
-    [...lastStamps, ...heard].some((stamp) => stamp > value!.revision.stamp);
+  const later = [...fleet.lastStamps, ...heard].filter((stamp) => stamp > value!.revision.stamp);
+  // A rollback plans again before it retains, and must not take its own runs for a reason to drop the renewal.
+  const isIdle = !fleet.hasStarted && !fleet.isAutomatic && fleet.failing.size === 0;
+  return later.length > 0 && !(isIdle && wasOnlyRepeated(history, later));
+}
+
+/**
+ * True if the records show that every deployment since the retained value had the value's own version, as a restart
+ * does.
+ * @param stamps the later deployments that members know of. One without a record could have had any version.
+ */
+function wasOnlyRepeated({ value, hosts, others }: DeploymentHistory, stamps: readonly number[]): boolean {
+  const records = [...hosts.values(), ...others].flatMap(({ heard, runs, releases }) => [
+    ...heard,
+    ...[...runs, ...releases].map(({ version, files, revision }) => ({
+      version,
+      files,
+      stamp: revision?.stamp ?? 0,
+    })),
+  ]).filter(({ stamp }) => stamp > value!.revision.stamp);
+  const recorded = new Set(records.map(({ stamp }) => stamp));
+  return stamps.every((stamp) => recorded.has(stamp)) &&
+    records.every(({ version, files }) => version === value!.version && (!files || files === value!.files));
 }

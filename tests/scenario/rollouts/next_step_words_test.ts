@@ -51,8 +51,52 @@ const MESSAGES = [{
   hidden: [`${JOB}; rb fail=a; rb @a; rb @b`],
 }, {
   pattern: /b could get the file env of 'v2@\w+', which went only to other hosts\. Add -file=env, or /,
-  shown: ["v2 K env=stage @a; down b; v3 R K", "v2 K env=stage @a; down b; v3 R K app=3 @a"],
+  shown: ["v2 K env=stage @a; down b; v3 R K app=3 @a", "v2 K env=stage @a; down b; v3 R K"],
   hidden: ["v2 K env=stage @a; down b; v3 K app=3 @a"],
+}, {
+  pattern: /b could get the file env of 'v2@\w+', .* select the hosts with that version$/,
+  shown: ["v2 K env=stage @a; down b; v3 K app=3"],
+  hidden: [],
+}, {
+  pattern: /^Nothing is left to do: no host has v3\. .* run: serf rollback deploy v1$/,
+  shown: ["restart", "restart @b; restart", "v2 K", "restart @a fail=a; restart"].map((repair) =>
+    `${JOB}; v3 R A K app=3 fail=a; ${repair}; rb`
+  ),
+  hidden: [],
+}, {
+  // A host that is down may have a later version, so the retained value must still be renewed.
+  pattern: /^Done: 0 ok, .*Retained$/m,
+  shown: ["v2 K app=2 @b; down b; restart; rb", "v1 K env=e2 @b; down b; v1 K @a x22; rb"],
+  hidden: [`${JOB}; rb; restart; rb`],
+}, {
+  pattern: / would change these files: (app, )?env\. To go to \S+, run: serf rollback /,
+  shown: [
+    `${JOB}; v2 R K env=e2; v3 R A K app=3 fail=a; rb`,
+    "v1 R K env=e2; v2 R K app=2 nobuild; rb",
+    "v2 R app=2 env=e2; rb v7",
+  ],
+  hidden: [`${JOB}; v3 R A K app=3 fail=a; rb`],
+}, {
+  pattern: /^Files that change: app, env$/m,
+  shown: [
+    `${JOB}; join c; v2 K env=e2 @c; rb v1`,
+    `${[..."cdefghi"].map((host) => `join ${host}; `).join("")}${JOB}; v2 K env=e2 @i; rb v1`,
+    "v2 R app=2 env=e2; lose a; rb v1 @a",
+  ],
+  hidden: [`${JOB}; join c; rb`, `${JOB}; join c; rb v1 @c`],
+}, {
+  pattern:
+    /^(?!.*files_versions_kept).* delete the files of a version that failed or was rolled back, so send them again/,
+  shown: [
+    `${JOB}; rb; rb v2`,
+    `keep 5; ${JOB} fail=b; rb v2`,
+    "v2 K app=2 fail=a; v3 R app=3 env=e1; rb v2",
+  ],
+  hidden: [`${JOB}; v3 R K app=3; v4 R K app=4; rb v1`],
+}, {
+  pattern: /^(?!.*files_versions_kept).* Start b, which may still have them/,
+  shown: [`${JOB}; lose a; down b; rb v1`],
+  hidden: [`${JOB}; down b; rb; rb v2`],
 }];
 
 for (const { pattern, shown, hidden } of MESSAGES) {
