@@ -5,6 +5,7 @@
 import type { KnownRelease } from "../model/release.ts";
 import { identityKey, identityOf, isCompatible, type VersionIdentity } from "../model/version_identity.ts";
 import { type DeploymentHistory, isForAllHosts, knows, releasesOf, targetsOf, wasTarget } from "./history.ts";
+import { otherGroupTest } from "./other_group.ts";
 import { hasNotBegun } from "./outcomes.ts";
 
 export interface LeftOut {
@@ -59,7 +60,10 @@ function limitedReleases(
   return own.some((release) => isForAllHosts(history, release)) ? [] : own;
 }
 
-/** Returns a predicate that matches hosts that were members when the version was released, but were not selected. */
+/**
+ * Returns a predicate that matches hosts that were members when the version was released, but were not selected. If the
+ * version has files, it also matches hosts that joined a different group later.
+ */
 export function leftOutTest(
   history: DeploymentHistory,
   version: VersionIdentity,
@@ -69,11 +73,12 @@ export function leftOutTest(
   if (own.length === 0) return () => false;
   // A host that was away never heard of the release, but an earlier release may list it as a target.
   const earlierTargets = targetsOf(all.slice(0, all.indexOf(own.at(-1)!)));
+  const isInOtherGroup = version.files === "" ? () => false : otherGroupTest(history, own, all);
   return (member) => {
     if (own.some(({ away }) => away?.includes(member))) return false;
     const host = history.hosts.get(member);
     if (host === undefined) {
-      return earlierTargets.has(member) &&
+      return (earlierTargets.has(member) || isInOtherGroup(member)) &&
         own.every(({ targets, away }) => away && targets?.includes(member) === false);
     }
     // A host that lost its records cannot tell how long it has been a member.
@@ -82,7 +87,8 @@ export function leftOutTest(
       own.some((release) => knows(host, release));
     const hasMissed = (release: KnownRelease) =>
       (release.targets !== undefined || knows(host, release)) && !wasTarget(member, host, release);
-    return mayHaveBeenMember && own.every(hasMissed) &&
-      !host.runs.some((run) => isCompatible(identityOf(run), version));
+    if (host.runs.some((run) => isCompatible(identityOf(run), version))) return false;
+    return mayHaveBeenMember && own.every(hasMissed) ||
+      host.takesFiles && !own.some((release) => wasTarget(member, host, release)) && isInOtherGroup(member);
   };
 }
