@@ -324,7 +324,7 @@ export class ReleaseRecorder {
   }
 
   /**
-   * Checks whether this rollout was overtaken: a rollout of another version was requested later, but got its turn on a
+   * Checks whether this rollout was overtaken: a rollout of another version was requested later, but got the lease on a
    * target first. After yielding, only releases count, because the point of yielding is to let a repair through.
    * @returns why the rollout must stop, or "" if it may continue.
    */

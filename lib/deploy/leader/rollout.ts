@@ -7,12 +7,13 @@ import { errorText } from "../../base/error_text.ts";
 import type { CommandUpload } from "../file_sets/command_upload.ts";
 import type { LeaseId } from "../leases/lease.ts";
 import type { Outcome } from "../model/outcome.ts";
-import type {
-  HostResult,
-  RolloutPlan,
-  RolloutProgress,
-  RolloutView,
-  SkippedHost,
+import {
+  briefOf,
+  type HostResult,
+  type RolloutPlan,
+  type RolloutProgress,
+  type RolloutView,
+  type SkippedHost,
 } from "../model/progress.ts";
 import { type RollbackRequest, type RolloutRequest, type Settings, settingsOf } from "../model/request.ts";
 import type { Revision } from "../model/revision.ts";
@@ -435,17 +436,6 @@ export class Rollout {
     this.#saved = { ...saved, isStopped: this.#isStopped, fault: this.#fault };
     return saveRollout(this.#leader, this.#saved);
   }
-}
-
-function briefOf({ id, version, label, end }: RolloutView): NonNullable<RolloutView["autoRollback"]> {
-  const result = end &&
-    {
-      summary: end.summary,
-      fault: end.fault,
-      exitCode: end.exitCode,
-      ...end.isSignatureRejected && { isSignatureRejected: true },
-    };
-  return { id, version: label ?? version, ...result && { end: result } };
 }
 
 function selfOf({ roster }: Cluster): string {

@@ -247,3 +247,15 @@ export const ROLLOUT_STOPPED = objectOf({
   older: NAMES,
 });
 export type RolloutStopped = Of<typeof ROLLOUT_STOPPED>;
+
+/** Summarizes an automatic rollback for the view of the rollout that triggered it. */
+export function briefOf({ id, version, label, end }: RolloutView): NonNullable<RolloutView["autoRollback"]> {
+  const result = end &&
+    {
+      summary: end.summary,
+      fault: end.fault,
+      exitCode: end.exitCode,
+      ...end.isSignatureRejected && { isSignatureRejected: true },
+    };
+  return { id, version: label ?? version, ...result && { end: result } };
+}
