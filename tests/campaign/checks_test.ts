@@ -150,6 +150,8 @@ Deno.test("CampaignWorld accepts that a pruned member is not listed, until it is
 
 Deno.test("CampaignWorld finds a member that is removed while alive and was not pruned", () => {
   const { world, nodes: [a, b] } = agreedWorld();
+  // A prune also emits a leave, which another checker would report first.
+  world.cluster.serfChecker!.expectDeparture(b.name);
   throws(() => pruneUnanswered(world, a, b), /removed n1, which is alive and was not pruned/);
 });
 

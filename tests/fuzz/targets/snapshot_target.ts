@@ -96,6 +96,8 @@ export const snapshots: Target = {
     "alive: ",
     "not-alive: ",
     "# failed: ",
+    "# failed-at: ",
+    "# self: ",
     "# abandoned: ",
     "clock: ",
     "leave\n",
@@ -130,7 +132,8 @@ export const snapshots: Target = {
       const { alive, clocks: [clock, eventClock, queryClock] } = value as Contents;
       const addresses = new Map(alive.map(([name, address]) => [name, parsedAddress(address)]));
       const state = { alive: addresses, clock: clock!, eventClock: eventClock!, queryClock: queryClock! };
-      return encodeText(compactText({ ...state, failed: new Map(), abandoned: new Set() }, false));
+      const notes = { failed: new Map(), failedAtMs: new Map(), ownNames: new Set(), abandoned: new Set() };
+      return encodeText(compactText({ ...state, ...notes }, false));
     },
   }),
 };
