@@ -3,14 +3,14 @@ import { ok } from "../support/assert.ts";
 import { SerfCluster } from "../../lib/sim/serf_cluster.ts";
 import { sized } from "../support/size.ts";
 
-for (const groups of [[[0, 1], [2, 3]], [[0], [1, 2, 3]]]) {
-  Deno.test(`200 old failures do not delay the healing of the partition ${JSON.stringify(groups)}`, () => {
-    const cluster = new SerfCluster({ seed: 1, size: 204, checked: false, traced: false });
-    cluster.formAtOnce();
-    const live = cluster.nodes.slice(0, 4);
-    for (const node of cluster.nodes.slice(4)) node.crash();
-    const isWhole = () => live.every(({ memberlist }) => memberlist.aliveCount === 4);
-    ok(cluster.runUntil(isWhole, 3_600_000, 10_000));
+Deno.test("200 old failures do not delay the healing of a partition", () => {
+  const cluster = new SerfCluster({ seed: 1, size: 204, checked: false, traced: false });
+  cluster.formAtOnce();
+  const live = cluster.nodes.slice(0, 4);
+  for (const node of cluster.nodes.slice(4)) node.crash();
+  const isWhole = () => live.every(({ memberlist }) => memberlist.aliveCount === 4);
+  ok(cluster.runUntil(isWhole, 3_600_000, 10_000));
+  for (const groups of [[[0, 1], [2, 3]], [[0], [1, 2, 3]]]) {
     const timesMs = Array.from({ length: sized(15, 101) }, () => {
       cluster.runFor(60_000);
       cluster.partition(groups);
@@ -22,6 +22,6 @@ for (const groups of [[[0, 1], [2, 3]], [[0], [1, 2, 3]]]) {
       return cluster.world.clock.nowMs() - startMs;
     }).sort((a, b) => a - b);
     const medianMs = timesMs[timesMs.length >> 1];
-    ok(medianMs <= 3_000, `${medianMs} ms`);
-  });
-}
+    ok(medianMs <= 3_000, `${JSON.stringify(groups)}: ${medianMs} ms`);
+  }
+});

@@ -1,3 +1,3 @@
 import { importSuite } from "../support/suites.ts";
 
-await importSuite("6_system");
+await importSuite("0_system");

@@ -1,3 +1,3 @@
 import { importSuite } from "../support/suites.ts";
 
-await importSuite("7_fuzz");
+await importSuite("6_fuzz");

@@ -10,14 +10,15 @@ import { ROOT } from "../../scripts/support/root.ts";
  * suites in the order of their names, so the long ones come first, and the short ones even out the workers.
  */
 export const SUITES: Readonly<Record<string, readonly string[]>> = {
+  // These tests start many programs, which gets slower as the test process grows.
+  "0_system": ["contract", "unit/app", "unit/platform", "unit/scripts"],
   "1_deployments": ["campaign/rollouts", "scenario/rollouts", "scenario/deploy"],
   "2_scenarios": ["scenario", "paper"],
   "3_campaigns": ["campaign", "scenario/doctor"],
   "4_agent": ["unit", "golden"],
   "5_core": ["unit/base", "unit/wire", "unit/memberlist", "unit/serf", "unit/coordinate", "unit/sim"],
-  "6_system": ["contract", "unit/platform", "unit/scripts"],
   // The fuzzer replaces the global Uint8Array, so its suite has no other tests.
-  "7_fuzz": ["fuzz"],
+  "6_fuzz": ["fuzz"],
 };
 
 /** The test files of all suites, as paths in `tests`. */
