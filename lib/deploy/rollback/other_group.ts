@@ -25,20 +25,25 @@ export function otherGroupTest(
 ): (member: string) => boolean {
   const live = new Map([...history.hosts.values(), ...history.others].map((host) => [host.member, host]));
   const deliveriesTo = (member: string) => lastDeliveries(history, all, member, live.get(member));
-  const owners = once(() => {
+  const recipientsOf = (releases: readonly KnownRelease[]) => {
     const told = live.keys().filter((member) =>
-      own.some((each) => wasTarget(member, live.get(member)!, each))
+      releases.some((each) => wasTarget(member, live.get(member)!, each))
     );
-    return Map.groupBy(
-      [...new Set([...targetsOf(own), ...told])].flatMap(deliveriesTo),
-      ({ payload }) => payload,
-    );
-  });
+    return new Set([...targetsOf(releases), ...told]);
+  };
+  const owners = once(() => recipientsOf(own));
+  const byPayload = once(() => Map.groupBy([...owners()].flatMap(deliveriesTo), ({ payload }) => payload));
+  // A new host catches up with the retained files, even if the owners have since rotated a secret without retaining it.
+  const wentOnlyToOwners = (set: string) => {
+    const recipients = recipientsOf(all.filter(({ files }) => files === set));
+    return recipients.size > 0 && recipients.isSubsetOf(owners());
+  };
   return (member) => {
-    const shared = deliveriesTo(member).filter(({ payload }) => owners().has(payload));
+    const shared = deliveriesTo(member).filter(({ payload }) => byPayload().has(payload));
     const last = shared.filter(({ payload }) => payload === shared.at(-1)!.payload);
-    return last.length > 0 &&
-      !last.some(({ payload, set }) => owners().get(payload)!.some((each) => each.set === set));
+    const isOwners = ({ payload, set }: Delivery) =>
+      byPayload().get(payload)!.some((each) => each.set === set) || wentOnlyToOwners(set);
+    return last.length > 0 && !last.some(isOwners);
   };
 }
 
@@ -53,8 +58,10 @@ function lastDeliveries(
   host: MemberHistory | undefined,
 ): Delivery[] {
   const isMeant = (release: KnownRelease) =>
-    release.isSelection === false || release.away?.includes(member) ||
-    (host ? wasTarget(member, host, release) : release.targets?.includes(member));
+    release.away?.includes(member) ||
+    (host
+      ? wasTarget(member, host, release)
+      : release.isSelection === false || release.targets?.includes(member));
   const sent = all.filter((release) => isMeant(release) && !hasNotBegun(history, release));
   // A rollback of the whole payload, such as the one being planned, says nothing about which files the host should have.
   const isReverted = (release: KnownRelease) => {

@@ -26,6 +26,7 @@ const REFUSED = [
   `${GROUPS}; v2 A app=2 env=oops fail=a`,
   `${GROUPS}; v3 A app=3 env=oops fail=a`,
   "join b; v2 app=2 env=e1; v2 K env=prod @b",
+  "join c; v2 R app=2 env=prod; v2 K env=e1 @a; join b; down c; prune c",
   "join b; v2 R app=2 env=e1; v2 K env=prod @b; down b",
 ];
 
@@ -59,5 +60,22 @@ for (const [index, sequence] of ACCEPTED.entries()) {
     const { player } = await play(`keep 5; join b; ${sequence}; rb v1`);
     const act = player.acts.at(-1);
     deepEqual([act.exitCode, endText(act)], [0, "v1(1,e1) v1(1,e1), nothing retained"], actText(act));
+  });
+}
+
+const ROTATION = "v1 K env=e2 @a; v1 K env=e2 @c";
+
+for (
+  const sequence of [
+    `v1 app=1 env=e1; ${ROTATION}; join b; v2 app=2 env=e2 @b; rb`,
+    `keep 5; v1 R app=1 env=e1; ${ROTATION}; v2 R K app=2; v2 K env=e3 @a; v2 K env=e3 @c; join b; rb v1`,
+  ]
+) {
+  Deno.test(`A host that joins after a zone-by-zone rotation rolls back: ${sequence}`, async () => {
+    const steps = parseSequence(sequence);
+    const player = await new Player(["a", "c"], steps).start();
+    for (const step of steps) await player.play(step);
+    const act = player.acts.at(-1);
+    deepEqual([act.exitCode, endText(act).split(", ")[0]], [0, "v1(1,e2) v1(1,e2) v1(1,e2)"], actText(act));
   });
 }
