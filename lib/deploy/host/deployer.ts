@@ -60,6 +60,7 @@ export class Deployer {
     deploymentStateOf: (run) => this.#deploymentStateOf(run),
     runsAheadOf: (request) => this.#state.runs.aheadOf(request),
     installs: (handler, request) => this.#state.installs(handler, request),
+    beforeHandlers: ({ name }) => this.monitor.stopWaiting(name),
   };
   readonly #timer = new Timer(() => this.review());
   /** The earliest time at which the catch-up to each value may start. */
@@ -338,7 +339,6 @@ export class Deployer {
   }
 
   #open(request: RunRequest, recorded?: RecordedRun): Run {
-    this.monitor.stopWaiting(request.name);
     const run = new Run(this.#host, this.#runOwner, request, recorded);
     this.#state.runs.add(run);
     return run;

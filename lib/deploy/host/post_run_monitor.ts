@@ -70,7 +70,7 @@ export class PostRunMonitor {
   /**
    * Fails a run whose checks have not passed yet, because the wait is being cut short. Otherwise, a version that never
    * worked could become a rollback target.
-   * @param name the event for which another run is starting, or undefined if the agent is stopping.
+   * @param name the event whose handlers are about to run again, or undefined if the agent is stopping.
    */
   stopWaiting(name?: string): void {
     const { clock, services } = this.#host;

@@ -24,6 +24,7 @@ export interface RunOwner {
   deploymentStateOf(run: Run): DeploymentState;
   runsAheadOf(request: RunRequest): readonly Run[];
   readonly installs: Installs;
+  beforeHandlers(request: RunRequest): void;
 }
 
 /** Which targets a run drains, and which it checks. */
@@ -381,6 +382,7 @@ export class Run {
     }
     const copy = task.handler.files ? this.prepared.take(task.handler) ?? this.files.take() : undefined;
     if (copy === "wait") return "wait";
+    this.#owner.beforeHandlers(this.request);
     this.#begin([task.handler]);
     if (copy !== undefined && "failure" in copy) return this.#skip(task, copy.failure);
     if (copy !== undefined) task.files = copy;

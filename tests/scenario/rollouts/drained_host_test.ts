@@ -1,5 +1,6 @@
 /** `serf drain && serf rollout && serf drain -off`. The rollout doesn't wait for the drained service to start. */
 import { deepEqual, equal, match } from "../../support/assert.ts";
+import { CONDITION, DEPLOY, PREPARATION } from "../../lab/rollouts/world/host_spec.ts";
 import { diagnosis } from "../doctor/visits.ts";
 import { untilPrinted, webHosts } from "./fleets.ts";
 import { releaseScenario } from "./releases.ts";
@@ -114,3 +115,21 @@ releaseScenario(
     equal(/.*FAILED.*/.exec(await deployedAfter(fleet, 90_000)), null);
   },
 );
+
+for (const step of ["needs", "canPrepare"]) {
+  releaseScenario(
+    `A rollout that stops before its handlers (${step}) leaves a service time to start`,
+    webHosts(1, { handlers: [{ ...DEPLOY, only_if: CONDITION, prepare: PREPARATION }] }),
+    async (fleet, w1) => {
+      await drainAndRollOut(fleet, w1, { startMs: 40_000 });
+      await drain(fleet, w1, false);
+      w1[step] = () => false;
+      await fleet.attempt("v3");
+      w1[step] = () => true;
+      await fleet.world.pass(90_000);
+      fleet.world.release("v4", { crashMs: 0 });
+      await fleet.attempt("v4", "-auto-rollback", "-check-timeout=60s");
+      deepEqual(w1.payloads, ["v1", "v2", "v4", "v2"]);
+    },
+  );
+}
