@@ -18,7 +18,8 @@ const FALLBACK_TARGET = "x86_64-unknown-linux-gnu";
  * Other flags do not help: `--optimize-for-size` makes the most frequent operations 20 to 40 % slower, and `--max-opt`
  * saves no memory. No further flag saves CPU time in a flood of events. Higher values of `--invocation-count-for-maglev`
  * and `-turbofan` save up to a tenth of the CPU time of a transfer, but make events, pings and RPC cost about a seventh
- * more.
+ * more. `--no-memory-reducer` saves a sixth of the CPU time of an agent's first 45 s, but leaves it with a tenth more
+ * memory, and up to 30 % more in a very large cluster.
  */
 const MEMORY_FLAGS = [
   "--max-semi-space-size=4",
