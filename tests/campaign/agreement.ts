@@ -46,6 +46,8 @@ const LEAVE_INTENT_FAULTS: readonly FaultName[] = [
 export interface AgreementBounds {
   /** Maximum time until a new state of one member has reached all members. */
   readonly spreadMs: number;
+  /** Additional time until a restarted member has the events that were sent before it started. */
+  readonly replayMs: number;
   /** Maximum time until all members have detected a crash. */
   readonly detectMs: number;
   /** Maximum time until all members agree, from any state of the cluster on. */
@@ -104,7 +106,10 @@ export function agreementBounds(
   const hasLeaveIntents = plan.faults.some((fault) => LEAVE_INTENT_FAULTS.includes(fault));
   const meetMs = hasLeaveIntents ? CHANCE_ROUNDS * Math.ceil(running / 2) * roundOfPushPullsMs : 0;
   const agreeMs = 2 * noticeMs + forgetMs + reconnectMs + OPERATOR_INTERVAL_MS + meetMs + spreadMs;
-  return { spreadMs, detectMs: noticeMs + spreadMs, agreeMs };
+  // Other members' periodic push/pulls omit events that are in a log. A restarted member therefore gets earlier events
+  // only when it picks a partner that has them, and up to half of the members may have skipped them.
+  const replayMs = CHANCE_ROUNDS * 2 * roundOfPushPullsMs;
+  return { spreadMs, replayMs, detectMs: noticeMs + spreadMs, agreeMs };
 }
 
 /** The plan's options with all defaults filled in. */

@@ -19,6 +19,10 @@ Deno.test("campaign: an event does not run again when its restarted sender passe
   ok(runSeed(5135, {}, CORPUS).checks > 100);
 });
 
+Deno.test("campaign: a restarted member gets earlier events that only one of its two peers has", () => {
+  ok(runSeed(1798787082, { without: ["busy"] }, CORPUS).checks > 100);
+});
+
 Deno.test("campaign: the trace hash depends on the seed only", () => {
   for (const seed of sized([11], [11, 12, 13])) {
     equal(runSeed(seed, {}, CORPUS).hash, runSeed(seed, {}, CORPUS).hash);

@@ -17,7 +17,7 @@ import { FaultSchedule } from "./faults/schedule.ts";
 import { repairNetwork } from "./faults/network.ts";
 import { planOf, type PlanOverrides, type RunPlan } from "./plan.ts";
 import { endDelays } from "./faults/process.ts";
-import { Workload } from "./workload.ts";
+import { type Missing, Workload } from "./workload.ts";
 import { CampaignWorld, type Member } from "./world.ts";
 
 /** The result of a run without a failure. */
@@ -161,16 +161,18 @@ class Run {
     const { staying } = this.#world;
     for (const member of staying.slice(0, 2)) this.#workload.send(member);
     this.#workload.ask(staying[staying.length - 1]!);
+    const { spreadMs, replayMs } = this.#agreement.bounds;
+    this.#requireArrival(() => this.#workload.missing().filter(({ isReplay }) => !isReplay), spreadMs);
+    this.#requireArrival(() => this.#workload.missing(), spreadMs + replayMs);
+  }
+
+  #requireArrival(findMissing: () => Missing[], limitMs: number): void {
     const what = () => {
-      const missing = this.#workload.missing();
+      const missing = findMissing();
       const { member, event } = missing[0]!;
       return `${member.name} lacks ${event.name} of Lamport time ${event.lTime} (${missing.length} missing in total)`;
     };
-    this.#agreement.require(
-      what,
-      this.#agreement.bounds.spreadMs,
-      () => this.#workload.missing().length === 0,
-    );
+    this.#agreement.require(what, limitMs, () => findMissing().length === 0);
   }
 
   /** Counts refutations. No other check finds missing refutations, because a removed member joins again. */

@@ -15,12 +15,16 @@ const LONG_BYTES = 3_000;
 export interface Missing {
   readonly member: Member;
   readonly event: UserEvent;
+  /** True if the event was sent before the member last started. */
+  readonly isReplay: boolean;
 }
 
 /** Sends events and queries and changes tags until {@linkcode end}. */
 export class Workload {
   readonly #world: CampaignWorld;
   readonly #random: SeededRandom;
+  /** When each event was sent, by name. */
+  readonly #sentMs = new Map<string, number>();
   #events = 0;
   #queries = 0;
   #isEnded = false;
@@ -58,7 +62,9 @@ export class Workload {
     const payload = new Uint8Array(isLong ? LONG_BYTES : shortBytes);
     this.#random.fill(payload.subarray(0, shortBytes));
     this.#world.count("user event");
-    member.life.serf.userEvent(`e${this.#events++}`, payload, this.#random.below(2) === 0);
+    const name = `e${this.#events++}`;
+    this.#sentMs.set(name, this.#world.cluster.world.clock.nowMs());
+    member.life.serf.userEvent(name, payload, this.#random.below(2) === 0);
   }
 
   /** Sends one query. Each member must acknowledge and answer it at most once. */
@@ -121,8 +127,13 @@ export class Workload {
     );
     return staying.flatMap((member) => {
       const has = new Set(member.life.userEvents.map(identityOf));
+      const { startMs } = this.#world.recordOf(member);
       return due.filter(([identity, event]) => isWantedBy(member, event) && !has.has(identity))
-        .map(([, event]) => ({ member, event }));
+        .map(([, event]) => ({
+          member,
+          event,
+          isReplay: (this.#sentMs.get(event.name) ?? Infinity) < startMs,
+        }));
     });
   }
 

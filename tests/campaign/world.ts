@@ -31,6 +31,7 @@ const LONG_MESSAGES = { userEventBytesMax: 9_216, queryBytesMax: 9_216 };
 
 /** Facts about a member since its last start, for the checks. */
 export interface LifeRecord {
+  readonly startMs: number;
   /**
    * The Lamport time of user events in the member's snapshot, or -1 without a snapshot. The member delivered events
    * up to this time before its restart, and must not deliver them again.
@@ -212,6 +213,7 @@ export class CampaignWorld {
     const storage = isTwin ? undefined : disk?.open();
     const startEventTime = storage === undefined ? -1n : this.snapshots.begin(member, disk!, storage);
     this.#records.set(member, {
+      startMs: this.cluster.world.clock.nowMs(),
       startEventTime,
       ignoresOld: false,
       ignoredTime: -1n,
