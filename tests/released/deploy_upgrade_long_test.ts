@@ -2,12 +2,12 @@
 import { match } from "node:assert/strict";
 import { RELEASES } from "../../scripts/check/released.ts";
 import { deepEqual, equal } from "../support/assert.ts";
-import { type ServiceHost, withServiceHosts } from "../support/service_hosts.ts";
+import { withServiceHosts } from "../support/service_hosts.ts";
 import { allAlive, allPrint, catchingUp, restart, stayAt } from "./deploy_hosts.ts";
-import { testDeployingReleases, testReleased } from "./released.ts";
+import { testRoundTrips } from "./deploy_round_trip.ts";
+import { testReleased } from "./released.ts";
 
 const NETWORK = "127.182.0";
-const KEY = btoa("a key of thirty-two bytes length");
 
 testReleased(
   "a run of 1.3.0 is unknown unless it is retained, and an agent of 1.3.0 is too old to tell",
@@ -40,37 +40,6 @@ testReleased(
   RELEASES["1.3.0"],
 );
 
-/** Three hosts with a key, which all must have run the same versions. */
-class Fleet {
-  readonly #versions: string[] = [];
-
-  constructor(readonly hosts: readonly ServiceHost[]) {}
-
-  boot(host: ServiceHost, binary: string): Promise<void> {
-    return host.boot(binary, { ...catchingUp(host), encrypt_key: KEY, keyring_file: undefined });
-  }
-
-  /** Restarts one host after the other. */
-  async change(binary: string, ...hosts: ServiceHost[]): Promise<void> {
-    for (const host of hosts) {
-      const before = await host.run("retained", "-format=json");
-      await host.agent.signal("SIGTERM");
-      await this.boot(host, binary);
-      deepEqual(JSON.parse(await host.run("retained", "-format=json")), JSON.parse(before));
-      await allAlive(this.hosts);
-    }
-    await stayAt(this.hosts, this.#versions.join(" "));
-  }
-
-  /** Deploys the next version with one rollout for each list of flags. The last one must retain it. */
-  async deploy(leader: ServiceHost, ...rollouts: string[][]): Promise<void> {
-    const version = `v${this.#versions.length + 1}`;
-    this.#versions.push(version);
-    for (const flags of rollouts) await leader.run("rollout", ...flags, "deploy", version);
-    await allPrint(this.hosts, new RegExp(version), "retained", "deploy");
-  }
-}
-
 testReleased(
   "the runs of 1.4.0 are known after the upgrade and after the way back, and to agents of both versions",
   ({ ours, theirs }) =>
@@ -97,36 +66,4 @@ testReleased(
   RELEASES["1.4.0"],
 );
 
-testDeployingReleases(
-  "an encrypted cluster is upgraded and taken back between rollouts, and loses and repeats nothing",
-  ({ ours, theirs }) =>
-    withServiceHosts(NETWORK, async (add) => {
-      const a = add("a");
-      const b = add("b");
-      const c = add("c");
-      const fleet = new Fleet([a, b, c]);
-      for (const host of fleet.hosts) await fleet.boot(host, theirs);
-      await allPrint(fleet.hosts, /encrypted = true/, "info");
-      await a.run("event", "-retain", "motd", "hello");
-      await allPrint(fleet.hosts, /hello/, "retained", "motd");
-      await fleet.deploy(a, ["-retain"]);
-
-      await fleet.change(ours, a);
-      await fleet.deploy(a, ["-node=a"], ["-skip-current", "-retain"]);
-      await fleet.change(ours, b);
-      await fleet.deploy(c, ["-retain"]);
-      await fleet.change(ours, c);
-      match(await a.run("deployed", "deploy"), /^deploy +v3 +a, b, c .*Retained\n$/);
-
-      // From here on, a host goes back with a last run that is older than the retained value.
-      await fleet.deploy(b, [], ["-skip-current", "-retain"]);
-      await fleet.change(theirs, a);
-      await fleet.deploy(c, ["-node=b"], ["-node=a", "-node=c", "-retain"]);
-      await fleet.change(theirs, b, c);
-      await fleet.deploy(b, ["-retain"]);
-
-      await fleet.change(ours, a, b, c);
-      match(await a.run("deployed", "deploy"), /^deploy +v6 +a, b, c .*Retained\n$/);
-      match(await a.run("deployed", "-history", "deploy"), /^deploy +v4 +a, b, c /m);
-    }),
-);
+testRoundTrips("older");

@@ -7,12 +7,16 @@ import { CORRECTIONS } from "./corrections.ts";
 /** The last release without the extension level, numbered events, checks and requests. */
 export const UNMARKED_COMMIT: string = RELEASES["1.1.0"];
 
-/** Registers a test once for each release that has retained values and rollouts. */
-export function testDeployingReleases(name: string, run: (programs: Programs) => Promise<void>): void {
-  const releases = Object.entries(RELEASES);
-  for (const [version, commit] of releases.slice(releases.findIndex(([version]) => version === "1.3.0"))) {
-    testReleased(`${version}: ${name}`, run, commit);
-  }
+/** The version and commit of each release that has retained values and rollouts, oldest first. */
+export const DEPLOYING_RELEASES = Object.entries(RELEASES).slice(Object.keys(RELEASES).indexOf("1.3.0"));
+
+/** Registers a test once for each of the releases. */
+export function testDeployingReleases(
+  name: string,
+  run: (programs: Programs) => Promise<void>,
+  releases = DEPLOYING_RELEASES,
+): void {
+  for (const [version, commit] of releases) testReleased(`${version}: ${name}`, run, commit);
 }
 
 /**
