@@ -17,6 +17,7 @@ export const RELEASES = {
   "1.7.0": "01bb437f",
   "1.8.0": "93ea09cb",
   "1.9.0": "37af2e43",
+  "1.9.1": "b9bbac3a",
 } as const;
 
 /** The commit of the latest release. */
