@@ -12,6 +12,17 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
 
 const CONTROL_FILES = ["control", "conffiles", "postinst", "prerm", "postrm"];
 
+const LINTIAN_OVERRIDES: ReleaseFile = {
+  path: "usr/share/lintian/overrides/serf",
+  mode: 0o644,
+  bytes: new TextEncoder().encode(
+    `# Deno's runtime keeps its symbol table on purpose. Stripping the finished
+# executable would damage the program that "deno compile" appended to it.
+serf: unstripped-binary-or-object *usr/bin/serf*
+`,
+  ),
+};
+
 /** The file name of the package, such as `serf_1.0.0_amd64.deb`; undefined if Debian does not run on the target. */
 export function packageName(release: string, target: string): string | undefined {
   const architecture = ARCHITECTURES[target];
@@ -37,7 +48,10 @@ export async function packDebian(
   try {
     const tree = `${directory}/tree`;
     const values = await templateValues(root, release, target, files);
-    const installed = placed([...files, await fromTemplate(root, "changelog", values)]);
+    const installed = [
+      ...placed([...files, await fromTemplate(root, "changelog", values)]),
+      LINTIAN_OVERRIDES,
+    ];
     for (const file of installed) await write(tree, file);
     for (const name of CONTROL_FILES) await write(`${tree}/DEBIAN`, await fromTemplate(root, name, values));
     await write(`${tree}/DEBIAN`, { path: "md5sums", bytes: md5sums(installed), mode: 0o644 });

@@ -229,6 +229,7 @@ Deno.test({
           "-rw-r--r-- root/root ./etc/serf/serf.json.example",
           "-rw-r--r-- root/root ./usr/share/doc/serf/copyright",
           "-rw-r--r-- root/root ./usr/share/doc/serf/changelog.gz",
+          "-rw-r--r-- root/root ./usr/share/lintian/overrides/serf",
           "-rw-r--r-- root/root ./usr/share/man/man1/serf.1.gz",
           "drwxr-xr-x root/root ./etc/serf/",
         ]
