@@ -1,7 +1,5 @@
 /** Measures memory, start time and file size of our executable and HashiCorp's. */
 import { kill, type RunningAgent, sleep } from "../../../tests/lab/agents.ts";
-import { obtainFallbackRuntime } from "../../build/executable/denort.ts";
-import { ROOT } from "../../support/root.ts";
 import { injectMembers } from "./inject.ts";
 import { memoryKib } from "./measure.ts";
 import { type Effort, figure, type Group, type OpenedGroup, type Side } from "./meter.ts";
@@ -116,14 +114,10 @@ async function timeCommand(program: string, args: string[]): Promise<number> {
   return performance.now() - startMs;
 }
 
-/** Measures the size of the executable, and for comparison that of Deno's runtime alone. */
+/** Measures the size of the executable, and for comparison that of a program that does nothing. */
 export const SIZE_GROUP: Group = {
   name: "size",
   roles: ["ours", "peer", "floor"],
   figures: [figure("executable", "MB", { of: "floor", plus: 1 })],
-  open: (side) => {
-    const file = side.role === "floor" ? obtainFallbackRuntime(`${ROOT}/.cache`) : side.binary;
-    const sample = async () => (await Deno.stat(await file)).size / 1e6;
-    return opened(sample);
-  },
+  open: (side) => opened(async () => (await Deno.stat(side.binary)).size / 1e6),
 };

@@ -6,7 +6,6 @@ import { ARM64_LINUX } from "../../build/executable/arm64_runtime.ts";
 import { compileExecutable, largePageCompiler, type Program } from "../../build/executable/compile.ts";
 import { writeDenoWrapper } from "../../build/executable/deno_wrapper.ts";
 import { BuildError, run } from "../../build/executable/run.ts";
-import { isFresh } from "../../build/freshness.ts";
 import { RunningAgent } from "../../../tests/lab/agents.ts";
 import type { Side } from "./meter.ts";
 
@@ -14,7 +13,7 @@ export const AGENT_NAME = "bench";
 
 /**
  * Lists the executables to compare. Each executable has its own range of addresses. Compiles the program that does
- * nothing, if necessary.
+ * nothing.
  * @param peer the path of HashiCorp's executable, if there is one.
  * @param runsWithDeno true for scripts that run the programs on this Deno, in place of the executables.
  */
@@ -42,12 +41,10 @@ async function writeEmptyProgram(root: string): Promise<Program> {
 
 async function findExecutables(root: string): Promise<{ ours: string; empty: string }> {
   const empty = `${root}/.cache/empty/empty`;
-  const flags = await Deno.stat(`${root}/scripts/build/executable/compile.ts`);
-  if (!await isFresh(empty, flags.mtime?.getTime() ?? Infinity)) {
-    const program = await writeEmptyProgram(root);
-    await compileExecutable(root, program, Deno.build.target, empty, true);
-    if (Deno.build.target === ARM64_LINUX) await (await largePageCompiler(root))(program, empty);
-  }
+  // Compile it every time, because an earlier one may contain another version of the runtime.
+  const program = await writeEmptyProgram(root);
+  await compileExecutable(root, program, Deno.build.target, empty, true);
+  if (Deno.build.target === ARM64_LINUX) await (await largePageCompiler(root))(program, empty);
   return { ours: `${root}/dist/serf`, empty };
 }
 
