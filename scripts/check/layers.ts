@@ -212,7 +212,7 @@ function checkOrderInLayer(file: string, targets: readonly string[]): string[] {
 }
 
 /** All files that `file` imports, statically or dynamically, or starts as a worker. */
-function importsOf(file: string, source: string): string[] {
+export function importsOf(file: string, source: string): string[] {
   const found = source.matchAll(/\b(?:from|import|new URL)\s*\(?\s*"(\.[^"]+)"/g);
   return Array.from(found, ([, specifier]) => resolveImport(file, specifier!));
 }

@@ -1,3 +1,3 @@
-import { importSuite } from "../support/suites.ts";
+import { importSuite } from "../lab/suites.ts";
 
 await importSuite("2_scenarios");

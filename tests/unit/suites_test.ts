@@ -2,7 +2,7 @@
 import { quickSources } from "../../scripts/check/tiers.ts";
 import { ROOT } from "../../scripts/support/root.ts";
 import { deepEqual, equal, ok } from "../support/assert.ts";
-import { suiteFiles, suiteOf, SUITES, usesSizes } from "../support/suites.ts";
+import { suiteFiles, suiteOf, SUITES, usesSizes } from "../lab/suites.ts";
 
 Deno.test("suites: each has a file that imports it", () => {
   const names = Object.keys(SUITES);
