@@ -40,7 +40,7 @@ async function parseArguments(args: string[]): Promise<MutationOptions> {
     options: {
       since: { type: "string" },
       tests: { type: "string", multiple: true },
-      seconds: { type: "string", default: "3" },
+      seconds: { type: "string", default: "10" },
       jobs: { type: "string", default: String(navigator.hardwareConcurrency) },
     },
   });
