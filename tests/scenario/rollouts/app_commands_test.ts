@@ -1,5 +1,5 @@
 /** `serf app status` and `serf app restart`. The application is named `deploy`, and has the process `web`. */
-import { CONFIGURE } from "../../lab/rollouts/world/host_spec.ts";
+import { CONFIGURE, PREPARATION } from "../../lab/rollouts/world/host_spec.ts";
 import { World } from "../../lab/rollouts/world/world.ts";
 import { deepEqual, equal, match, ok } from "../../support/assert.ts";
 import { untilPrinted, webHosts } from "./fleets.ts";
@@ -118,6 +118,16 @@ Deno.test("app restart works on both groups after a rollback of one host", async
   await run("app restart -tag zone=w2 deploy");
   match(await refusal(), /^The hosts have different versions: v1 on w1; v2 on w2\./);
   deepEqual(histories(), ["v1 v2 v1 v1", "v1 v2 v2"]);
+});
+
+Deno.test("app restart works if the only running version is marked bad only on another host", async () => {
+  const { hosts: [w1], run, release, histories } = await start();
+  for (const version of ["v1", "v2"]) await release(version);
+  w1.reconfigure({ handlers: [{ ...WITH_FILES.handlers[0], prepare: PREPARATION }] });
+  w1.canPrepare = () => false;
+  await run("rollback -node=w1 deploy", 1);
+  await run("app restart -tag zone=w2 deploy");
+  deepEqual(histories(), ["v1 v2", "v1 v2 v2"]);
 });
 
 Deno.test("app restart does not ask for files after a failed rollback", async () => {

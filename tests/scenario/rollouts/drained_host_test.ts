@@ -1,6 +1,6 @@
 /** `serf drain && serf rollout && serf drain -off`. The rollout doesn't wait for the drained service to start. */
 import { deepEqual, equal, match } from "../../support/assert.ts";
-import { CONDITION, DEPLOY, PREPARATION } from "../../lab/rollouts/world/host_spec.ts";
+import { CONDITION, CONFIGURE, DEPLOY, PREPARATION } from "../../lab/rollouts/world/host_spec.ts";
 import { diagnosis } from "../doctor/visits.ts";
 import { untilPrinted, webHosts } from "./fleets.ts";
 import { releaseScenario } from "./releases.ts";
@@ -113,6 +113,21 @@ releaseScenario(
       await drain(fleet, host, false);
     }
     equal(/.*FAILED.*/.exec(await deployedAfter(fleet, 90_000)), null);
+  },
+);
+
+releaseScenario(
+  "Another event's handler leaves a service time to start",
+  webHosts(1, {
+    handlers: [DEPLOY, { command: CONFIGURE.command, events: CONFIGURE.events, retained: true }],
+  }),
+  async (fleet, w1) => {
+    await drainAndRollOut(fleet, w1, { startMs: 40_000 });
+    await drain(fleet, w1, false);
+    await fleet.world.run(fleet.lb, "event -retain configure c1");
+    const deployed = await deployedAfter(fleet, 90_000);
+    deepEqual(w1.payloads, ["v1", "v2", "c1"]);
+    match(deployed, new RegExp(OK, "m"));
   },
 );
 

@@ -201,8 +201,10 @@ Deno.test("D.7: an unknown internal query is not delivered as an event, and is l
   deepEqual(f.logger.matching("WARN"), ["WARN serf: Unhandled internal query 'future'"]);
 });
 
-Deno.test("D.7: _serf_ping is only answered with the ack", () => {
-  deepEqual(ask(partsFixture(), { name: "_serf_ping", flags: 1 }).map(({ flags }) => flags), [1]);
+Deno.test("D.7: _serf_ping gets only an ack, and causes no event or warning", () => {
+  const f = partsFixture();
+  deepEqual(ask(f, { name: "_serf_ping", flags: 1 }).map(({ flags }) => flags), [1]);
+  deepEqual([f.heardQueries, f.logger.matching("WARN")], [[], []]);
 });
 
 Deno.test("D.5: an ack above the size limit is logged as an error", () => {
