@@ -1,14 +1,17 @@
 /**
  * Switches the agent to a new IP address if the advertised address disappears, for example when a DHCP lease expires.
- * See interfaces.md 2.5.
+ * Switches back when the cluster's network returns. See interfaces.md 2.5.
  */
 import { Address, parseIp, sameIp, toV4Mapped } from "../base/address.ts";
 import { attempt } from "../base/attempt.ts";
 import { errorText } from "../base/error_text.ts";
+import { isInNetworks } from "../base/ip_network.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import { Timer } from "../base/timer_heap.ts";
 import type { Memberlist } from "../memberlist/memberlist.ts";
 import type { InterfaceAddress, Platform } from "../platform/platform.ts";
+import { choosePrivate } from "./config/address_choice.ts";
+import { isContainerBridge } from "./config/container_bridges.ts";
 
 /** Minimum interval between periodic scans of the network interfaces. */
 const CHECK_MS = 5_000;
@@ -42,9 +45,11 @@ export interface AddressMoves {
   ): string | undefined | Promise<string>;
   /** Rebinds the sockets to the new address. May throw. Omit this method if the sockets listen on all addresses. */
   listenAt?(host: string): void;
+  /** The addresses of the peers that this member knows. Omit this method if the member must stay on its interface. */
+  peers?(): Iterable<Address>;
 }
 
-type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platform, "defaultRoute">>;
+type WatchPlatform = Pick<Platform, "clock" | "interfaces" | "defaultRoute">;
 
 /**
  * Replaces the advertised address if it disappears from this host. The new address must:
@@ -53,6 +58,9 @@ type WatchPlatform = Pick<Platform, "clock" | "interfaces"> & Partial<Pick<Platf
  * - Be on the same interface, or on the interface with the default route. Without this rule, unplugging the network
  *   cable would move the agent to a container bridge permanently.
  * - Not look like a floating IP, which another host could take over at any time.
+ *
+ * The replacement may be useless, like the address of a backup modem. So the agent also leaves an address whose subnet
+ * has no known peer, if it would prefer another address whose subnet has one.
  */
 export class AddressWatch {
   readonly #memberlist: Pick<Memberlist, "local" | "moveTo" | "watchAddress">;
@@ -64,6 +72,13 @@ export class AddressWatch {
   #own: InterfaceAddress | undefined = undefined;
   /** All IP addresses that the interface had when the advertised address was last seen. */
   #knownHosts: ReadonlySet<string> = new Set();
+  /** The interface of the address that was advertised at startup. */
+  #firstInterface = "";
+  /**
+   * The known peers at the previous periodic scan, or none if one of them was in the advertised address's subnet. The
+   * current list would not do: once the network is back, a peer may announce an equally useless address.
+   */
+  #distantPeers: readonly Address[] = [];
   #lookedMs = -Infinity;
   /** How long the last two scans took. The shorter time is used, because a process pause can make a scan look slow. */
   #costsMs: readonly number[] = [];
@@ -87,6 +102,8 @@ export class AddressWatch {
   start(): void {
     this.#look();
     if (this.#own === undefined) return;
+    this.#firstInterface = this.#own.interfaceName;
+    this.#distantPeers = this.#findDistantPeers();
     this.#memberlist.watchAddress(() => this.#hasAddress());
     this.#platform.clock.arm(this.#timer, CHECK_MS);
   }
@@ -114,7 +131,8 @@ export class AddressWatch {
     );
     if (this.#misses >= MISSES || this.#isLost && fresh.length > 0) {
       await this.#move(this.#misses >= MISSES ? interfaces : fresh).catch((error) => this.#onStuck(error));
-    }
+    } else if (!this.#isLost) await this.#moveToPeers(interfaces);
+    this.#distantPeers = this.#findDistantPeers();
     const isUrgent = this.#isLost && this.#misses < MISSES;
     const pauseMs = Math.max(CHECK_MS, isUrgent ? 0 : CHECK_PER_COST * this.#costMs);
     if (!this.#isStopped) this.#platform.clock.arm(this.#timer, pauseMs);
@@ -140,18 +158,48 @@ export class AddressWatch {
     return interfaces ?? [];
   }
 
+  #findDistantPeers(): Address[] {
+    const own = this.#own!;
+    const isNear = neighborTest(own);
+    const distant: Address[] = [];
+    for (const peer of this.#moves.peers?.() ?? []) {
+      // Skip this member, and others on this host, which have the same problem.
+      if (sameIp(peer.ip, this.#memberlist.local.ip)) continue;
+      if (isNear(peer)) return [];
+      distant.push(peer);
+    }
+    return distant;
+  }
+
   /**
-   * Switches the agent to a new address.
+   * Switches to an address whose subnet has a known peer, if a restart would choose that address, or if it is the best
+   * one on the interface that was chosen at startup. Any other subnet with a peer, such as a VPN's, may be out of reach
+   * for the rest of the cluster.
+   */
+  async #moveToPeers(interfaces: readonly InterfaceAddress[]): Promise<void> {
+    const own = this.#own!;
+    const usable = interfaces.filter((entry) => mayReplace(entry, own));
+    const withPeers = usable.filter((entry) =>
+      !isContainerBridge(entry) && this.#distantPeers.some(neighborTest(entry))
+    );
+    if (withPeers.length === 0) return;
+    const { interfaceName } = await this.#platform.defaultRoute();
+    const preferred = [interfaceName, this.#firstInterface].map((name) => choosePrivate(usable, name));
+    const best = withPeers.find(({ host }) => preferred.includes(host));
+    if (best === undefined || this.#isStopped) return;
+    this.#advertise(best.host, `Known members are in the subnet of ${best.host}, but not of ${own.host}`);
+  }
+
+  /**
+   * Replaces the lost address.
    * @throws {Error} if the switch fails. The message gives the reason.
    */
   async #move(interfaces: readonly InterfaceAddress[]): Promise<void> {
-    const old = this.#memberlist.local.address;
-    const route = await this.#platform.defaultRoute?.();
-    const defaultInterface = route?.fault === undefined ? route?.interfaceName : undefined;
+    const route = await this.#platform.defaultRoute();
+    const defaultInterface = route.fault === undefined ? route.interfaceName : undefined;
     const own = this.#own!;
     const candidates = interfaces.filter((entry) =>
-      entry.host.includes(":") === old.isIpv6 && !mayFloat(entry, own) &&
-      [own.interfaceName, defaultInterface].includes(entry.interfaceName)
+      mayReplace(entry, own) && [own.interfaceName, defaultInterface].includes(entry.interfaceName)
     );
     const host = await this.#moves.choose(candidates, defaultInterface);
     const ip = parseIp(host ?? "");
@@ -160,14 +208,17 @@ export class AddressWatch {
       throw new Error(`${own.label ?? own.interfaceName} has no other address that the configuration allows`);
     }
     this.#moves.listenAt?.(host!);
+    this.#advertise(host!, `This host has lost the address ${this.#memberlist.local.address.host}`);
+  }
+
+  #advertise(host: string, reason: string): void {
+    const old = this.#memberlist.local.address;
+    const ip = parseIp(host)!;
     // HashiCorp's agents treat the 4-byte and 16-byte encodings of an IPv4 address as different addresses. Keep the
     // encoding that was chosen at startup. The next startup will choose it again, so switching now would make the
     // address appear to change after a restart.
     const address = Address.fromBytes(old.ip.length === 16 ? toV4Mapped(ip) : ip, old.port)!;
-    this.#logger.log(
-      LogLevel.warn,
-      `agent: This host has lost the address ${old.host}: advertising ${address}`,
-    );
+    this.#logger.log(LogLevel.warn, `agent: ${reason}: advertising ${address}`);
     this.#memberlist.moveTo(address);
     this.#misses = 0;
     this.#look();
@@ -180,6 +231,17 @@ export class AddressWatch {
       `reach it: ${errorText(error)}. Check the network and the 'bind' option`;
     this.#logger.log(LogLevel.error, `agent: ${text}`);
   }
+}
+
+function mayReplace(other: InterfaceAddress, own: InterfaceAddress): boolean {
+  return other.host.includes(":") === own.host.includes(":") && !mayFloat(other, own);
+}
+
+/** Returns a predicate that matches the other hosts in the subnet of an interface's address. */
+function neighborTest({ host, prefixLength }: InterfaceAddress): (address: Address) => boolean {
+  const ip = parseIp(host);
+  if (ip === undefined) return () => false;
+  return (address) => isInNetworks([{ ip, prefixLength }], address.ip) && !sameIp(address.ip, ip);
 }
 
 /**

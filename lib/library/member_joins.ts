@@ -3,6 +3,7 @@ import { AddressWatch } from "../agent/address_watch.ts";
 import { choosePrivate, DEFAULT_PORT, isWildcard } from "../agent/config/address_choice.ts";
 import { type AddressChoice, type Contact, contact } from "../agent/contact.ts";
 import { type JoiningMember, JoinLoop, type JoinPlan } from "../agent/join/join_loop.ts";
+import { knownPeers } from "../agent/join/known_peers.ts";
 import { joinFaultText } from "../agent/join_fault.ts";
 import { waitAtMost } from "../support/timing.ts";
 import type { Address } from "../base/address.ts";
@@ -11,6 +12,7 @@ import { LogLimiter } from "../base/log_limiter.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
 import type { JoinResult } from "../memberlist/push_pull/joiner.ts";
 import type { Serf } from "../serf/serf.ts";
+import { withGuessedRoute } from "./guessed_route.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 
@@ -83,9 +85,9 @@ export class MemberJoins {
     };
     this.#loop = new JoinLoop(member, plan, platform.clock, logger);
     if (isAddressChosen) return;
-    // Choose the address from the list of network interfaces. Reading the routing table would need an extra permission.
-    const host = { clock: platform.clock, interfaces: () => platform.interfaces() };
-    this.#addressWatch = new AddressWatch(serf.memberlist, { choose: choosePrivate }, host, logger);
+    const moves = { choose: choosePrivate, peers: () => knownPeers(serf, addresses) };
+    const host = { clock: platform.clock, ...withGuessedRoute(platform) };
+    this.#addressWatch = new AddressWatch(serf.memberlist, moves, host, logger);
   }
 
   /**

@@ -8,20 +8,18 @@ import {
   resolveAdvertised,
   resolveHostPort,
 } from "../agent/config/address_choice.ts";
-import { isContainerBridge } from "../agent/config/container_bridges.ts";
 import { DiskWatch } from "../support/disk_watch.ts";
 import { type DeployFiles, withMemberFiles } from "../agent/member_files.ts";
 import { type LaunchedSerf, launchSerf, type SerfLaunch } from "../agent/serf_launch.ts";
 import type { Address } from "../base/address.ts";
-import { parseIp } from "../base/address.ts";
 import { errorText } from "../base/error_text.ts";
 import { causeOf, ListenError } from "../base/errors.ts";
 import { type Logger, LogLevel } from "../base/ports.ts";
-import { isForwardable, isPrivate } from "../base/special_addresses.ts";
 import type { GossipTransport } from "../platform/platform.ts";
 import type { SerfEvent } from "../serf/events.ts";
 import type { SerfOptions } from "../serf/options.ts";
 import { SerfError } from "./errors.ts";
+import { withGuessedRoute } from "./guessed_route.ts";
 import type { LibraryPlatform } from "./library_platform.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { decodeKeys, toSerfOptions } from "./option_checks.ts";
@@ -110,16 +108,13 @@ async function advertised(
   const advertise = options.advertise
     ? await resolveAdvertised(options.advertise, bind, platform)
     : undefined;
-  const interfaces = platform.interfaces.bind(platform);
-  // Guess the default interface, so that the application does not need permission to read the routing table.
-  const defaultRoute = () =>
-    Promise.resolve({ interfaceName: firstPrivate(interfaces()), fault: "not read" });
+  const network = withGuessedRoute(platform);
   const optionFor = (host: string) => `advertise: "${host}"`;
   let isGuess = false;
   const chosen = await chooseAdvertised(
     { bind, advertise },
     bound,
-    { interfaces, defaultRoute },
+    network,
     () => {
       isGuess = true;
     },
@@ -127,7 +122,7 @@ async function advertised(
   );
   const notice = (text: string) => logger.log(LogLevel.info, `library: ${text}`);
   const address = keepEarlierAddress({ bind, advertise }, chosen, earlier, platform, notice);
-  const fault = await bridgeFault({ bind, advertise }, address, { interfaces, defaultRoute }, optionFor);
+  const fault = await bridgeFault({ bind, advertise }, address, network, optionFor);
   if (fault !== undefined) {
     logger.log(LogLevel.warn, `library: The advertised address ${fault}`);
   } else if (isGuess) {
@@ -135,17 +130,6 @@ async function advertised(
     logger.log(LogLevel.warn, `library: This host has several private addresses. ${advice}`);
   }
   return address;
-}
-
-/**
- * Guesses which interface has the default route. Picks the first one with a private IPv4 address, because operating
- * systems list physical interfaces first. Skips container bridges, which can come before a VPN's interface.
- */
-function firstPrivate(interfaces: ReturnType<LibraryPlatform["interfaces"]>): string | undefined {
-  return interfaces.filter((entry) => !isContainerBridge(entry)).find(({ host }) => {
-    const ip = parseIp(host);
-    return ip?.length === 4 && isForwardable(ip) && isPrivate(ip);
-  })?.interfaceName;
 }
 
 /** Runs `action`, and prefixes any error with the option's name. */

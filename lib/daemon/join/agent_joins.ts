@@ -5,6 +5,7 @@
 import { type AddressMoves, AddressWatch } from "../../agent/address_watch.ts";
 import { chooseBind, choosePrivate, isWildcard } from "../../agent/config/address_choice.ts";
 import { type JoiningMember, JoinLoop, type JoinPlan } from "../../agent/join/join_loop.ts";
+import { knownPeers } from "../../agent/join/known_peers.ts";
 import { SharedSearch } from "../../agent/join/shared_search.ts";
 import type { AgentProcess } from "../listeners.ts";
 import { JoinCommand } from "./join_command.ts";
@@ -89,7 +90,9 @@ export class AgentJoins {
 
 /** The agent moves to the address that it would choose at a new start. */
 function movesOf({ agent, config, settings, platform }: AgentProcess): AddressMoves {
-  if (isWildcard(config.bind.host)) return { choose: choosePrivate };
+  if (isWildcard(config.bind.host)) {
+    return { choose: choosePrivate, peers: () => knownPeers(agent.serf, config.retryJoin) };
+  }
   return {
     choose: async (interfaces) => {
       const host = {

@@ -28,7 +28,11 @@ function watchWith(costMs: (n: number) => number) {
     moveTo: (address) => local.address = address,
     watchAddress: (hasAddress) => host.hasAddress = hasAddress,
   };
-  new AddressWatch(memberlist, { choose: ([first]) => first?.host }, { clock, interfaces }, { log() {} })
+  new AddressWatch(memberlist, { choose: ([first]) => first?.host }, {
+    clock,
+    interfaces,
+    defaultRoute: () => ({}),
+  }, { log() {} })
     .start();
   const run = async (seconds: number, each = () => {}) => {
     for (let second = 0; second < seconds; second++) {

@@ -56,8 +56,8 @@ export class Site {
     name: string,
     ip: string,
     options: MemberOptions = {},
+    host = new Host(this, ip),
   ): Promise<{ member: Member; host: Host }> {
-    const host = new Host(this, ip);
     const starting = startMember({ name, log: () => {}, ...options }, host);
     await this.run(3.2);
     return { member: await starting, host };
