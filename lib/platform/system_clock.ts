@@ -23,6 +23,13 @@ const WAKE_TOLERANCE_MS = 10;
 const STALL_MS_MIN = 500;
 
 /**
+ * After timers have worked for this long, the next ones wait for an alarm of 1 ms, even if they are already due. While
+ * alarms without delay follow each other, Deno 2.9 checks its sockets only once in 61 turns of the event loop. So work
+ * in slices of 4 ms would delay acks by a quarter of a second.
+ */
+const BUSY_MS_MIN = 1;
+
+/**
  * The real clock, with `performance.now` and one alarm at a time, the *wake-up*.
  *
  * The wake-up comes when the earliest timer is due, or up to {@linkcode WAKE_TOLERANCE_MS} earlier. It fires all timers
@@ -30,7 +37,8 @@ const STALL_MS_MIN = 500;
  * reported and the other timers still fire.
  *
  * A timer without delay fires at the end of the current turn of the event loop, and does not change the wake-up. This
- * saves 5 % of the CPU time of an agent that receives 20 events per second.
+ * saves 5 % of the CPU time of an agent that receives 20 events per second. For an exception, see
+ * {@linkcode BUSY_MS_MIN}.
  */
 export class SystemClock implements Clock {
   readonly #heap = new TimerHeap();
@@ -85,15 +93,15 @@ export class SystemClock implements Clock {
     this.#moveWake();
   }
 
-  #moveWake(): void {
+  #moveWake(delayMsMin = 0): void {
     if (this.#firing) return;
     const top = this.#heap.peek();
     if (top === undefined) return this.#clearWakes();
     const gain = top.deadlineMs - this.#wakeAtMs;
     if (gain >= 0 && gain <= WAKE_TOLERANCE_MS) return;
     // An alarm takes whole milliseconds. Round up, so that it does not end before the timer is due.
-    const delayMs = Math.ceil(top.deadlineMs - performance.now());
-    if (delayMs <= 0) {
+    const delayMs = Math.max(delayMsMin, Math.ceil(top.deadlineMs - performance.now()));
+    if (delayMs === 0) {
       this.#cancelLoopTurnEnd ??= this.#alarm(this.#onLoopTurnEnd, 0);
       return;
     }
@@ -123,6 +131,6 @@ export class SystemClock implements Clock {
       }
     }
     this.#firing = false;
-    this.#moveWake();
+    this.#moveWake(performance.now() - nowMs >= BUSY_MS_MIN ? 1 : 0);
   }
 }

@@ -115,6 +115,23 @@ Deno.test("SystemClock lets other work run while a timer re-arms itself without 
   }
 });
 
+Deno.test("SystemClock uses a timeout after timers that took long, so that the runtime reads its sockets", () => {
+  for (const [workMs, delayMs, count, timeouts] of [[0.01, 0, 1, 0], [4, 0, 1, 10], [4, 1, 2, 10]]) {
+    using system = new FakeSystem();
+    const clock = new SystemClock(new FaultHook());
+    // With two timers, one becomes due while the other is working.
+    for (let i = 0; i < count; i++) {
+      const again: Timer = new Timer(() => {
+        system.stalledMs += workMs;
+        clock.arm(again, delayMs);
+      });
+      clock.arm(again, 0);
+    }
+    for (let turn = 0; turn < 10; turn++) ok(system.time.step());
+    equal(system.timeouts, timeouts);
+  }
+});
+
 Deno.test("SystemClock fires all timers that became due while the event loop was blocked, in order", () => {
   using system = new FakeSystem();
   const clock = new SystemClock(new FaultHook());
